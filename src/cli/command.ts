@@ -23,16 +23,23 @@ export interface Terminal extends LogOutput {
 export interface Command {
   readonly name: string;
   readonly summary: string;
+  /** @param topic - One of the command's actions. Undefined if it has no such action. */
+  helpOn(topic: string): string | undefined;
   help(): string;
   /** Resolves with the exit code. Rejects with CommandError for a user error. */
   run(args: readonly string[], terminal: Terminal): Promise<number>;
 }
 
-interface CommandSpec<Table extends OptionTable> extends Syntax<Table> {
-  /** One line, for the list of commands. */
-  readonly summary: string;
+export interface HelpPage<Table extends OptionTable = OptionTable> extends Syntax<Table> {
   /** Paragraphs under the usage line. */
   readonly description: string;
+}
+
+interface CommandSpec<Table extends OptionTable> extends HelpPage<Table> {
+  /** One line, for the list of commands. */
+  readonly summary: string;
+  /** For a command with actions: the page of the one that its first argument names. */
+  pageOf?(topic: string): HelpPage | undefined;
   run(
     values: OptionValues<Table>,
     positionals: readonly string[],
@@ -42,14 +49,19 @@ interface CommandSpec<Table extends OptionTable> extends Syntax<Table> {
 }
 
 export function defineCommand<const Table extends OptionTable>(spec: CommandSpec<Table>): Command {
+  const helpOn = (topic: string): string | undefined => {
+    const page = spec.pageOf?.(topic);
+    return page && helpText(page);
+  };
   return {
     name: spec.name,
     summary: spec.summary,
+    helpOn,
     help: () => helpText(spec),
     async run(args, terminal) {
       const parsed = parseOptions(spec, args);
       if (parsed.help) {
-        terminal.out(helpText(spec));
+        terminal.out(helpOn(firstArgument(spec.options, args)) ?? helpText(spec));
         return 0;
       }
       return spec.run(parsed.values, parsed.positionals, terminal, parsed);
@@ -57,9 +69,16 @@ export function defineCommand<const Table extends OptionTable>(spec: CommandSpec
   };
 }
 
+/** Of a command line that may be wrong in any way. In `--book income`, the word is the option's value. */
+function firstArgument(options: OptionTable, args: readonly string[]): string {
+  const takesValue = (arg = ""): boolean =>
+    arg.startsWith("--") && Boolean(options[arg.slice(2)]?.valueName);
+  return args.find((arg, at) => !arg.startsWith("-") && !takesValue(args[at - 1])) ?? "";
+}
+
 const lineWidth = 80;
 
-function helpText<Table extends OptionTable>(spec: CommandSpec<Table>): string {
+function helpText(spec: HelpPage): string {
   const names = Object.keys(spec.options);
   const required = names.filter((name) => spec.options[name]!.required);
   const usage = [

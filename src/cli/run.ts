@@ -128,10 +128,12 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
   return code;
 }
 
-/** `help`, `help COMMAND`, and the same with the help's own `--help`. */
+/** `help`, `help COMMAND`, `help COMMAND ACTION`, and the same with the help's own `--help`. */
 function help(words: readonly string[]): string {
   const [topic, stray] = words.filter((word) => word !== "--help" && word !== "-h");
   if (stray !== undefined) {
+    const page = commands.find(({ name }) => name === topic)?.helpOn(stray);
+    if (page !== undefined) return page;
     throw new CommandError(`help takes one command, but got the extra argument '${stray}'.`);
   }
   return topic === undefined || topic === "help" ? overview() : find(topic).help();

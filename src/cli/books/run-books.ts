@@ -16,7 +16,7 @@ const problemsListedMax = 20;
 
 export async function runBooks(
   action: Action,
-  argument: string | undefined,
+  [argument]: readonly string[],
   values: BooksValues,
   terminal: Terminal,
 ): Promise<void> {

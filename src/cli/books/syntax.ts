@@ -42,6 +42,7 @@ export const booksOptions = {
 
 export type BooksValues = OptionValues<typeof booksOptions>;
 
+/** @param argument - Separated by spaces. Those in brackets may be left out. */
 const action = (argument: string, summary: string, options: readonly (keyof BooksValues)[]) => ({
   argument,
   summary,
@@ -91,19 +92,30 @@ export const actions = {
 export type Action = keyof typeof actions;
 
 /** @throws {CommandError} unless the arguments and options suit the action. */
-export function actionOf([word, argument]: readonly string[], given: ReadonlySet<string>): Action {
+export function actionOf(
+  [word, ...written]: readonly string[],
+  given: ReadonlySet<string>,
+): Action {
   const names = Object.keys(actions) as Action[];
   const name = names.find((each) => each === word);
   if (name === undefined) {
     throw new CommandError(`books has no action '${word}'; the actions are ${names.join(", ")}.`);
   }
   const wanted = actions[name].argument;
-  if (argument === undefined && !wanted.startsWith("[")) {
+  const places = wanted.split(" ").filter((place) => place !== "");
+  const needed = places.filter((place) => !place.startsWith("[")).length;
+  if (written.length < needed) {
     throw new CommandError(
-      `books ${name} needs an argument; write 'pacioli books ${name} ${wanted}'.`,
+      `books ${name} needs ${needed === 1 ? "an argument" : `${needed} arguments`}; write 'pacioli books ${name} ${wanted}'.`,
     );
   }
-  if (argument?.endsWith(".pacioli") && !given.has("file") && !given.has("addresses")) {
+  if (written.length > places.length) {
+    throw new CommandError(
+      `books ${name} takes only ${wanted || "options"}, but got the extra argument '${written[places.length]}'.`,
+    );
+  }
+  const argument = written.find((each) => each.endsWith(".pacioli"));
+  if (argument !== undefined && !given.has("file") && !given.has("addresses")) {
     throw new CommandError(
       `'${argument}' looks like a data file; write --file=${argument}, or give --addresses.`,
     );

@@ -1,0 +1,51 @@
+/** The help page of each action of `pacioli books`. Its options come from the action table, so they cannot go stale. */
+import type { HelpPage } from "../command.ts";
+import { type Action, actions, type BooksValues, booksOptions } from "./syntax.ts";
+
+interface Details {
+  /** What the action's summary leaves out. */
+  readonly text?: string;
+  /** The words after `pacioli books ACTION`. */
+  readonly examples: readonly string[];
+  /** What a shared option means here. */
+  readonly options?: Partial<Record<keyof BooksValues, string>>;
+}
+
+const details: Partial<Record<Action, Details>> = {
+  define: {
+    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value.',
+    examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
+  },
+  balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
+  balance: { examples: ["wallets:ada --currency=USD"] },
+  statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31"] },
+  entries: { examples: ["bank --from=2026-03-01", "--tag=order=1042", "--held"] },
+  "trial-balance": { examples: ["--from=2026-03-01 --through=2026-03-31"] },
+  "balance-sheet": { examples: ["--through=2026-03-31 --depth=2"] },
+  income: { examples: ["--from=2026-01-01 --through=2026-03-31 --format=csv"] },
+  export: { examples: ["books.journal"] },
+  import: { examples: ["--dry-run journal.csv", "--currency=USD journal.csv"] },
+};
+
+export function actionPage(word: string): HelpPage | undefined {
+  if (!Object.hasOwn(actions, word)) return undefined;
+  const { argument, summary, options } = actions[word as Action];
+  const own = details[word as Action];
+  const names = [...options, "book", "file", "addresses"] as const;
+  return {
+    name: `books ${word}`,
+    description: [
+      `${summary[0]!.toUpperCase()}${summary.slice(1)}.`,
+      ...(own?.text === undefined ? [] : [own.text]),
+      "'pacioli books --help' has the other options for connecting to a cluster.",
+    ].join("\n\n"),
+    options: Object.fromEntries(
+      names.map((name) => [
+        name,
+        { ...booksOptions[name], help: own?.options?.[name] ?? booksOptions[name].help },
+      ]),
+    ),
+    positionals: argument === "" ? [] : [argument],
+    examples: (own?.examples ?? []).map((words) => `pacioli books ${word} ${words}`),
+  };
+}
