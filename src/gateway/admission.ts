@@ -11,22 +11,35 @@ import type { Socket } from "node:net";
 import { Caller, type ClusterOptions } from "./caller.ts";
 import { limits } from "./limits.ts";
 import { overloaded, Problem } from "./problem.ts";
+import { dropSlowest, Pace } from "./slow-readers.ts";
+
+const hungUp = new Problem(408, "timeout", "the connection has closed");
 
 /** An admitted request. */
 export class Visit {
   /** The response has left, or never will. */
   ended = false;
+  readonly pace = new Pace();
   private holds = 1;
+  private ending: AbortController | undefined;
 
   constructor(
     private readonly admission: Admission,
     readonly caller: Caller,
     public weight: number,
+    readonly response: ServerResponse,
   ) {}
+
+  /** Aborts once nobody waits for the answer. It is made at first use, because most requests need none. */
+  get signal(): AbortSignal {
+    this.ending ??= new AbortController();
+    if (this.ended) this.ending.abort(hungUp);
+    return this.ending.signal;
+  }
 
   /** @throws {Problem} that nobody will read. */
   checkWanted(): void {
-    if (this.ended) throw new Problem(408, "timeout", "the connection has closed");
+    if (this.ended) throw hungUp;
   }
 
   async during<T>(work: () => Promise<T>): Promise<T> {
@@ -64,7 +77,13 @@ export class Visit {
   end(): void {
     if (this.ended) return;
     this.ended = true;
+    this.ending?.abort(hungUp);
     this.release();
+  }
+
+  disconnect(): void {
+    this.response.req.socket.destroy();
+    this.end();
   }
 
   private release(): void {
@@ -92,7 +111,10 @@ class Places {
         resolve();
       };
       if (this.holders.size < limits.reports) enter();
-      else this.waiting.add(enter);
+      else {
+        this.waiting.add(enter);
+        dropSlowest(this.holders);
+      }
     });
   }
 
@@ -126,7 +148,7 @@ export class Admission {
     }
     this.workBytes += weight;
     caller.workBytes += weight;
-    const visit = new Visit(this, caller, weight);
+    const visit = new Visit(this, caller, weight, response);
     const queue = response.socket === null ? this.queueOf(response.req.socket).add(visit) : null;
     response.on("close", () => {
       queue?.delete(visit);

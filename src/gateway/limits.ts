@@ -18,6 +18,9 @@ export const limits = {
   requestMs: 10_000,
   /** Without a byte in either direction. Longer than the 60 s after which load balancers close theirs. */
   idleMs: 75_000,
+  /** A caller that falls `readLagMs` behind this pace loses its room to a request that needs it. */
+  readBytesPerSecond: 256 * kib,
+  readLagMs: 2000,
   /** The weights of all requests in progress. One token may use half. */
   workBytes: 32 * mib,
   /** A request weighs one of these, plus its body. */

@@ -10,27 +10,35 @@ import type { Items, Sheet } from "../import-export/export/sheets.ts";
 import { csvText, inChunks } from "../import-export/export/text-forms.ts";
 import { apiHeaders } from "./guards.ts";
 import { malformed } from "./problem.ts";
+import type { Pace } from "./slow-readers.ts";
 
 export const csvType = "text/csv";
 const incomplete = '"INCOMPLETE: the download failed here; repeat it\n';
 
-/** After this, an error of the handler breaks the connection. */
+const paces = new WeakMap<ServerResponse, Pace>();
+
+/** After this, an error of the handler breaks the connection. The answer to HEAD ends here. */
 export function beginStream(reply: FastifyReply, headers: Record<string, string>): ServerResponse {
-  return reply.hijack().raw.writeHead(200, { ...apiHeaders, ...headers });
+  const response = reply.hijack().raw.writeHead(200, { ...apiHeaders, ...headers });
+  paces.set(response, reply.request.visit!.pace);
+  return reply.request.method === "HEAD" ? response.end() : response;
 }
 
-/** Resolves once the text has left, or with false if the caller has gone. */
-export function written(response: ServerResponse, text: string): Promise<boolean> {
+/** Resolves once the text has left, or with false if the caller has gone or wants no body. */
+export async function written(response: ServerResponse, text: string): Promise<boolean> {
   const { socket } = response.req;
+  if (socket.destroyed || response.writableEnded) return false;
+  const pace = paces.get(response)!;
+  pace.sending(text.length);
   return new Promise((resolve) => {
     const done = (): void => {
       socket.off("close", done);
+      pace.sent();
       // Through the event loop, so that a fast reader leaves time for other requests.
       setImmediate(() => resolve(!socket.destroyed));
     };
     socket.on("close", done);
-    if (socket.destroyed) done();
-    else response.write(text, done);
+    response.write(text, done);
   });
 }
 
