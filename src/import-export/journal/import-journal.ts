@@ -9,10 +9,11 @@ import { createHash } from "node:crypto";
 import type { Books, PostRefusal } from "../../books/types.ts";
 import { UserError } from "../../core/user-error.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
+import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, NewEntry } from "../../protocol/books/values.ts";
 import { CellError, shown } from "../import/table.ts";
 import { type FileRules, readJournalFile, type WrittenRow } from "./journal-file.ts";
-import { amountReader, dateReader, type ValueRules } from "./journal-values.ts";
+import { AmountReader, dateReader, type ValueRules } from "./journal-values.ts";
 import { type Planned, Rehearsal } from "./rehearsal.ts";
 
 export interface ImportOptions extends FileRules, ValueRules {
@@ -67,8 +68,21 @@ function plan(
   options: ImportOptions,
   problems: Problem[],
 ): Row[] {
-  const dateOf = dateReader(written, chart, options);
-  const amountOf = amountReader(written, chart, options);
+  const dateOf = dateReader(
+    written.map(({ date }) => date),
+    chart,
+    options,
+  );
+  const amounts = new AmountReader(chart, options);
+  for (const { amount, currency } of written) amounts.observe(amount, currency);
+  const amountOf = ({ amount, currency }: WrittenRow): string => {
+    const { units, code } = amounts.read(amount, currency);
+    if (units >= 0n) return moneyText(units, { code, decimals: chart.currencies[code]! });
+    throw new CellError(
+      "amount",
+      `${shown(amount)} is negative; remove the sign, and exchange debit and credit if the money went the other way.`,
+    );
+  };
   const tags = { import: (options.source ?? "csv").normalize() };
   const counts = new Map<string, number>();
   const rows: Row[] = [];
@@ -76,7 +90,7 @@ function plan(
     const { line, debit, credit, memo } = row;
     try {
       const entry: Row["entry"] = {
-        date: dateOf(row),
+        date: dateOf(row.date),
         memo,
         tags,
         lines: [{ debit, credit, amount: amountOf(row) }],

@@ -4,18 +4,18 @@
  */
 
 import type { Chart } from "../../protocol/books/chart.ts";
-import { moneyText } from "../../protocol/books/texts.ts";
-import type { Day, Money } from "../../protocol/books/values.ts";
+import type { Day } from "../../protocol/books/values.ts";
 import { CellError, shown } from "../import/table.ts";
 import { readDay, TimeError, type TimeRules } from "../timestamps.ts";
 import { readZone } from "../zones.ts";
-import type { WrittenRow } from "./journal-file.ts";
 
 export interface ValueRules {
   readonly dateOrder?: TimeRules["dateOrder"];
   readonly decimalMark?: "point" | "comma" | undefined;
   /** For amounts that name none. */
   readonly currency?: string | undefined;
+  /** Which of `5.00 DR` and `5.00 CR` is positive. Without it, both are errors. */
+  readonly positive?: "debit" | "credit" | undefined;
 }
 
 /** The styles that are the only way to read one of the texts. */
@@ -32,12 +32,12 @@ function provenStyles<Style>(
   return [...proven];
 }
 
-/** The reader throws `CellError`. */
+/** The reader takes one of the written dates, and throws `CellError`. */
 export function dateReader(
-  rows: readonly WrittenRow[],
-  chart: Chart,
+  written: Iterable<string>,
+  chart: Pick<Chart, "zone">,
   rules: ValueRules,
-): (row: WrittenRow) => Day {
+): (date: string) => Day {
   const zone = readZone(chart.zone);
   const read = (text: string, dateOrder?: TimeRules["dateOrder"]): Day | { fault: string } => {
     try {
@@ -47,7 +47,7 @@ export function dateReader(
       throw error;
     }
   };
-  const texts = [...new Set(rows.map(({ date }) => date))];
+  const texts = [...new Set(written)];
   // A date that needs an order proves none: in 26/01/02, the year may come first.
   const orders = provenStyles(
     ["dmy", "mdy"] as const,
@@ -56,7 +56,7 @@ export function dateReader(
   );
   const order = rules.dateOrder ?? orders[0];
   const days = new Map(texts.map((text) => [text, read(text, order)]));
-  return ({ date }) => {
+  return (date) => {
     const day = days.get(date)!;
     if (typeof day === "string") return day;
     const fault =
@@ -78,31 +78,44 @@ const numbers = {
 };
 const marks = ["point", "comma"] as const;
 
-function partsOf(amount: string): { digits: string; unit: string } | null {
-  if (amount.length > amountMax) return null;
+/** What programs write. It has one reading, so it needs none of the patterns above. */
+const simple = /^-?\d{1,30}(?:[.,]\d\d?)?$/;
+/** `-$5`, `$-5`, `5-`, `5- €`, `($5)` and `$(5)`. The groups are the text without its sign. */
+const negatives = [
+  /^([\p{L}\p{Sc} ]*)[-−–] ?([^+]*)$/u,
+  /^([^+]*[\d\p{Sc}]) ?[-−–]( \D+)?$/u,
+  /^([^\d+]*)\( ?([^+]*?) ?\)(\D*)$/,
+];
+/** How a spreadsheet's accounting format shows zero. */
+const dash = /^\p{Sc}? ?[-−–—] ?\p{Sc}?$/u;
+
+interface Parts {
+  readonly digits: string;
+  readonly unit: string;
+  readonly isNegative: boolean;
+}
+
+function unsignedParts(amount: string, isNegative: boolean): Parts | null {
   // In `$1 000`, the unit does not reach to the space.
   const spaced = amount.replace(/(?<=\p{Sc})(?=\d)/u, " ");
   const parts = (unitLast.exec(spaced) ?? unitFirst.exec(spaced))?.groups;
-  return parts === undefined
-    ? null
-    : { digits: parts["digits"]!, unit: parts["unit"]?.trim() ?? "" };
+  if (parts === undefined) return null;
+  return { digits: parts["digits"]!, unit: parts["unit"]?.trim() ?? "", isNegative };
 }
 
-/** By the currency as it is written: `3,50 €` proves nothing about `$1,200`. */
-function provenMarks(rows: readonly WrittenRow[]): Map<string, ValueRules["decimalMark"]> {
-  const groups = new Map<string, Set<string>>();
-  for (const { amount, currency } of rows) {
-    const parts = partsOf(amount);
-    if (parts === null) continue;
-    const group = `${parts.unit} ${currency}`;
-    groups.set(group, (groups.get(group) ?? new Set<string>()).add(parts.digits));
+function partsOf(amount: string, positive: ValueRules["positive"]): Parts | null {
+  if (amount.length > amountMax) return null;
+  if (dash.test(amount)) return { digits: "0", unit: "", isNegative: false };
+  const side = positive && /(?: |(?<=\d))([dc])r\.?$/i.exec(amount);
+  if (side)
+    return unsignedParts(amount.slice(0, side.index), side[1]!.toLowerCase() !== positive[0]);
+  for (const pattern of /[-−–(]/.test(amount) ? negatives : []) {
+    const match = pattern.exec(amount);
+    // The hyphen in `GIFT-CARD 5` belongs to the currency.
+    if (match === null || /^\p{L}+-\S* \d/u.test(amount)) continue;
+    return unsignedParts(match.slice(1).join(""), true);
   }
-  return new Map(
-    [...groups].map(([group, texts]) => {
-      const proven = provenStyles(marks, texts, (text, mark) => numbers[mark].test(text));
-      return [group, proven.length === 1 ? proven[0] : undefined];
-    }),
-  );
+  return unsignedParts(amount, false);
 }
 
 function symbolOf(code: string): string | undefined {
@@ -117,7 +130,10 @@ function symbolOf(code: string): string | undefined {
 }
 
 /** The reader takes the codes and symbols that a row states. */
-function currencyReader(chart: Chart, preferred: string | undefined): (units: string[]) => string {
+function currencyReader(
+  chart: Pick<Chart, "currencies">,
+  preferred: string | undefined,
+): (units: string[]) => string {
   const all = Object.keys(chart.currencies);
   const meanings = new Map(all.map((code) => [code, [code]]));
   for (const code of all) {
@@ -147,43 +163,105 @@ function currencyReader(chart: Chart, preferred: string | undefined): (units: st
   };
 }
 
-/** The reader throws `CellError`. Its amounts have all decimals of their currency. */
-export function amountReader(
-  rows: readonly WrittenRow[],
-  chart: Chart,
-  rules: ValueRules,
-): (row: WrittenRow) => Money {
-  const proven = provenMarks(rows);
-  const currencyOf = currencyReader(chart, rules.currency);
-  return ({ amount, currency }) => {
-    const fault = (text: string) => new CellError("amount", `${shown(amount)} ${text}.`);
-    const parts = partsOf(amount);
-    if (parts === null && /^\D*[-−–(]\D{0,4}\d|\d ?-$/.test(amount.slice(0, amountMax))) {
-      throw fault(
-        "is negative; remove the sign, and exchange debit and credit if the money went the other way",
-      );
+export interface Amount {
+  /** In the currency's smallest unit. It may be negative. */
+  readonly units: bigint;
+  readonly code: string;
+}
+
+/**
+ * Show it all amounts of a file with `observe`, then `read` them. Both take the currency that the row or the header
+ * states, or "".
+ */
+export class AmountReader {
+  /** By the currency as it is written: `3,50 €` proves nothing about `$1,200`. */
+  private readonly proven = { point: new Set<string>(), comma: new Set<string>() };
+  private readonly codes = new Map<string, string>();
+  private readonly currencyOf: (units: string[]) => string;
+
+  constructor(
+    private readonly chart: Pick<Chart, "currencies">,
+    private readonly rules: ValueRules,
+  ) {
+    this.currencyOf = currencyReader(chart, rules.currency);
+  }
+
+  observe(amount: string, currency: string): void {
+    if (simple.test(amount)) {
+      if (amount.includes(".")) this.proven.point.add(currency);
+      else if (amount.includes(",")) this.proven.comma.add(currency);
+      return;
     }
-    const mark = rules.decimalMark ?? proven.get(`${parts?.unit} ${currency}`);
-    const possible = mark === undefined ? marks : [mark];
+    const parts = this.partsOf(amount);
+    if (parts === null) return;
+    const fitting = marks.filter((mark) => numbers[mark].test(parts.digits));
+    if (fitting.length === 1) this.proven[fitting[0]!].add(groupOf(parts.unit, currency));
+  }
+
+  /** @throws {CellError} */
+  read(amount: string, currency: string): Amount {
+    const { whole, fraction, unit } = this.digitsOf(amount, currency);
+    const code = this.codeOf(unit, currency);
+    const decimals = this.chart.currencies[code]!;
+    if (fraction.length > decimals && /[1-9]/.test(fraction.slice(decimals)))
+      throw faultOf(amount, `has more decimals than ${code}, which has ${decimals}; round it`);
+    const digits = whole + fraction.slice(0, decimals).padEnd(decimals, "0");
+    // A number holds 15 digits exactly, and is parsed faster.
+    return { units: BigInt(digits.length <= 15 ? Number(digits) : digits), code };
+  }
+
+  /** `whole` has the sign, and `unit` is the currency within the amount. @throws {CellError} */
+  digitsOf(amount: string, currency: string): { whole: string; fraction: string; unit: string } {
+    const { decimalMark } = this.rules;
+    if (simple.test(amount)) {
+      const at = Math.max(amount.indexOf("."), amount.indexOf(","));
+      if (at < 0) return { whole: amount, fraction: "", unit: "" };
+      if (decimalMark !== (amount[at] === "." ? "comma" : "point"))
+        return { whole: amount.slice(0, at), fraction: amount.slice(at + 1), unit: "" };
+    }
+    const parts = this.partsOf(amount);
+    const group = groupOf(parts?.unit ?? "", currency);
+    const proven = decimalMark
+      ? [decimalMark]
+      : marks.filter((mark) => this.proven[mark].has(group));
+    const possible = proven.length === 1 ? proven : marks;
     const [reading, other] = possible
       .map((each) => parts && numbers[each].exec(parts.digits))
       .filter((match) => match !== null);
     if (parts === null || reading === undefined) {
-      throw fault(`is no amount; write it like ${possible[0] === "point" ? "1234.50" : "1234,50"}`);
+      const example = possible[0] === "point" ? "1234.50" : "1234,50";
+      throw faultOf(amount, `is no amount; write it like ${example}`);
     }
     if (other !== undefined && other[2] !== reading[2]) {
-      throw fault(
+      throw faultOf(
+        amount,
         "could have decimals or thousands; add --decimal-mark=point or --decimal-mark=comma",
       );
     }
-    const code = currencyOf([parts.unit, currency].filter((unit) => unit !== ""));
-    const decimals = chart.currencies[code]!;
-    const fraction = (reading[2] ?? "").replace(/0+$/, "");
-    if (fraction.length > decimals)
-      throw fault(`has more decimals than ${code}, which has ${decimals}; round it`);
-    return moneyText(BigInt(reading[1]!.replace(/\D/g, "") + fraction.padEnd(decimals, "0")), {
-      code,
-      decimals,
-    });
-  };
+    const whole = (parts.isNegative ? "-" : "") + (reading[1]!.replace(/\D/g, "") || "0");
+    return { whole, fraction: reading[2] ?? "", unit: parts.unit };
+  }
+
+  /** The chart's currency that both texts mean. Either may be "". @throws {CellError} */
+  codeOf(unit: string, currency: string): string {
+    const group = groupOf(unit, currency);
+    let code = this.codes.get(group);
+    if (code === undefined) {
+      code = this.currencyOf([unit, currency].filter((each) => each !== ""));
+      this.codes.set(group, code);
+    }
+    return code;
+  }
+
+  private partsOf(amount: string): Parts | null {
+    // A chart may have a currency `CR`.
+    const isCurrency = Object.hasOwn(this.chart.currencies, amount.slice(-2).toUpperCase());
+    return partsOf(amount, isCurrency ? undefined : this.rules.positive);
+  }
 }
+
+const groupOf = (unit: string, currency: string): string =>
+  unit === "" ? currency : `${unit}\n${currency}`;
+
+const faultOf = (amount: string, text: string): CellError =>
+  new CellError("amount", `${shown(amount)} ${text}.`);
