@@ -15,6 +15,7 @@ import type { Cursor } from "./cursor.ts";
 import { define } from "./define.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
+import { findAccounts, findEntries } from "./find.ts";
 import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import {
   accountFilterFields,
@@ -97,6 +98,8 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     lock: (period) => call(() => lock(channel, period)),
     entry: (key, at) => read(at, ["knownAt"], (copy) => entryOf(channel, key, copy)),
     entries: (filter) => list(filter, entryFilterFields, (copy) => entrySource(channel, copy)),
+    findEntries: (search) => findEntries(channel, search),
+    findAccounts: (search) => findAccounts(channel, search),
     account: (name) => read(name, [], () => accountOf(channel, name)),
     accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
     balance: (account, currency, at) =>

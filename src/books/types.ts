@@ -186,6 +186,39 @@ export interface List<T> extends AsyncIterable<T> {
   page(options?: PageOptions): Promise<{ items: T[]; next?: string }>;
 }
 
+export interface EntrySearch extends EntryFilter {
+  /** Up to 256 bytes. Each word must occur in a memo, the key or a tag's value. Case and accents do not count. */
+  text?: string | undefined;
+  /**
+   * Such as `"49.99 USD"`, or `"49.99"` for any currency; a sign is ignored. It must be that of a line, the entry's
+   * total, or one account's debits, credits or change in the entry.
+   */
+  amount?: string | undefined;
+  /** Ends the scan, which then throws the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface AccountSearch extends AccountFilter {
+  /** Up to 256 bytes. Each word must occur in the name or the title. Case and accents do not count. */
+  text?: string | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface ScanPage<T> {
+  items: T[];
+  /** The scan is complete only when this is absent, even if the page has no items. */
+  next?: string;
+  /** How many entries or accounts this page has looked at. */
+  scanned: number;
+  /** With `next`, for entries: the date at which the scan continues. */
+  reached?: Day;
+}
+
+/** A list that is searched without an index. Each page looks at up to 5,000 items. */
+export interface Scan<T> extends List<T> {
+  page(options?: PageOptions): Promise<ScanPage<T>>;
+}
+
 export interface BooksOptions {
   /** Default `"main"`. */
   book?: string | undefined;
@@ -227,6 +260,10 @@ export interface Books {
   entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
   /** By date, then as recorded. */
   entries(filter?: EntryFilter): List<Entry>;
+  /** Scans the entries that the filter selects, so a period or an account makes it faster. */
+  findEntries(search?: EntrySearch): Scan<Entry>;
+  /** Scans the names that `accounts` lists. */
+  findAccounts(search?: AccountSearch): Scan<NamedAccount>;
   /** Undefined if the chart does not allow the name. */
   account(name: string): Promise<NamedAccount | undefined>;
   /** The names that were used or updated, in the order of their first use or last update. */

@@ -27,7 +27,7 @@ export const period = {
   knownAt,
 };
 export const under = optional(schemas.text("This name and those below it.", "wallets"));
-const tag = optional(
+export const tag = optional(
   schemas.listOf(schemas.text(), { description: "NAME=VALUE. All must match." }),
 );
 export const format = optional(schemas.oneOf(["json", "csv"], "CSV has all rows, without pages."));

@@ -5,6 +5,7 @@ import { eventRoutes } from "./event-routes.ts";
 import { plainRoutes } from "./plain-routes.ts";
 import { reportRoutes } from "./report-routes.ts";
 import { type Route, route } from "./route.ts";
+import { searchRoutes } from "./search-routes.ts";
 import { Replica, Status } from "./schemas.ts";
 
 const statusRoute = route(
@@ -27,6 +28,7 @@ const statusRoute = route(
 export const routes: readonly Route[] = [
   ...bookRoutes,
   ...reportRoutes,
+  ...searchRoutes,
   ...plainRoutes,
   ...eventRoutes,
   statusRoute,
