@@ -15,7 +15,13 @@ export class Progress {
     const bar = "#".repeat(full) + ".".repeat(barWidth - full);
     const rate = perSecond > 0 ? `  ${Math.round(perSecond).toLocaleString("en-US")}/s` : "";
     const percent = `${Math.floor(share * 100)}%`.padStart(4);
-    this.terminal.error(`\r\x1b[K${what.padEnd(9)} [${bar}]${percent}${rate}`);
+    this.note(`${what.padEnd(9)} [${bar}]${percent}${rate}`);
+  }
+
+  /** For work whose end is not known. */
+  note(text: string): void {
+    if (!this.terminal.interactive) return;
+    this.terminal.error(`\r\x1b[K${text}`);
     this.drawn = true;
   }
 

@@ -5,8 +5,8 @@ import { eventRoutes } from "./event-routes.ts";
 import { plainRoutes } from "./plain-routes.ts";
 import { reportRoutes } from "./report-routes.ts";
 import { type Route, route } from "./route.ts";
-import { searchRoutes } from "./search-routes.ts";
 import { Replica, Status } from "./schemas.ts";
+import { searchRoutes } from "./search-routes.ts";
 
 const statusRoute = route(
   {

@@ -20,6 +20,17 @@ const details: Partial<Record<Action, Details>> = {
   balance: { examples: ["wallets:ada --currency=USD"] },
   statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31"] },
   entries: { examples: ["bank --from=2026-03-01", "--tag=order=1042", "--held"] },
+  find: {
+    text: "Each word must occur in a memo, the key or a tag's value. Case and accents do not count. It reads all entries of the period and the account, so give those in large books.",
+    examples: ['"office rent" --from=2026-01-01', "--amount=1250.50 --account=bank"],
+    options: {
+      amount: "Of a line, of the whole entry, or of one account in it; a currency may follow",
+    },
+  },
+  accounts: {
+    text: "Without WORDS, it lists all accounts that were used or updated.",
+    examples: ["receivable"],
+  },
   "trial-balance": { examples: ["--from=2026-03-01 --through=2026-03-31"] },
   "balance-sheet": { examples: ["--through=2026-03-31 --depth=2"] },
   income: { examples: ["--from=2026-01-01 --through=2026-03-31 --format=csv"] },

@@ -11,6 +11,7 @@ import { CommandError } from "../command-error.ts";
 import { formatTable } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { timeOf } from "../time-options.ts";
+import { accountSheet, withProgress } from "./find.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 
 interface Run {
@@ -54,6 +55,16 @@ export async function printBooks(
       return print(
         sheets.statementSheet,
         books.statement(name!, await onlyCurrency(books, name!, currencies), period),
+      );
+    case "find": {
+      const { amount, account } = values;
+      const search = { ...period, text: name, amount, account, tags: tagsOf(values.tag) };
+      return print(sheets.entrySheet, withProgress(books.findEntries(search), "entries", terminal));
+    }
+    case "accounts":
+      return print(
+        accountSheet,
+        withProgress(books.findAccounts({ text: name }), "accounts", terminal),
       );
     case "entries": {
       const state = values.held ? "held" : undefined;

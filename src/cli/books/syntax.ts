@@ -22,6 +22,8 @@ export const booksOptions = {
   depth: integer({ help: "Sum names by their first N parts", min: 1, max: 10 }),
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
   exact: flag("Only the balance of this account, without those below it"),
+  account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
+  amount: text({ help: "An amount, such as 1250.50", valueName: "AMOUNT" }),
   held: flag("Only open holds"),
   "dry-run": flag("Only show what define would change, or what an import would book and refuse"),
   source: text({
@@ -73,6 +75,14 @@ export const actions = {
     "from",
   ]),
   entries: action("[NAME]", "entries and their lines", [...printing, "from", "tag", "held"]),
+  find: action("[WORDS]", "search entries by words or by amount", [
+    ...printing,
+    "from",
+    "amount",
+    "account",
+    "tag",
+  ]),
+  accounts: action("[WORDS]", "search accounts by parts of names and titles", ["format", "json"]),
   "trial-balance": action("[NAME]", "a report of all accounts", reporting),
   "balance-sheet": action("[NAME]", "a report of assets, liabilities and equity", reporting),
   income: action("[NAME]", "a report of income and expenses", reporting),
