@@ -127,6 +127,8 @@ export interface LaneOwner {
 
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
 const idleRequestsMax = 100;
+/** Results that are decoded before their callers run. They then are still in the processor's cache, and die young. */
+const answersAtOnce = 32;
 
 export class Lane {
   private calls: Call[] = [];
@@ -183,7 +185,7 @@ export class Lane {
         open = open.filter((call) => this.admits(call));
         const results = open.length === 0 ? [] : await this.exchange(open);
         const unexecuted = open.length - results.length;
-        open = settle(open, results);
+        open = this.settle(open, results);
         if (open.length > unexecuted) await this.owner.readChart();
         this.first -= open.length;
         for (const [index, call] of open.entries()) this.calls[this.first + index] = call;
@@ -286,26 +288,37 @@ export class Lane {
     if (this.idleRequests < idleRequestsMax) return results;
     throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");
   }
-}
 
-/** Ends the calls that have their answer, and returns those that must be sent again. */
-function settle(calls: readonly Call[], results: readonly Result[]): Call[] {
-  const again: Call[] = [];
-  const answered: number[] = [];
-  for (let index = 0; index < calls.length; index += 1) {
-    const call = calls[index]!;
-    if (
-      index >= results.length ||
-      (call.item.dated && results[index]!.status === BookStatus.outdated)
-    )
-      again.push(call);
-    else if (end(call)) answered.push(index);
+  /** Ends the calls that have their answer, and returns those that must be sent again. */
+  private settle(calls: readonly Call[], results: readonly Result[]): Call[] {
+    const again: Call[] = [];
+    const answered: number[] = [];
+    for (let index = 0; index < calls.length; index += 1) {
+      const call = calls[index]!;
+      if (
+        index >= results.length ||
+        (results[index]!.status === BookStatus.outdated && call.item.dated)
+      )
+        again.push(call);
+      else if (end(call)) answered.push(index);
+    }
+    void this.answer(calls, results, answered);
+    return again;
   }
-  // The next request leaves first, so that the ledger works while these results are decoded.
-  void Promise.resolve().then(() => {
-    for (const index of answered) calls[index]!.answer(results[index]!);
-  });
-  return again;
+
+  private async answer(
+    calls: readonly Call[],
+    results: readonly Result[],
+    indexes: readonly number[],
+  ): Promise<void> {
+    // The next request leaves first, so that the ledger works while these results are decoded.
+    await null;
+    for (let done = 0; done < indexes.length; done += 1) {
+      // In an idle lane, the first callers' next calls would leave in a request of their own.
+      if (done > 0 && done % answersAtOnce === 0 && this.flight !== null) await null;
+      calls[indexes[done]!]!.answer(results[indexes[done]!]!);
+    }
+  }
 }
 
 function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Result[] {
