@@ -1,4 +1,7 @@
-/** Copies of a row or less. `set` would need a `subarray`, which allocates. The ranges must not overlap. */
+/** Copies words between ranges that do not overlap. `set` needs a `subarray`, which allocates, so rows do without. */
+
+/** From this length on, `set` is several times as fast. */
+const longWords = 256;
 
 /** Copies 16 words. Unrolled, because a loop this short takes twice as long. */
 export function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
@@ -30,4 +33,16 @@ export function copyWords(
   let word = 0;
   for (; word + 16 <= words; word += 16) copy16(target, to + word, source, at + word);
   for (; word < words; word += 1) target[to + word] = source[at + word]!;
+}
+
+/** The same for a range that may have many rows. */
+export function copyMany(
+  target: Uint32Array,
+  to: number,
+  source: Uint32Array,
+  at: number,
+  words: number,
+): void {
+  if (words < longWords) copyWords(target, to, source, at, words);
+  else target.set(source.subarray(at, at + words), to);
 }

@@ -267,6 +267,8 @@ export interface BookStore {
   readonly groups: AppendTable;
   readonly seals: AppendTable;
   readonly sums: AppendTable;
+  /** Caches the cells or sums from `first` on, which this op has appended. Only speed depends on it. */
+  keepNewest(table: AppendTable, first: number): void;
 }
 
 /**

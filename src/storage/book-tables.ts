@@ -7,6 +7,7 @@ import { IndexId, indexFormats } from "./runs/options.ts";
 import type { SortedIndex } from "./runs/sorted-index.ts";
 import type { AppendTable } from "./tables/append-table.ts";
 import type { PagedTable } from "./tables/paged-table.ts";
+import type { RowFetcher } from "./tables/row-fetcher.ts";
 
 class UniqueIndex {
   readonly ids: SortedIndex;
@@ -60,12 +61,17 @@ export class BookTables {
     readonly sums: AppendTable,
     private readonly group: IndexGroup,
     fetcher: BlockFetcher,
+    private readonly rows: RowFetcher,
   ) {
     this.keys = new UniqueIndex(IndexId.recordKeys, group, fetcher);
     this.accountKeys = new UniqueIndex(IndexId.bookAccountKeys, group, fetcher);
     this.terms = group.indexes[IndexId.recordTerms]!;
     this.times = group.indexes[IndexId.recordTimes]!;
     this.postingTerms = group.indexes[IndexId.postingTerms]!;
+  }
+
+  keepNewest(table: AppendTable, first: number): void {
+    this.rows.keepNewest(table, first);
   }
 
   get postingsCovered(): number {

@@ -218,7 +218,15 @@ export class StorageEngine {
     this.indexes = new TransferIndexes(this.group, blocks);
     this.accountIndexes = new AccountIndexes(this.group, blocks);
     const ofTotals = [paged[3]!, append[10]!, append[11]!, append[12]!] as const;
-    this.books = new BookTables(cells, postings, bookAccounts, ...ofTotals, this.group, blocks);
+    this.books = new BookTables(
+      cells,
+      postings,
+      bookAccounts,
+      ...ofTotals,
+      this.group,
+      blocks,
+      this.fetcher,
+    );
     this.state = new CheckpointState(new IndexesState(this.group.options), { append, paged });
     this.early = new EarlyWrites(this.grid, paged, this.space);
     this.writer = new CheckpointWriter(

@@ -21,8 +21,6 @@ import { appendCells, cellsFor } from "./records.ts";
 
 /** Debits, then credits. */
 export const sumWords = 8;
-/** Enough for an account's days of a month. A longer node takes a second fetch. */
-const nodeCellsUsual = 2;
 const lengthWord = 1;
 const dayWord = 2;
 const bitsWord = 3;
@@ -85,6 +83,8 @@ export class DayTree {
     this.shape.add(this.own, 0, change, at);
     const kept = nextDay === none ? this.bits : this.bits & ((1 << forkOf(day, nextDay)) - 1);
     const row = appendCells(this.table, this.node.words, this.writeNode(day, kept));
+    // The tree's next change needs this node, and a whole request would wait for its read.
+    this.disk.books.keepNewest(this.table, row);
     if (nextDay === none) return row;
     this.writeNode(day, this.bits);
     this.carried = row;
@@ -115,9 +115,10 @@ export class DayTree {
     this.own.fill(0);
     for (let row = root, top = dayBits; row !== none; ) {
       if (row !== this.carried) {
-        yield* disk.fetchRun(table, row, nodeCellsUsual, words);
+        // What follows a node is not cached with it, so its length comes first.
+        yield* disk.fetchRun(table, row, 1, words);
         const cells = cellsFor(words[lengthWord]!);
-        if (cells > nodeCellsUsual) yield* disk.fetchRun(table, row, cells, words);
+        if (cells > 1) yield* disk.fetchRun(table, row, cells, words);
       }
       this.carried = none;
       const fork = forkOf(words[dayWord]!, day);

@@ -1,7 +1,7 @@
 /**
  * Copies rows of append tables from memory, cache or disk into the caller's memory. Rows are grouped by block first, so
  * each block is read once whatever their order. A read covers only the parts from the first wanted row to the last.
- * Many reads are in flight at once. One fetch runs at a time, and a fetch allocates nothing.
+ * Many reads are in flight at once. One fetch runs at a time, and it allocates nothing per row.
  *
  * There are two caches. One holds parts, because a caller that wants a row may want its neighbours next. The other
  * holds single rows, because an old row that is wanted again is usually the only one wanted in its part: 128 bytes then
@@ -10,7 +10,7 @@
 
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
-import { copyWords } from "../../core/copy-words.ts";
+import { copyMany, copyWords } from "../../core/copy-words.ts";
 import { groupRows } from "../../native/row-differences.ts";
 import { unpackRow } from "../../native/row-kernels.ts";
 import { blockHeaderWords, byDifferences, partWords } from "../format.ts";
@@ -35,6 +35,21 @@ const tablesMax = 16;
 /** The key of a row in the row cache. */
 function rowKey(table: AppendTable, row: number): number {
   return row * tablesMax + table.id;
+}
+
+/** How many of the wanted rows, from number `index` on, follow each other in one sheet. */
+function runInSheet(
+  table: AppendTable,
+  rows: ArrayLike<number>,
+  index: number,
+  count: number,
+): number {
+  const row = rows[index]!;
+  const inSheet = table.rowsPerSheet - ((row - table.firstRow) % table.rowsPerSheet);
+  const runMax = Math.min(inSheet, count - index, table.count - row);
+  let run = 1;
+  while (run < runMax && rows[index + run] === row + run) run += 1;
+  return run;
 }
 
 export class RowFetcher implements PartSource {
@@ -91,7 +106,9 @@ export class RowFetcher implements PartSource {
       assert(row < table.count, "the row exists");
       const inMemory = table.locate(row);
       if (inMemory >= 0) {
-        copyWords(target, index * rowWords, table.foundWords, inMemory, rowWords);
+        const run = isScan ? runInSheet(table, rows, index, count) : 1;
+        copyMany(target, index * rowWords, table.foundWords, inMemory, run * rowWords);
+        index += run - 1;
         continue;
       }
       if (this.single && this.copyCachedRow(table, row, target, index * rowWords)) continue;
@@ -107,6 +124,14 @@ export class RowFetcher implements PartSource {
     this.onDone = onDone;
     this.reader.run(this, this.onRead);
     return false;
+  }
+
+  /** Caches the rows from `first` on, which the current op has appended and will not undo. */
+  keepNewest(table: AppendTable, first: number): void {
+    assert(table.rowWords === cachedRowWords, "the cache has rows of one size");
+    assert(first >= table.opFirstRow, "the rows are in memory");
+    for (let row = first; row < table.count; row += 1)
+      this.rowCache.add(rowKey(table, row), table.foundWords, table.locate(row));
   }
 
   /** Reads both cache lines of each row that is in memory. Unlike a copy, this loop lets many cache misses overlap. */
@@ -199,7 +224,7 @@ export class RowFetcher implements PartSource {
     if (slot < 0) return false;
     const here = Math.min(words, partWords - partAt);
     const from = this.cache.wordAt(slot) + partAt;
-    copyWords(target, targetAt, this.cache.piece(slot).words, from, here);
+    copyMany(target, targetAt, this.cache.piece(slot).words, from, here);
     // Packed rows, and those of some tables, reach into the next part.
     if (here === words) return true;
     return this.copyCached(address, at + here, target, targetAt + here, words - here);

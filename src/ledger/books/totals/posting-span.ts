@@ -30,6 +30,7 @@ export class PostingSpan {
   readonly change = new Uint32Array(4);
   /** After `loadIncoming`: one posting of each account that needs a look. */
   readonly looks = new Int32Array(spanPostingsMax);
+  private readonly groupNumbers = new Uint32Array(spanPostingsMax);
   private readonly seen = new Places(spanPostingsMax);
   private first = 0;
 
@@ -43,9 +44,17 @@ export class PostingSpan {
     const { members } = this.groups;
     this.first = first;
     yield* disk.fetchRun(disk.books.postings, first, count, this.words);
-    if (members.complete) return;
-    for (let index = 0; index < count; index += 1) members.want(this.account(index));
-    yield* disk.bring();
+    if (!members.complete) {
+      for (let index = 0; index < count; index += 1) members.want(this.account(index));
+      yield* disk.bring();
+    }
+    this.findGroups(count);
+  }
+
+  /** A short loop of its own lets the cache misses overlap. */
+  private findGroups(count: number): void {
+    for (let index = 0; index < count; index += 1)
+      this.groupNumbers[index] = this.groups.numberOf(this.account(index));
   }
 
   account(index: number): number {
@@ -53,7 +62,7 @@ export class PostingSpan {
   }
 
   group(index: number): number {
-    return this.groups.numberOf(this.account(index));
+    return this.groupNumbers[index]!;
   }
 
   posts(index: number): boolean {
