@@ -77,33 +77,6 @@ export class EntryItem implements Item, SentEntry {
 const isReady = ({ flags, guards, oddNames }: EncodedEntry): boolean =>
   (flags & EntryFlag.copied) !== 0 || guards.length + oddNames.length === 0;
 
-function encode(
-  channel: Channel,
-  key: string,
-  entry: NewEntry,
-  booked: readonly Line[] | undefined,
-): EncodedEntry | Promise<EncodedEntry> {
-  try {
-    const encoded = channel.chart && encodeEntry(key, entry, channel.chart, booked);
-    if (encoded !== null && isReady(encoded)) return encoded;
-  } catch (error) {
-    if (!hasCode(error, "unknown_currency")) throw error;
-  }
-  return encodeLater(channel, key, copyOfEntry(entry), booked);
-}
-
-function encodeLater(
-  channel: Channel,
-  key: string,
-  copy: NewEntry,
-  booked: readonly Line[] | undefined,
-): Promise<EncodedEntry> {
-  return channel.inOneHistory(async () => {
-    const encoded = await channel.withChart((chart) => encodeEntry(key, copy, chart, booked));
-    return isReady(encoded) ? encoded : checkEntry(channel, copy, encoded);
-  });
-}
-
 /** Subclasses turn the result into what their caller gets. */
 export abstract class EntryCall extends Call {
   /** Undefined until it enters the lane. */
@@ -121,7 +94,7 @@ export abstract class EntryCall extends Call {
   /** Every error goes to `fail`. See `post` for the arguments. */
   begin(key: string, entry: NewEntry, dryRun = false, booked?: readonly Line[], by?: string): void {
     try {
-      const ready = encode(this.channel, key, entry, booked);
+      const ready = this.encode(key, entry, booked);
       this.data = entry.data;
       const turn = this.channel.inTurn(ready);
       if (turn instanceof Promise) void this.enterLater(turn, dryRun, by);
@@ -130,6 +103,38 @@ export abstract class EntryCall extends Call {
       this.fail(error);
     }
   }
+
+  private encode(
+    key: string,
+    entry: NewEntry,
+    booked: readonly Line[] | undefined,
+  ): EncodedEntry | Promise<EncodedEntry> {
+    const { chart } = this.channel;
+    try {
+      const encoded = chart && encodeEntry(key, entry, chart, booked);
+      if (encoded !== null && isReady(encoded)) return encoded;
+    } catch (error) {
+      if (!hasCode(error, "unknown_currency")) throw error;
+    }
+    return this.encodeLater(key, copyOfEntry(entry), booked);
+  }
+
+  private encodeLater(
+    key: string,
+    copy: NewEntry,
+    booked: readonly Line[] | undefined,
+  ): Promise<EncodedEntry> {
+    const { channel } = this;
+    return channel.inOneHistory(async () => {
+      const encoded = await channel.withChart((chart) => encodeEntry(key, copy, chart, booked));
+      if (isReady(encoded)) return encoded;
+      await this.beforeChecks?.();
+      return checkEntry(channel, copy, encoded);
+    });
+  }
+
+  /** What the reads of guards.ts wait for. */
+  protected beforeChecks?(): Promise<void>;
 
   private async enterLater(
     turn: Promise<EncodedEntry>,

@@ -14,6 +14,7 @@ import type { Channel } from "./channel.ts";
 import { EntryCall, type EntryItem } from "./entry-call.ts";
 import { checkFields, elementsOf, malformed } from "./input.ts";
 import { type Result, type Series, withOutcome } from "./lane.ts";
+import { ListOrder } from "./list-order.ts";
 import type { KeyedEntry, PostRefusal, PostResult } from "./types.ts";
 
 /** All entries are encoded at the call, which blocks the event loop for some tens of milliseconds at this limit. */
@@ -32,6 +33,8 @@ class Batch implements Series {
 
   constructor(
     private open: number,
+    /** Null if no entry has a guard. */
+    private readonly order: ListOrder | null,
     private readonly resolve: (results: PostResult[]) => void,
     private readonly reject: (error: unknown) => void,
   ) {
@@ -41,19 +44,20 @@ class Batch implements Series {
   answer(index: number, result: PostResult): void {
     this.results[index] = result;
     if (result.status === "booked") this.mayHaveBooked = true;
-    this.endOne();
+    this.endOne(index);
   }
 
-  fail(error: unknown): void {
+  fail(index: number, error: unknown): void {
     if (isRequestError(error) && error.outcome === "unknown") this.mayHaveBooked = true;
     if (this.stoppedBy === null) {
       this.cause = error;
       this.stoppedBy = new Error("another entry of the call has failed");
     }
-    this.endOne();
+    this.endOne(index);
   }
 
-  private endOne(): void {
+  private endOne(index: number): void {
+    this.order?.end(index);
     this.open -= 1;
     if (this.open > 0) return;
     if (this.stoppedBy === null) this.resolve(this.results);
@@ -67,8 +71,14 @@ class BatchCall extends EntryCall {
     private readonly batch: Batch,
     private readonly index: number,
     private readonly key: string,
+    private readonly earlierEnded: Promise<void> | null,
   ) {
     super(channel, batch);
+  }
+
+  protected override async beforeChecks(): Promise<void> {
+    await this.earlierEnded;
+    if (this.batch.stoppedBy !== null) throw this.batch.stoppedBy;
   }
 
   answer(result: Result): void {
@@ -92,7 +102,7 @@ class BatchCall extends EntryCall {
 
   fail(error: unknown): void {
     const refusal = this.ownRefusal(error);
-    if (refusal === null) this.batch.fail(error);
+    if (refusal === null) this.batch.fail(this.index, error);
     else this.batch.answer(this.index, { key: this.key, status: "refused", ...refusal });
   }
 
@@ -128,8 +138,10 @@ export function postMany(channel: Channel, entries: readonly KeyedEntry[]): Prom
       return { key, entry };
     });
     if (list.length === 0) resolve([]);
-    const batch = new Batch(list.length, resolve, reject);
+    const order = list.some(({ entry }) => entry?.expect !== undefined) ? new ListOrder() : null;
+    const waits = order && list.map(({ entry }) => order.add(entry));
+    const batch = new Batch(list.length, order, resolve, reject);
     for (const [index, { key, entry }] of list.entries())
-      new BatchCall(channel, batch, index, key).begin(key, entry);
+      new BatchCall(channel, batch, index, key, waits?.[index] ?? null).begin(key, entry);
   });
 }

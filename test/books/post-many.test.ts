@@ -57,6 +57,42 @@ test("entries keep their order across requests and reads, and are read at the ca
   expect(booked).toEqual(["top-up", "first", ...keys, "last"]);
 });
 
+test("a guard sees the accounts that earlier entries of its list open", async () => {
+  const { books } = await openShop();
+  const { version } = await books.balance(ada, "USD");
+  const guarded = (account: string, guard: object): NewEntry => ({
+    lines: [line("bank", account, 1)],
+    expect: [{ account, ...guard }],
+  });
+  const max = "150.00 USD";
+  const entries = [
+    { lines: [line("bank", `${ada}:bonus`, 400)] },
+    { lines: [line("bank", `${ada}:typo`, "1,00 USD")] },
+    null as never,
+    guarded(ada, { version }),
+    guarded(ada, { max }),
+    guarded(ada, { max, exact: true }),
+    // A refused entry opens nothing.
+    { lines: [line(ada, `${bob}:bonus`, 999)] },
+    guarded(bob, { max }),
+    { lines: [line("bank", "wallets:zoe\u0308:bonus", 400)] },
+    guarded("wallets:zo\u00eb", { max }),
+  ];
+  const results = await books.postMany(entries.map((entry, index) => ({ key: `${index}`, entry })));
+  expect(results.map((result) => ("code" in result ? result.code : result.status))).toEqual([
+    "booked",
+    "malformed",
+    "malformed",
+    "version_changed",
+    "accounts_below",
+    "booked",
+    "below_minimum",
+    "booked",
+    "booked",
+    "accounts_below",
+  ]);
+});
+
 test("a list that is too long or has a misshapen element books nothing", async () => {
   const { books } = await openShop();
   expect(await codeOf(books.postMany(deposits(10_001)))).toBe("too_large");
