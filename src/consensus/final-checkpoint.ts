@@ -7,15 +7,19 @@
  * These are ordinary ops and an ordinary checkpoint. The owner may stop the replica at any point, and a crash leaves
  * what it leaves under any other load. Every release can replay the pulses.
  *
+ * From level 5, the pulses also put the newest rows of books into complete runs (storage/runs/index-group.ts). That takes
+ * a few bars, so the target may be the checkpoint after the next.
+ *
  * A start refills the backup spool only with the ops that it replays. So a backup that follows the log must have all
  * requests before the first pulse, and all pulses before the checkpoint becomes durable.
  *
  * Invariants:
- * - It logs fewer pulses than an interval has ops, and none if the replay would be short anyway.
+ * - It logs fewer pulses than an interval and those bars have ops, and none if the start would be short anyway.
  * - It never waits by itself: the owner calls `advance` and limits the time.
  */
 import { assert } from "../core/assert.ts";
 import { isOfBooks, isRead } from "../protocol/operations.ts";
+import { coveringBars } from "../storage/runs/index-group.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { prepareHeader } from "../wire/header.ts";
 import type { ReplicaParts } from "./open-replica.ts";
@@ -27,20 +31,26 @@ const replayBytesMinDefault = 16 * 1024 * 1024;
  * 25 times as long, and far longer before its code is compiled.
  */
 const bookByteWeight = 128;
+/** The same for a cell of books that a start indexes again, with the other rows of its entry. */
+const cellWeight = 4096;
 
-type Parts = Pick<ReplicaParts, "checkpointer" | "journal" | "replica" | "superblock">;
+type Parts = Pick<ReplicaParts, "checkpointer" | "journal" | "replica" | "storage" | "superblock">;
 
 /** The op of the checkpoint that is worth finishing before a stop, or null. A frozen one needs no pulses. */
 export function finalCheckpointOp(
   parts: Parts,
   replayBytesMin = replayBytesMinDefault,
 ): number | null {
-  const { checkpointer, replica, superblock } = parts;
+  const { checkpointer, replica, storage, superblock } = parts;
   if (replica.replicaCount > 1 || !replica.isNormalPrimary) return null;
+  const { checkpointInterval: interval, barOps } = superblock.formatOptions;
+  const checkpointFrom = (op: number): number => Math.ceil(op / interval) * interval;
+  const cells = storage.settings.level.padsIndexes ? storage.books.uncoveredCells : 0;
+  if (cells * cellWeight >= replayBytesMin)
+    return checkpointFrom(replica.op + coveringBars * barOps);
   if (replayBytesAbove(parts, checkpointer.durableOp) < replayBytesMin) return null;
   if (replayBytesAbove(parts, checkpointer.frozenOp) < replayBytesMin) return checkpointer.frozenOp;
-  const interval = superblock.formatOptions.checkpointInterval;
-  return Math.ceil(replica.op / interval) * interval;
+  return checkpointFrom(replica.op);
 }
 
 /** The work of a replay, in bytes of plain transfers. It skips queries. */
@@ -80,9 +90,12 @@ export class FinalCheckpoint {
    * @param copiedOp - Every backup that follows the log has the ops up to this one. Infinity without a backup.
    */
   advance(copiedOp: number): void {
-    const { checkpointer, replica } = this.parts;
+    const { checkpointer, replica, superblock } = this.parts;
+    const { checkpointInterval } = superblock.formatOptions;
     if (!replica.isNormalPrimary || copiedOp < this.headOp) return;
     while (replica.op < this.op) {
+      // Further pulses would make a checkpoint on the way durable.
+      if (replica.op % checkpointInterval === 0 && copiedOp < replica.op) return;
       if (!replica.primary.pad()) return;
     }
     if (checkpointer.frozenOp === this.op && copiedOp >= this.op) checkpointer.hurry();

@@ -49,6 +49,8 @@ export interface FormatLevel {
   readonly keepsTotals: boolean;
   /** A copy is unfinished from its first account on, and not only from its first transfer. */
   readonly marksCopiedAccounts: boolean;
+  /** A pulse that has nothing else to do moves the indexes towards covering all rows of books. */
+  readonly padsIndexes: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -74,6 +76,7 @@ const level1: FormatLevel = Object.freeze({
   extendsEntries: false,
   keepsTotals: false,
   marksCopiedAccounts: false,
+  padsIndexes: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -99,6 +102,7 @@ const level2: FormatLevel = Object.freeze({
   extendsEntries: false,
   keepsTotals: false,
   marksCopiedAccounts: false,
+  padsIndexes: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -128,6 +132,7 @@ const level5: FormatLevel = Object.freeze({
   extendsEntries: true,
   keepsTotals: true,
   marksCopiedAccounts: true,
+  padsIndexes: true,
 });
 
 /** The levels that this release can run, lowest first. */

@@ -388,6 +388,7 @@ export class StateMachine {
     this.reply.begin(request);
     switch (this.action) {
       case Action.pulse:
+        if (this.padsIndexesAt(timestampLow, timestampHigh)) this.store.books?.padIndexes();
         this.expiry.gather(request.timestamp);
         break;
       case Action.createAccounts:
@@ -413,6 +414,12 @@ export class StateMachine {
         break;
     }
     return this.run();
+  }
+
+  /** A pulse that nothing is due for fills the log before a stop. Other pulses would cause many small runs. */
+  private padsIndexesAt(timeLow: number, timeHigh: number): boolean {
+    const { padsIndexes } = this.store.settings.level;
+    return padsIndexes && !this.pulseDue(timeLow, timeHigh) && !this.hasBacklog;
   }
 
   private beginWork(): void {

@@ -269,6 +269,8 @@ export interface BookStore {
   readonly sums: AppendTable;
   /** Caches the cells or sums from `first` on, which this op has appended. Only speed depends on it. */
   keepNewest(table: AppendTable, first: number): void;
+  /** The current op is idle, so the indexes may use it to cover the newest rows. Only if the level `padsIndexes`. */
+  padIndexes(): void;
 }
 
 /**

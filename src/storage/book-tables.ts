@@ -74,6 +74,14 @@ export class BookTables {
     this.rows.keepNewest(table, first);
   }
 
+  padIndexes(): void {
+    this.group.pad();
+  }
+
+  get uncoveredCells(): number {
+    return this.group.uncoveredCells;
+  }
+
   get postingsCovered(): number {
     return this.group.covered.postings;
   }

@@ -1,5 +1,6 @@
 /** The maintained totals of groups. The rig has the reference model judge every answer, whether sums or accounts. */
 import { expect, test } from "vitest";
+import { defaultReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import { hasSums } from "../reference/books/reads.ts";
 import {
   BookOperation,
@@ -10,6 +11,7 @@ import {
   Kind,
   type Line,
   type Query,
+  rowsMax,
   second,
 } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
@@ -211,6 +213,11 @@ test("a book with more groups than the limit is scanned", () => {
   for (let key = 0; key < 8; key += 1) open(key);
   catchUp(rig);
   expect(isSummed(rig, { name: "wallets" })).toBe(true);
+  // Choosing among so many groups counts as work, so one request cannot ask for it without end.
+  const content = encodeQuery({ ...blankQuery, tags: ["sums:1"], name: "wallets" });
+  const queries = times(200, () => ({ kind: Kind.listTotals, content }));
+  const answered = decodeResults(rig.read(read, rig.bodyOf(queries)))!.length;
+  expect(answered).toBeLessThanOrEqual(1 + (rowsMax * defaultReadBudgets.workPerRow) / 16_000);
   open(8);
   book(rig, "last", [payment("wallets")]);
   catchUp(rig);

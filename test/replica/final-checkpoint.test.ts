@@ -4,8 +4,14 @@ import { finalCheckpointOp } from "../../src/consensus/final-checkpoint.ts";
 import { healthOf } from "../../src/consensus/health.ts";
 import { pageSize } from "../../src/core/limits.ts";
 import { WindDown, type WindDownOptions, windDownMs } from "../../src/server/wind-down.ts";
-import { entryItem, one, times } from "../books/items.ts";
-import { BookOperation, encodeBookRequest, rowsMax } from "../reference/books/wire.ts";
+import { chartItem, entryItem, one, times } from "../books/items.ts";
+import {
+  BookOperation,
+  dayAt,
+  encodeBookRequest,
+  type Item,
+  rowsMax,
+} from "../reference/books/wire.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
@@ -137,6 +143,45 @@ test("entries count by their work, so a far shorter log of them gets a checkpoin
   expect(finalCheckpointOp(harness.parts)).toBe(null);
   post(1500);
   expect(finalCheckpointOp(harness.parts)).toBe(interval);
+});
+
+test("pulses cover the newest entries, and wait for a backup at a checkpoint on their way", () => {
+  const served = new Served();
+  const { harness, client, time } = served;
+  const send = (operation: number, items: Item[]) => {
+    const head = { rows: rowsMax, chartVersion: 1, today: dayAt(time.now), book: "main" };
+    served.ask(client.request(operation, encodeBookRequest({ ...head, poster: "", items })));
+  };
+  send(BookOperation.change, [chartItem()]);
+  while (harness.replica.op < interval - 2) served.ask(served.request(1));
+  send(
+    BookOperation.post,
+    times(5, (key) => entryItem(`${key}`, [one])),
+  );
+  expect(harness.parts.storage.books.uncoveredCells).toBeGreaterThan(5);
+  let copied = harness.replica.op;
+  const windDown = begin(harness, { copiedOp: () => copied })!;
+  expect(turns(harness, windDown)).toBe(false);
+  expect([harness.replica.op, harness.parts.superblock.checkpointOp]).toEqual([interval, 0]);
+  copied = 2 * interval;
+  expect(turns(harness, windDown)).toBe(true);
+  harness.stop();
+
+  expect(served.open().notes).toEqual([]);
+  expect(served.harness.parts.storage.books.uncoveredCells).toBe(0);
+  expect(begin(served.harness)).toBe(null);
+});
+
+test("pulses for the totals of groups wait while a lagging follower holds the primary back", () => {
+  const { replica, stateMachine } = new Served().harness.parts;
+  const { primary, op } = replica;
+  Object.defineProperty(stateMachine, "hasBacklog", { value: true });
+  primary["ticksHeld"] = 1;
+  primary.pulseIfDue();
+  expect(replica.op).toBe(op);
+  primary["ticksHeld"] = 0;
+  primary.pulseIfDue();
+  expect(replica.op).toBe(op + 1);
 });
 
 test("the disk needs room for merges and for changed pages, besides the spare", () => {

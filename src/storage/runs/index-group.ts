@@ -7,6 +7,9 @@
  * 3. Merges that wrote their last block end; others begin where a level has four complete runs.
  * 4. At the end of a bar with enough rows since the last cut, there is a cut.
  *
+ * An idle op can count as rows that do not exist: *padding*. A few bars of it put all rows into complete runs, so that a
+ * start has none to index again. Cuts and merges keep their usual pace and deadlines.
+ *
  * Work that is due at the end of an op completes then, however long the op waits for reads and memory. So runs, merges
  * and addresses are a function of the ops alone.
  */
@@ -43,6 +46,11 @@ import { SortedIndex } from "./sorted-index.ts";
 /** Ops for which blocks are built ahead. With one, more ops wait where processors are busy. */
 const opsAhead = 2;
 
+/** Fewer cells than `cutRows` divided by this get no padding. It is part of the format. */
+const paddedShare = 128;
+/** Bars of padding that cover all rows: one until a cut is due, one until that bar ends, and one to write the runs. */
+export const coveringBars = 3;
+
 /** A table whose rows are counted. */
 interface Counted {
   readonly count: number;
@@ -60,6 +68,9 @@ export class IndexGroup {
   cut: CutPosition;
   /** The op at whose end that cut was made. */
   cutOp = 0;
+  /** All padding so far, and that before the last cut. Rows. */
+  padding = 0;
+  paddingAtCut = 0;
   /** Called when something that `endOp` may wait for is there. */
   onProgress: () => void = () => {};
 
@@ -101,11 +112,11 @@ export class IndexGroup {
     );
   }
 
-  /** The rows of all indexed tables. This count and the ops set the pace of all work. */
+  /** The rows of all indexed tables, and the padding. This count and the ops set the pace of all work. */
   get rows(): number {
     const { transfers, usedUpIds, accounts, cells, postings, bookAccounts } = this.tables;
     const ofBooks = cells.count + postings.count + bookAccounts.count;
-    return transfers.count + usedUpIds.count + accounts.count + ofBooks;
+    return transfers.count + usedUpIds.count + accounts.count + ofBooks + this.padding;
   }
 
   /** Changes when an entry is added or an op ends. Cursors must then be reopened. */
@@ -115,7 +126,18 @@ export class IndexGroup {
 
   /** `rows` when the last cut was made. */
   get rowsAtCut(): number {
-    return rowsBefore(this.cut);
+    return rowsBefore(this.cut) + this.paddingAtCut;
+  }
+
+  /** The cells of books that a start would index again. */
+  get uncoveredCells(): number {
+    return this.tables.cells.count - this.covered.cells;
+  }
+
+  /** Lets the current op count as its share of a cut's rows, if that is worth a small run in each index. */
+  pad(): void {
+    const { barOps, cutRows } = this.options;
+    if (this.uncoveredCells * paddedShare >= cutRows) this.padding += Math.ceil(cutRows / barOps);
   }
 
   /** All runs of all indexes, those under construction included, in a fixed order. */
@@ -295,14 +317,19 @@ export class IndexGroup {
       this.completeMerges(this.indexes[id]!);
       this.beginMerges(this.indexes[id]!);
     }
-    const { barOps, cutRows } = this.options;
-    if (this.op % barOps === 0 && this.rows - this.rowsAtCut >= cutRows) {
+    if (this.isCutDue) {
       for (const tasks of this.segmentTasks) if (!tasks.settle()) return false;
       this.cutAll();
     }
     for (const tasks of this.segmentTasks) tasks.tidy();
     this.buildAhead();
     return true;
+  }
+
+  private get isCutDue(): boolean {
+    const { barOps, cutRows } = this.options;
+    const rows = this.rows - this.rowsAtCut;
+    return this.op % barOps === 0 && rows >= cutRows && rows > this.padding - this.paddingAtCut;
   }
 
   private writeSealed(): boolean {
@@ -377,6 +404,7 @@ export class IndexGroup {
     for (const index of this.indexes) index.cut(this.cut, end, this.takeAhead);
     this.cut = end;
     this.cutOp = this.op;
+    this.paddingAtCut = this.padding;
   }
 }
 

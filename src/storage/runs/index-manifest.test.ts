@@ -118,11 +118,12 @@ function decode(words: Uint32Array, rowsNow = rows, level = levelLatest): Decode
 }
 
 test.each(formatLevels)("what is encoded is decoded, at level $number", (level) => {
-  const state = example();
+  const state = Object.assign(example(), { padding: 9, paddingAtCut: 4 });
   const words = encode(state, level);
   const { state: read, end, entries } = decode(words, rows, level);
   expect(end).toBe(words.length - 1);
   expect([read.cut, read.covered, read.cutOp]).toEqual([state.cut, state.covered, state.cutOp]);
+  expect([read.padding, read.paddingAtCut]).toEqual(level.padsIndexes ? [9, 4] : [0, 0]);
   expect(read.masksFrom).toBe(level.masksRows ? 17 : Number.POSITIVE_INFINITY);
   const written = state.indexes.flatMap(({ runs }) => runs);
   expect(entries.map(({ part }) => part)).toEqual(read.indexes.flatMap(({ runs }) => runs));
@@ -211,6 +212,11 @@ test.each<[string, (state: IndexesState) => void]>([
   [
     "a merge that would not end in time",
     ({ indexes }) => change(indexes[0]!, { order: { blocksBefore: 23, blocksTogether: 60 } }),
+  ],
+  ["more padding at the cut than in all", (state) => (state.paddingAtCut = 10)],
+  [
+    "more padding than its ops can have added",
+    (state) => (state.padding = opNow * constants.cutRows + 1),
   ],
   ["a cut at a later op", (state) => (state.cutOp = opNow + 1)],
   [

@@ -1,7 +1,7 @@
 /**
  * The manifest's section on sorted indexes.
  *
- *   constants, cuts, the first row with masks (if the level has them), number of indexes
+ *   constants, cuts, the first row with masks and the padding (if the level has them), number of indexes
  *   per index: numbers of runs and merges, the runs, the merges
  *
  * Decoding checks every number: the rows of runs are in order, merges refer to existing runs, and cursors lie within
@@ -39,7 +39,7 @@ import { runMetadataWords } from "./run-metadata.ts";
 /** Upper bound on the words of a run and of a merge that makes it, at any level. */
 const runWordsMax = 31 + refWords + 7 + 2 * levelRuns;
 /** The same for the group's own words, and for those of an index. */
-const groupWordsMax = 45;
+const groupWordsMax = 49;
 const indexWords = 2;
 
 const constantsDiffer =
@@ -67,6 +67,10 @@ export function encodeIndexes(words: ManifestWords, state: IndexesState): void {
   putCut(words, state.covered);
   words.put64(state.cutOp);
   if (words.level.masksRows) words.putRow(state.masksFrom);
+  if (words.level.padsIndexes) {
+    words.put64(state.padding);
+    words.put64(state.paddingAtCut);
+  }
   const count = indexCount(words.level);
   words.put(count);
   for (const index of state.indexes) {
@@ -147,6 +151,8 @@ export function decodeIndexes(
   state.covered = getCut(words);
   state.cutOp = words.get64();
   if (words.level.masksRows) state.masksFrom = words.getRow();
+  state.padding = words.level.padsIndexes ? words.get64() : 0;
+  state.paddingAtCut = words.level.padsIndexes ? words.get64() : 0;
   const indexes = words.get();
   if (words.overrun) return false;
   const { constants } = state;
@@ -160,6 +166,7 @@ export function decodeIndexes(
   if (!notBefore(state.cut, state.covered) || !notBefore(rows, state.cut)) return false;
   if (state.cutOp > op || (sameCut(state.cut, stored.origin) && state.cutOp > 0)) return false;
   if (words.level.masksRows && state.masksFrom > rows.transfers) return false;
+  if (state.paddingAtCut > state.padding || state.padding > op * stored.cutRows) return false;
   if (indexes !== indexCount(words.level)) return false;
   return state.indexes
     .slice(0, indexes)
@@ -196,7 +203,7 @@ function decodeIndex(
       cursors: Array.from({ length: 2 * levelRuns }, () => words.get()),
     }),
   );
-  return !words.overrun && mergesFit(index, op, rows);
+  return !words.overrun && mergesFit(index, op, rowsBefore(rows) + state.padding);
 }
 
 function decodeRun(words: ManifestWords, state: IndexesState, index: IndexPart): RunEntry | null {
@@ -251,14 +258,14 @@ function runsFollow(state: IndexesState, index: IndexPart): boolean {
 }
 
 /** Each merge has its inputs and its output; each output that is not of a cut has its merge. */
-function mergesFit(index: IndexPart, op: number, rows: CutPosition): boolean {
+function mergesFit(index: IndexPart, op: number, rows: number): boolean {
   let levelMin = 0;
   let outputs = index.unfinishedRun(0) === null ? 0 : 1;
   for (const merge of index.merges) {
     if (merge.level < levelMin) return false;
     levelMin = merge.level + 1;
     outputs += 1;
-    if (merge.rowsAtStart > rowsBefore(rows) || merge.opAtStart > op) return false;
+    if (merge.rowsAtStart > rows || merge.opAtStart > op) return false;
     const inputs = index.completeRuns(merge.level);
     const output = index.unfinishedRun(merge.level + 1);
     if (inputs.length < levelRuns || output === null) return false;

@@ -13,6 +13,8 @@ import type { SortedIndex } from "./sorted-index.ts";
 export function snapshotIndexes(group: IndexGroup, state: IndexesState): void {
   state.cut = group.cut;
   state.cutOp = group.cutOp;
+  state.padding = group.padding;
+  state.paddingAtCut = group.paddingAtCut;
   state.covered = group.covered;
   state.masksFrom = group.masksFrom;
   for (let id = 0; id < state.indexes.length; id += 1) {
@@ -51,6 +53,8 @@ function partOf(run: Run): RunPart {
 export function restoreIndexes(group: IndexGroup, state: IndexesState): void {
   group.cut = state.cut;
   group.cutOp = state.cutOp;
+  group.padding = state.padding;
+  group.paddingAtCut = state.paddingAtCut;
   group.covered = state.covered;
   group.masksFrom = state.masksFrom;
   for (let id = 0; id < state.indexes.length; id += 1) {

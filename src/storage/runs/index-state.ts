@@ -63,7 +63,7 @@ export class RunPart {
  */
 export interface MergePart {
   readonly level: number;
-  /** Rows and used-up ids when it began. */
+  /** `IndexGroup.rows` when it began. */
   readonly rowsAtStart: number;
   /** The op at whose end it began. */
   readonly opAtStart: number;
@@ -117,6 +117,9 @@ export class IndexesState {
   cut: CutPosition;
   /** The op at whose end that cut was made; 0 before the first cut. */
   cutOp = 0;
+  /** As in `IndexGroup`. */
+  padding = 0;
+  paddingAtCut = 0;
   /** Complete runs hold all rows before this position. The sealed generation, if any, begins here. */
   covered: CutPosition;
   /** As `IndexGroup.masksFrom`. */
