@@ -15,7 +15,6 @@ await books.define({
     "reinsurer:payable": { type: "liability" },
     "income:*": { type: "income" },
     "expenses:*": { type: "expense" },
-    retained: { type: "equity" },
     fund: { type: "asset" },
     "members:*": { type: "liability", min: "0" },
   },
@@ -81,13 +80,10 @@ for (const [date, amount, price] of [
 }
 console.log("the member has:", (await books.balance("members:M1", "FUND")).posted);
 
-// Lock first, so that the result is final. Carrying it to equity on the next day keeps the quarter's report intact.
+// Closing a period is only a lock. No entry carries the profit to equity: next year's balance sheet shows it as retained.
 await books.lock({ through: quarter.through });
-const { rows, netIncome } = await books.report("income", "CHF", quarter);
-const lines = rows.map(({ account, type, closing }) =>
-  type === "income" ? line(account, "retained", closing) : line("retained", account, closing),
-);
-await books.post("close-2024-Q1", { date: "2024-04-01", lines });
-console.log("net income:", netIncome, "- retained:", (await books.balance("retained", "CHF")).posted);
+const { netIncome } = await books.report("income", "CHF", quarter);
+const { retainedEarnings } = await books.report("balance-sheet", "CHF", { through: "2025-01-01" });
+console.log("net income:", netIncome, "- retained:", retainedEarnings);
 await cover("P1-too-late", "2024-03-20", "12.00 CHF", { "2024-03-31": 12 }).catch(showRefusal);
 await books.close();

@@ -11,7 +11,6 @@ import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
 import { lock, update } from "./change.ts";
 import { Channel, readSettings } from "./channel.ts";
-import type { Cursor } from "./cursor.ts";
 import { define } from "./define.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
@@ -27,12 +26,13 @@ import {
   type OpenSource,
   readPage,
   recordSource,
-  statementFields,
-  statementSource,
 } from "./lists.ts";
 import { post } from "./post.ts";
 import { postMany } from "./post-many.ts";
-import { report, reportFields } from "./report.ts";
+import { generalLedgerFields, generalLedgerSource } from "./reports/general-ledger.ts";
+import { type Question, questionOf } from "./reports/question.ts";
+import { report, streamReport } from "./reports/report.ts";
+import { statementFields, statementPage } from "./reports/statement.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
 
@@ -84,11 +84,16 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   const list = <T, Given>(
     given: Given,
     fields: readonly string[],
-    open: (copy: Given, cursor: Cursor | null) => ReturnType<OpenSource<T>>,
+    open: (copy: Given) => ReturnType<OpenSource<T>>,
   ): List<T> => {
     const copy = copyOf(given, fields);
-    return listOf((page) => call(() => readPage(channel, (cursor) => open(copy, cursor), page)));
+    return listOf((page) => call(() => readPage(channel, () => open(copy), page)));
   };
+  const ask = <T>(given: Parameters<Books["report"]>, work: (question: Question) => Promise<T>) =>
+    call(async () => {
+      const question = questionOf(...given);
+      return channel.inOneHistory(() => work(question));
+    });
   return {
     define: (chart, options) => call(() => define(channel, chart, options)),
     chart: () => call(() => chartOf(channel)),
@@ -104,12 +109,14 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
     balance: (account, currency, at) =>
       read(at, balanceFields, (copy) => balance(channel, account, currency, copy)),
-    statement: (account, currency, period) =>
-      list(period, statementFields, (copy, cursor) =>
-        statementSource(channel, cursor, account, currency, copy),
-      ),
-    report: (kind, currency, options) =>
-      read(options, reportFields, (copy) => report(channel, kind, currency, copy)),
+    statement(account, currency, options) {
+      const copy = copyOf(options, statementFields);
+      return listOf((page) => call(() => statementPage(channel, account, currency, copy, page)));
+    },
+    report: (...given) => ask(given, (question) => report(channel, question)),
+    streamReport: (...given) => ask(given, (question) => streamReport(channel, question, call)),
+    generalLedger: (filter) =>
+      list(filter, generalLedgerFields, (copy) => generalLedgerSource(channel, copy)),
     records: (at) => list(at, ["knownAt"], recordSource),
     events: (options) =>
       bookEvents(

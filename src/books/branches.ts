@@ -8,7 +8,7 @@ import type { AccountType } from "../protocol/books/format.ts";
 import { fixedPrefixOf, lineageOf } from "../protocol/books/rules.ts";
 import { isUnder } from "./input.ts";
 
-interface Branch {
+export interface Branch {
   readonly name: string;
   /** Without the names below it. */
   readonly exact: boolean;

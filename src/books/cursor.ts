@@ -22,6 +22,7 @@ export interface Cursor extends Position {
 export interface Origin {
   readonly book: string;
   readonly query: Query;
+  readonly variant?: string | undefined;
   readonly history: string;
 }
 
@@ -45,14 +46,26 @@ export function parseCursor(after: unknown): Cursor {
 const numbersOf = ({ knownAt, from, row, balance }: Cursor): string =>
   [knownAt, from, row, balance].join("_");
 
-const checkOf = (value: unknown): string =>
+export const checkOf = (value: unknown): string =>
   createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, checkSize);
 
 /** The query's `knownAt` is left out: the first page has fixed the moment, so later ones need not repeat it. */
-function queryCheck(cursor: Cursor, { book, query }: Origin): string {
+function queryCheck(cursor: Cursor, { book, query, variant }: Omit<Origin, "history">): string {
   const { kind, text, tags, currency, flags, from, through } = query;
-  return checkOf([numbersOf(cursor), book, kind, text, tags, currency, flags, from, through]);
+  const parts = [numbersOf(cursor), book, kind, text, tags, currency, flags, from, through];
+  return checkOf(variant === undefined ? parts : [...parts, variant]);
 }
+
+/** False for a cursor of 0.2.0, which does not say. */
+export function belongsTo(cursor: Cursor, origin: Omit<Origin, "history">): boolean {
+  return cursor.checks?.startsWith(queryCheck(cursor, origin)) ?? false;
+}
+
+export const otherList = (): Refused =>
+  new Refused(
+    "malformed",
+    "after belongs to another list; repeat the account, filter, period and order of the first page",
+  );
 
 export function cursorText(cursor: Cursor, origin: Origin): string {
   return `${numbersOf(cursor)}_${queryCheck(cursor, origin)}${checkOf(origin.history)}`;
@@ -65,11 +78,6 @@ export function checkCursor(cursor: Cursor, origin: Origin): void {
   const { checks } = cursor;
   const { knownAt = 0n } = origin.query;
   const isLater = knownAt !== 0n && cursor.knownAt > knownAt;
-  if (isLater || (checks !== undefined && !checks.startsWith(queryCheck(cursor, origin)))) {
-    throw new Refused(
-      "malformed",
-      "after belongs to another list; repeat the account, filter, period and order of the first page",
-    );
-  }
+  if (isLater || (checks !== undefined && !belongsTo(cursor, origin))) throw otherList();
   if (checks !== undefined && !checks.endsWith(checkOf(origin.history))) throw listChanged();
 }

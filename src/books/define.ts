@@ -46,7 +46,7 @@ export async function define(
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
-  checkFields("a chart", part, [...chartFields, "revision", "lockedThrough"]);
+  checkFields("a chart", part, [...chartFields, "fiscalYearStart", "revision", "lockedThrough"]);
   const { lockedThrough, ...given }: ChartPart = JSON.parse(
     canonicalJson("a chart", part, bookLimits.chartBytes),
   );
@@ -127,8 +127,14 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
   }
   refuseFault(notedChartFault(chart));
   new Zone(chart.zone); // The ledger cannot check it.
-  const { zone, currencies, accounts } = chart;
-  return { zone, currencies, accounts, ...(revision !== undefined && { revision }) };
+  const { zone, currencies, accounts, fiscalYearStart } = chart;
+  return {
+    zone,
+    currencies,
+    accounts,
+    ...(fiscalYearStart !== undefined && { fiscalYearStart }),
+    ...(revision !== undefined && { revision }),
+  };
 }
 
 function mergedRule(
@@ -159,6 +165,7 @@ function changesOf(before: Chart | undefined, after: Chart): ChartChange[] {
   };
   compare({ field: "revision" }, before?.revision, after.revision);
   compare({ field: "zone" }, before?.zone, after.zone);
+  compare({ field: "fiscalYearStart" }, before?.fiscalYearStart, after.fiscalYearStart);
   for (const [code, decimals] of Object.entries(after.currencies)) {
     if (!Object.hasOwn(before?.currencies ?? {}, code))
       compare({ field: "decimals", of: code }, null, decimals);

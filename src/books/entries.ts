@@ -42,11 +42,13 @@ export async function repeatsCopy(
   return retry.repeats(copy, 0);
 }
 
+type Stated = Pick<Entry, "state" | "followers">;
+
 /** The ledger calls an entry partly reversed even if its reversals took back nothing. Such an entry is still posted. */
-export async function correctStates(channel: Channel, entries: readonly Entry[]): Promise<void> {
+export async function correctStates(channel: Channel, entries: readonly Stated[]): Promise<void> {
   const takesBack = async (key: string): Promise<boolean> =>
     (await findEntry(channel, key))?.lines.some(({ amount }) => /^[0.]*[1-9]/.test(amount)) ?? true;
-  const correct = async (entry: Entry): Promise<void> => {
+  const correct = async (entry: Stated): Promise<void> => {
     const [first, ...others] = entry.followers;
     if (await takesBack(first!)) return;
     if (!(await Promise.all(others.map(takesBack))).includes(true)) entry.state = "posted";

@@ -1,29 +1,20 @@
-/** Lists of entries, names, records and statement rows. Each page is a call of its own: see cursor.ts. */
+/** Lists of entries, names and records. Each page is a call of its own: see cursor.ts. */
 
 import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
-import { checkReply } from "../protocol/books/content.ts";
 import { readEntry, recordAt, skipRecord } from "../protocol/books/decode.ts";
-import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
-import { accountTotals, type Position, type Query, statementRow } from "../protocol/books/items.ts";
+import { dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
+import type { Position, Query } from "../protocol/books/items.ts";
 import { accountNameAt, settingsAt } from "../protocol/books/records.ts";
 import type { Rules } from "../protocol/books/rules.ts";
-import { dayText, moneyText, tagsFrom } from "../protocol/books/texts.ts";
+import { tagsFrom } from "../protocol/books/texts.ts";
 import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
-import { textAt, type WordReader } from "../protocol/books/words.ts";
+import type { WordReader } from "../protocol/books/words.ts";
 import type { Channel, Page } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
 import { correctStates } from "./entries.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
-import {
-  checkBranch,
-  forEachAccount,
-  netAt,
-  periodFields,
-  periodOf,
-  ruleOf,
-  signOf,
-} from "./totals.ts";
+import { checkBranch, periodFields, periodOf } from "./totals.ts";
 import type {
   AccountFilter,
   EntryFilter,
@@ -32,11 +23,12 @@ import type {
   OrderedPeriod,
   PageOptions,
   Period,
-  StatementRow,
 } from "./types.ts";
 
-interface Source<T> {
+export interface Source<T> {
   readonly query: Query;
+  /** Tells apart the cursors of lists that share a query. */
+  readonly variant?: string | undefined;
   /** Reads one item. Null if the filter does not want it. */
   read(reader: WordReader, chart: KnownChart): T | null;
   /** The moment of the first page, if the source has read something already. */
@@ -60,8 +52,8 @@ export async function readPage<T>(
   const cursor = options.after === undefined ? null : parseCursor(options.after);
   return channel.inOneHistory(async () => {
     const source = await open(cursor);
-    const { query } = source;
-    const origin = { book: channel.book, query, history: await channel.historyName() };
+    const { query, variant } = source;
+    const origin = { book: channel.book, query, variant, history: await channel.historyName() };
     if (cursor !== null) checkCursor(cursor, origin);
     const items: T[] = [];
     let position: Partial<Position> = cursor ?? { knownAt: source.knownAt ?? query.knownAt ?? 0n };
@@ -103,13 +95,13 @@ export function listOf<T>(page: List<T>["page"]): List<T> {
   };
 }
 
-function isNewestFirst({ order = "oldest" }: OrderedPeriod): boolean {
+export function isNewestFirst({ order = "oldest" }: OrderedPeriod): boolean {
   if (order !== "oldest" && order !== "newest")
     throw malformed("order", '"oldest" or "newest"', order);
   return order === "newest";
 }
 
-function backwards({ from = 0, through = dayMax, flags = 0, ...query }: Query): Query {
+export function backwards({ from = 0, through = dayMax, flags = 0, ...query }: Query): Query {
   return {
     ...query,
     from: through,
@@ -125,7 +117,6 @@ function hasTags(tags: Tags | undefined, wanted: Tags): boolean {
 
 export const entryFilterFields = [...periodFields, "account", "tags", "state", "order"];
 export const accountFilterFields = ["under", "tags"];
-export const statementFields = [...periodFields, "order"];
 
 export async function entrySource(
   channel: Channel,
@@ -217,89 +208,4 @@ export async function recordSource(at: Period = {}): Promise<Source<BookRecord>>
     query: { kind: ItemKind.listRecords, ...periodOf(at), through: 0 },
     read: (reader, chart) => recordAt(reader.memory, skipListed(reader), chart),
   };
-}
-
-export async function statementSource(
-  channel: Channel,
-  cursor: Cursor | null,
-  account: string,
-  code: string,
-  period: OrderedPeriod = {},
-): Promise<Source<StatementRow>> {
-  checkFields("the period", period, statementFields);
-  const newest = isNewestFirst(period);
-  const text = nameOf("the account", account);
-  const currency = await channel.withChart((chart) => chart.currency(code));
-  const sign = signOf((await ruleOf(channel, text)).type);
-  const query = {
-    kind: ItemKind.listPostings,
-    ...periodOf(period),
-    text,
-    currency: currency.number,
-  };
-  // Debits less credits.
-  let net = sign * (cursor?.balance ?? 0n);
-  let knownAt: bigint | undefined;
-  if (cursor === null && (newest || query.from > 0)) {
-    const through = newest ? query.through : query.from - 1;
-    [net, knownAt] = await netThrough(channel, { ...query, through });
-  } else if (cursor !== null && cursor.checks === undefined) {
-    const row = Math.min(queryRowMax, cursor.row + (newest ? 1 : 0));
-    net = await netBefore(channel, query, { ...cursor, row });
-  }
-  let balance = sign * net;
-  return {
-    query: newest ? backwards(query) : query,
-    knownAt,
-    get balance() {
-      return balance;
-    },
-    read(reader) {
-      const { day, net, key, memo } = readPosting(reader);
-      const change = sign * net;
-      const after = newest ? balance : balance + change;
-      balance = newest ? after - change : after;
-      const row: StatementRow = {
-        key,
-        date: dayText(day),
-        change: moneyText(change, currency),
-        balance: moneyText(after, currency),
-      };
-      if (memo !== "") row.memo = memo;
-      return row;
-    },
-  };
-}
-
-/** Debits less credits of one account, and the moment at which they were read. */
-async function netThrough(channel: Channel, query: Query): Promise<[bigint, bigint]> {
-  let net = 0n;
-  const exact = { ...query, from: 0, flags: QueryFlag.exact };
-  const knownAt = await forEachAccount(channel, exact, (_name, _type, words, at) => {
-    net = netAt(words, at + accountTotals.through);
-  });
-  return [net, knownAt];
-}
-
-/** The same before a position of its statement: the total of that day, less its postings from there on. */
-async function netBefore(channel: Channel, query: Query, position: Position): Promise<bigint> {
-  const day = { ...query, knownAt: position.knownAt, through: position.from };
-  let [net] = await netThrough(channel, day);
-  for (let page = { next: position, more: true }; page.more; ) {
-    const rows = await channel.read({ ...day, ...page.next, limit: 1000 });
-    const reader = rows.items();
-    for (let index = 0; index < rows.count; index += 1) net -= readPosting(reader).net;
-    page = rows;
-  }
-  return net;
-}
-
-function readPosting(reader: WordReader): { day: number; net: bigint; key: string; memo: string } {
-  const { memory } = reader;
-  const at = reader.skip(statementRow.words);
-  const day = memory.words[at + statementRow.day]!;
-  const key = textAt(memory, reader.text(bookLimits.keyBytes));
-  const memo = textAt(memory, reader.text(bookLimits.memoBytes));
-  checkReply(reader.sound && day <= dayMax);
-  return { day, net: netAt(memory.words, at + statementRow.change), key, memo };
 }

@@ -15,7 +15,7 @@ import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals, type Query, TotalsFlag } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { textAt } from "../protocol/books/words.ts";
-import { branchesOf } from "./branches.ts";
+import type { Branch } from "./branches.ts";
 import { dayOf, momentOf } from "./calendar.ts";
 import type { Channel, Page } from "./channel.ts";
 import { isUnder } from "./input.ts";
@@ -41,6 +41,33 @@ export function netAt(words: Uint32Array, at: number): bigint {
   return unitsAt(words, at) - unitsAt(words, at + 4);
 }
 
+/** The totals of a period. */
+export interface Sum {
+  /** Debits less credits. */
+  opening: bigint;
+  debits: bigint;
+  credits: bigint;
+}
+
+/** Of the `accountTotals` at words[at]. */
+export function sumAt(words: Uint32Array, at: number): Sum {
+  const before = at + accountTotals.before;
+  const through = at + accountTotals.through;
+  return {
+    opening: netAt(words, before),
+    debits: unitsAt(words, through) - unitsAt(words, before),
+    credits: unitsAt(words, through + 4) - unitsAt(words, before + 4),
+  };
+}
+
+export const zeroSum = (): Sum => ({ opening: 0n, debits: 0n, credits: 0n });
+
+export function addSum(to: Sum, { opening, debits, credits }: Sum): void {
+  to.opening += opening;
+  to.debits += debits;
+  to.credits += credits;
+}
+
 export function signOf(type: AccountType): bigint {
   return growsByDebit(accountTypes.indexOf(type) + 1) ? 1n : -1n;
 }
@@ -50,7 +77,7 @@ export type Visit = (name: string, type: AccountType, words: Uint32Array, at: nu
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(
-  channel: Channel,
+  channel: Pick<Channel, "read">,
   given: Omit<Query, "kind">,
   visit: Visit,
   isEnough?: () => boolean,
@@ -69,42 +96,35 @@ export async function forEachAccount(
   return moment;
 }
 
-/** Reads only the branches in which the chart has these types. It may visit accounts of other types too. */
-export async function forEachOfTypes(
-  channel: Channel,
-  types: readonly AccountType[],
+/** @param snapshot - Gives all reads one moment. */
+export async function forEachIn(
+  snapshot: Pick<Channel, "read">,
+  branches: readonly Branch[],
   query: Omit<Query, "kind">,
   visit: Visit,
-): Promise<bigint> {
-  // No account has the empty name. This read fixes the moment, and brings a chart that has every rule up to it.
-  const knownAt = await forEachAccount(
-    channel,
-    { ...query, text: "", flags: QueryFlag.exact },
-    visit,
-  );
-  const branches = branchesOf(channel.chart!.rules.chart, types, query.text ?? "");
+  isEnough?: () => boolean,
+): Promise<void> {
   await Promise.all(
-    branches.map(({ name, exact }) =>
-      forEachAccount(
-        channel,
-        { ...query, knownAt, text: name, flags: exact ? QueryFlag.exact : 0 },
-        visit,
-      ),
-    ),
+    branches.map(({ name, exact }) => {
+      const flags = exact ? QueryFlag.exact : 0;
+      return forEachAccount(snapshot, { ...query, text: name, flags }, visit, isEnough);
+    }),
   );
-  return knownAt;
 }
 
 /**
  * The present is the time of the newest record. Databases keep microseconds, and cutting that time would drop the record.
  * So it is rounded up, if the reply shows that no later record can fall in between. Those of 0.2.0 may not.
  */
-function momentOfFirst({ next: { knownAt }, reply }: Page, asked: bigint | undefined): bigint {
+export function momentOfFirst(
+  { next: { knownAt }, reply }: Page,
+  asked: bigint | undefined,
+): bigint {
   const rounded = ((knownAt + 999n) / 1000n) * 1000n;
   return knownAt !== asked && rounded <= (reply?.time ?? 0n) ? rounded : knownAt;
 }
 
-function visitPage(page: Page, under: string, visit: Visit): void {
+export function visitPage(page: Page, under: string, visit: Visit): void {
   const reader = page.items();
   const { words } = reader.memory;
   for (let index = 0; index < page.count; index += 1) {

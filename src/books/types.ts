@@ -9,28 +9,29 @@ import type {
   Day,
   Entry,
   Moment,
-  Money,
   NewEntry,
   Posted,
   Tags,
 } from "../protocol/books/values.ts";
+import type {
+  GeneralLedgerEntry,
+  GeneralLedgerFilter,
+  OrderedPeriod,
+  Period,
+  Report,
+  ReportKind,
+  ReportOptions,
+  ReportStream,
+  StatementOptions,
+  StatementPage,
+  StatementRow,
+} from "./report-types.ts";
 
-export interface Period {
-  /** Effective dates, both included. */
-  from?: Day | undefined;
-  through?: Day | undefined;
-  /** Ignores everything that was recorded later. */
-  knownAt?: Moment | undefined;
-}
+export * from "./report-types.ts";
 
 export interface BalanceOptions extends Omit<Period, "from"> {
   /** Only this account, without those below it. */
   exact?: boolean | undefined;
-}
-
-export interface OrderedPeriod extends Period {
-  /** Which end of the list comes first. Default `"oldest"`. */
-  order?: "oldest" | "newest" | undefined;
 }
 
 export interface EntryFilter extends OrderedPeriod {
@@ -55,6 +56,7 @@ export type LimitPart = string | Record<string, string | null> | null;
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
 export interface ChartPart {
   zone?: string | undefined;
+  fiscalYearStart?: string | undefined;
   currencies?: Record<string, number> | undefined;
   /** A new name or pattern needs its `type`. */
   accounts?:
@@ -70,7 +72,7 @@ export interface ChartPart {
 }
 
 export interface ChartChange {
-  field: "revision" | "zone" | "decimals" | "type" | "min" | "max";
+  field: "revision" | "zone" | "fiscalYearStart" | "decimals" | "type" | "min" | "max";
   /** The currency, name or pattern. */
   of?: string;
   /** `null`: none. */
@@ -116,46 +118,6 @@ export interface PostRefusal {
 
 /** `"replayed"`: the key had this entry already, and nothing was booked now. */
 export type PostResult = { key: string; status: "booked" | "replayed" } | PostRefusal;
-
-export interface StatementRow {
-  key: string;
-  date: Day;
-  memo?: string;
-  change: Money;
-  balance: Money;
-}
-
-export type ReportKind = "trial-balance" | "balance-sheet" | "income";
-
-export interface ReportOptions extends Period {
-  under?: string | undefined;
-  /** Sums all names with the same first so many parts. */
-  depth?: number | undefined;
-}
-
-/** `opening` is the balance before the period, and `closing` the one at its end. */
-export interface Row {
-  account: string;
-  type: AccountType;
-  opening: Money;
-  debits: Money;
-  credits: Money;
-  closing: Money;
-}
-
-export interface Report {
-  /**
-   * Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. Unless you chose it, it is a
-   * whole microsecond. A `Date` is too coarse for it.
-   */
-  knownAt: Moment;
-  /** By name. An account without a balance or a movement has no row. */
-  rows: Row[];
-  /** One row for each type that the report covers. */
-  totals: Omit<Row, "account">[];
-  /** Income less expenses: within the period, or for a balance sheet up to its end. */
-  netIncome: Money;
-}
 
 /** A record in the feed. `id` is the same at every delivery, and `cursor` continues behind it. */
 export type BookEvent = {
@@ -219,6 +181,10 @@ export interface Scan<T> extends List<T> {
   page(options?: PageOptions): Promise<ScanPage<T>>;
 }
 
+export interface Statement extends List<StatementRow> {
+  page(options?: PageOptions): Promise<StatementPage>;
+}
+
 export interface BooksOptions {
   /** Default `"main"`. */
   book?: string | undefined;
@@ -273,9 +239,13 @@ export interface Books {
    * whose capture or release was dated back to it.
    */
   balance(account: string, currency: string, at?: BalanceOptions): Promise<Balance>;
-  /** One row for each entry that posted to this very account, by date and then as recorded. */
-  statement(account: string, currency: string, period?: OrderedPeriod): List<StatementRow>;
+  /** One row for each entry that posted to the account or group, by date and then as recorded. */
+  statement(account: string, currency: string, options?: StatementOptions): Statement;
   report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
+  /** The same report in bounded memory, for any number of rows. */
+  streamReport(kind: ReportKind, currency: string, options?: ReportOptions): Promise<ReportStream>;
+  /** Every posting with its entry's audit trail, by date and then as recorded. */
+  generalLedger(filter?: GeneralLedgerFilter): List<GeneralLedgerEntry>;
   /** Everything that has changed the book, in order. */
   records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;
   /**

@@ -51,14 +51,17 @@ const stepItems = 100;
 export function listIn<T>(caller: Caller, book: string, open: (books: Books) => List<T>): List<T> {
   return listOf(async ({ after, limit = stepItems } = {}) => {
     const items: T[] = [];
+    // What the first step says besides its items, such as the summary of a statement.
+    let head: object | undefined;
     for (let bytes = 0; ; ) {
       const step = { after, limit: Math.min(stepItems, limit - items.length) };
       const page = await caller.read(book, (books) => open(books).page(step));
+      head ??= { ...page, next: undefined };
       items.push(...page.items);
       after = page.next;
-      if (after === undefined || items.length === limit) return { ...page, items };
+      if (after === undefined || items.length === limit) return { ...head, ...page, items };
       bytes += JSON.stringify(page.items).length;
-      if (bytes > limits.pageBytes) return { ...page, items };
+      if (bytes > limits.pageBytes) return { ...head, ...page, items };
     }
   });
 }

@@ -26,11 +26,10 @@ export const limits = {
   /** A request weighs one of these, plus its body. */
   callBytes: 8 * kib,
   listBytes: 256 * kib,
-  /** A larger answer weighs its size, up to this. Only reports, which have their own limit, are often larger. */
+  /** A larger answer weighs its size, up to this. */
   answerBytes: 8 * mib,
-  /** Reports in memory at once. A small one stops counting once it is computed. */
+  /** Reports in progress. Each holds up to 64 MiB of rows outside the heap. */
   reports: 3,
-  smallReportRows: 10_000,
   /** Streams of events. One token may have half. */
   streams: 128,
   /** Tokens that the cluster has not judged yet. A replica has room for 32 such connections. */

@@ -81,6 +81,7 @@ const greatest = "The greatest balance, counting what holds may add.";
 const bounds = { min: limit(least), max: limit(greatest) };
 
 const zone = text("It decides which day today is.", "Europe/Berlin");
+const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
 const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
 const accounts = mapOf(object({ type, ...bounds }, "Rule"), "By name, or by a pattern with `*`.");
 const lockedThrough = day("Entries up to this day are refused.");
@@ -113,6 +114,7 @@ export const ChartPart = object(
       mapOf(RulePart, "By name, or by a pattern with `*`. A new one needs its type."),
     ),
     revision: optional(revision),
+    fiscalYearStart,
     lockedThrough: optional(day("As it was read. It locks nothing.")),
   },
   "ChartPart",
@@ -123,6 +125,7 @@ export const Chart = object(
     currencies,
     accounts,
     revision: optional(revision),
+    fiscalYearStart,
     lockedThrough: optional(lockedThrough),
   },
   "Chart",
@@ -130,7 +133,7 @@ export const Chart = object(
 
 const ChartChange = object(
   {
-    field: oneOf(["revision", "zone", "decimals", "type", "min", "max"]),
+    field: oneOf(["revision", "zone", "fiscalYearStart", "decimals", "type", "min", "max"]),
     of: optional(text("The currency, name or pattern.")),
     from: Type.Unknown({ description: "`null`: none." }),
     to: Type.Unknown(),

@@ -73,9 +73,11 @@ test("prints balances, entries and reports", async () => {
   expect(await rowsOf("entries", "--held")).toEqual([
     `2024-03-01,cart,held,${ada},${bob},,30.00,USD,,30.00,,,`,
   ]);
-  expect(await rowsOf("trial-balance")).toContain(",total,,104.00,104.00,,USD");
-  expect(await rowsOf("balance-sheet", "--from=2024-02-01")).toContain(
-    `${ada},liability,100.00,4.00,0.00,96.00,USD`,
+  expect(await rowsOf("trial-balance")).toContainEqual(
+    expect.stringMatching(/^,total,,104.00,104.00,,USD,/),
+  );
+  expect(await rowsOf("balance-sheet", "--from=2024-02-01")).toContainEqual(
+    expect.stringContaining(`${ada},liability,100.00,4.00,0.00,96.00,USD,96.00,,2024-02-01,,`),
   );
   expect(await printed("income")).toMatch(/ net income +4\.00 {2}USD\n\nknown at \S+Z\n$/);
   expect(JSON.parse(await printed("entries", "--tag=order=8", "--json"))).toEqual([]);
@@ -110,8 +112,11 @@ test("text stays text, and figures stay numbers", async () => {
     "96.00",
     "USD",
     `'=1+1;'@x,"y"\n' -2\ufffd[2J\ufffd\ufffd`,
+    "100.00",
+    "",
+    fees,
   ]);
-  expect((await statement("table")).split(/[\p{Cc}\p{Cf}]/u)).toHaveLength(3);
+  expect((await statement("table")).split(/[\p{Cc}\p{Cf}]/u)).toHaveLength(5);
   const json = await printed("entries", "--tag=order=a=7", "--json");
   expect(json).toMatch(/^[ -~\n]+$/);
   expect(JSON.parse(json)).toMatchObject([{ key: "+order", memo }]);

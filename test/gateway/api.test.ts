@@ -206,10 +206,19 @@ test("settings, locks, lists, reports and CSV", async () => {
   expect(pages.flat()).toMatchObject(many(250, "=1+1").entries.reverse());
   const csv = api.with({ accept: "text/csv" });
   const rows = parse((await csv.get(`${book}/accounts/${ada}/statement?currency=USD`)).body);
-  expect(rows[250]!.slice(1)).toEqual(["k249", "100.00", "25000.00", "USD", "'=1+1"]);
+  expect(rows[250]!.slice(1)).toEqual([
+    "k249",
+    "100.00",
+    "25000.00",
+    "USD",
+    "'=1+1",
+    "24900.00",
+    "",
+    "bank",
+  ]);
   expect((await csv.get(`${book}/accounts/none/statement?currency=USD`)).status).toBe(404);
   const report = `${book}/reports/trial-balance?currency=USD`;
-  expect((await csv.get(report)).body).toContain("\n,total,,25000.00,25000.00,,USD\n");
+  expect((await csv.get(report)).body).toContain("\n,total,,25000.00,25000.00,,USD,");
   const reports = await Promise.all(Array.from({ length: 8 }, () => api.get(`${report}&limit=1`)));
   for (const { body } of reports)
     expect(body).toMatchObject({ rows: [{ account: "bank" }], omitted: 1 });

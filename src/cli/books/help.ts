@@ -18,7 +18,7 @@ const details: Partial<Record<Action, Details>> = {
   },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
   balance: { examples: ["wallets:ada --currency=USD"] },
-  statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31"] },
+  statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31", "expenses --group"] },
   entries: { examples: ["bank --from=2026-03-01", "--tag=order=1042", "--held"] },
   find: {
     text: "Each word must occur in a memo, the key or a tag's value. Case and accents do not count. It reads all entries of the period and the account, so give those in large books.",
@@ -33,7 +33,17 @@ const details: Partial<Record<Action, Details>> = {
   },
   "trial-balance": { examples: ["--from=2026-03-01 --through=2026-03-31"] },
   "balance-sheet": { examples: ["--through=2026-03-31 --depth=2"] },
-  income: { examples: ["--from=2026-01-01 --through=2026-03-31 --format=csv"] },
+  income: {
+    examples: [
+      "--from=2026-01-01 --through=2026-03-31 --format=csv",
+      "--per=month --previous-year",
+      "--from=2024-01-01 --per=year --exclude-tag=kind=closing",
+    ],
+  },
+  "general-ledger": {
+    examples: ["--from=2026-01-01 --through=2026-12-31 --format=csv"],
+    options: { format: "How to print. It is too wide for a table, so that is CSV too" },
+  },
   export: { examples: ["books.journal"] },
   import: { examples: ["--dry-run journal.csv", "--currency=USD journal.csv"] },
 };

@@ -2,17 +2,19 @@
 import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
 import { hledgerText } from "../../import-export/export/hledger.ts";
 import { writeOutput } from "../../import-export/export/output-file.ts";
+import { generalLedgerSheet, tagListsOf } from "../../import-export/export/report-sheets.ts";
 import * as sheets from "../../import-export/export/sheets.ts";
 import { csvText, inChunks, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
 import { formatTimestamp, readDay, TimeError } from "../../import-export/timestamps.ts";
 import { readZone } from "../../import-export/zones.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { formatTable } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { timeOf } from "../time-options.ts";
 import { accountSheet, withProgress } from "./find.ts";
+import { postedIn, reportsIn, reportsText, statementText } from "./print-reports.ts";
 import type { Action, BooksValues } from "./syntax.ts";
+import { tableText } from "./table-text.ts";
 
 interface Run {
   readonly books: Books;
@@ -20,9 +22,6 @@ interface Run {
   readonly values: BooksValues;
   readonly terminal: Terminal;
 }
-
-/** A longer list is printed as several tables, so that it need not fit in memory. */
-const tableRowsMax = 10_000;
 
 export async function printBooks(
   run: Run,
@@ -45,17 +44,30 @@ export async function printBooks(
     case "export":
       return write(terminal, hledgerText(books, at), name);
     case "balances":
-      return print(sheets.postedSheet, await sheets.postedIn(books, currencies, scope));
+      return print(sheets.postedSheet, postedIn(books, currencies, scope));
     case "balance":
       return print(
         sheets.availableSheet,
         await sheets.balancesIn(books, name!, currencies, { ...at, exact: values.exact }),
       );
-    case "statement":
-      return print(
-        sheets.statementSheet,
-        books.statement(name!, await onlyCurrency(books, name!, currencies), period),
+    case "statement": {
+      if (values.exact && values.group)
+        throw new CommandError("give --exact or --group, not both.");
+      const exact = values.exact || (values.group ? false : undefined);
+      const code = await onlyCurrency(books, name!, currencies, exact);
+      const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
+      return write(
+        terminal,
+        statementText(books, [name!, code, { ...period, exact }], format, note),
       );
+    }
+    case "general-ledger": {
+      const list = books.generalLedger({ ...period, account: name, currency: values.currency });
+      return write(
+        terminal,
+        format === "json" ? jsonText(list) : csvText(generalLedgerSheet, list),
+      );
+    }
     case "find": {
       const { amount, account } = values;
       const search = { ...period, text: name, amount, account, tags: tagsOf(values.tag) };
@@ -74,10 +86,15 @@ export async function printBooks(
       );
     }
     default: {
-      const reports = await sheets.reportsIn(books, action, currencies, scope);
-      await print(sheets.reportSheet, reports);
-      if (format === "table" && reports.length > 0)
-        terminal.out(`\nknown at ${reports[0]!.knownAt}\n`);
+      const reports = reportsIn(books, action, currencies, {
+        ...scope,
+        columns: values.per,
+        previousYear: values["previous-year"],
+        excludeTags: tagListsOf("--exclude-tag", values["exclude-tag"]),
+        hideZeros: format === "table" && !values.zeros,
+        titles: values.titles || undefined,
+      });
+      return write(terminal, reportsText(reports, format));
     }
   }
 }
@@ -91,22 +108,6 @@ async function write(terminal: Terminal, pieces: AsyncIterable<string>, path = "
     for await (const chunk of inChunks(pieces)) await file.append(Buffer.from(chunk));
   });
   terminal.out(`wrote ${oneLine(path)}\n`);
-}
-
-async function* tableText<Item>(
-  sheet: sheets.Sheet<Item>,
-  items: sheets.Items<Item>,
-): AsyncGenerator<string> {
-  const isFigure = sheet.columns.map((column) => sheet.figures.includes(column));
-  const rows: string[][] = [];
-  for await (const item of items) {
-    for (const row of sheet.rowsOf(item)) {
-      if (rows.length === tableRowsMax)
-        yield `${formatTable(sheet.columns, rows.splice(0), isFigure)}\n`;
-      rows.push(row.map(oneLine));
-    }
-  }
-  yield formatTable(sheet.columns, rows, isFigure);
 }
 
 function periodOf({ chart, values }: Run): Period {
@@ -142,9 +143,15 @@ async function onlyCurrency(
   books: Books,
   account: string,
   codes: readonly string[],
+  exact: boolean | undefined,
 ): Promise<string> {
   const places = await Promise.all(codes.map((code) => books.locate(account, code)));
-  const used = codes.filter((_, at) => places[at] !== undefined);
+  let used = codes.filter((_, at) => places[at] !== undefined);
+  if (!(exact ?? used.length > 0)) {
+    const balances = await Promise.all(codes.map((code) => books.balance(account, code)));
+    // Nothing has ever touched a group whose version is the beginning of time.
+    used = codes.filter((_, at) => Date.parse(balances[at]!.version) > 0);
+  }
   if (used.length > 1)
     throw new CommandError(`${account} has ${used.join(", ")}; choose one with --currency.`);
   return used[0] ?? codes[0]!;

@@ -21,9 +21,20 @@ export const booksOptions = {
   "known-at": text({ help: "Ignore what was recorded later", valueName: "TIME" }),
   depth: integer({ help: "Sum names by their first N parts", min: 1, max: 10 }),
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
-  exact: flag("Only the balance of this account, without those below it"),
+  exact: flag("Only this account, without those below it"),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
   amount: text({ help: "An amount, such as 1250.50", valueName: "AMOUNT" }),
+  group: flag("The statement of this name and all below it"),
+  per: choice(["month", "quarter", "year"], {
+    help: "Divide the period into columns. Without --from, it begins with the fiscal year",
+  }),
+  "previous-year": flag("Put the year before beside each column, or beside the period"),
+  "exclude-tag": texts({
+    help: "Leave out entries with this tag, such as closing entries; may be repeated",
+    valueName: "NAME=VALUE",
+  }),
+  zeros: flag("Show rows of zeros in a table too"),
+  titles: flag("Look up titles even for more than 10,000 rows"),
   held: flag("Only open holds"),
   "dry-run": flag("Only show what define would change, or what an import would book and refuse"),
   source: text({
@@ -51,7 +62,17 @@ const action = (argument: string, summary: string, options: readonly (keyof Book
   options,
 });
 const printing = ["format", "json", "through", "known-at"] as const;
-const reporting = [...printing, "currency", "from", "depth"] as const;
+const reporting = [
+  ...printing,
+  "currency",
+  "from",
+  "depth",
+  "per",
+  "previous-year",
+  "exclude-tag",
+  "zeros",
+  "titles",
+] as const;
 
 export const actions = {
   define: action("CHART", "create the book from a JSON file, or add to its chart", [
@@ -69,8 +90,10 @@ export const actions = {
     "currency",
     "exact",
   ]),
-  statement: action("NAME", "an account's changes and running balance", [
+  statement: action("NAME", "the changes and running balance of an account or a group", [
     ...printing,
+    "exact",
+    "group",
     "currency",
     "from",
   ]),
@@ -86,6 +109,11 @@ export const actions = {
   "trial-balance": action("[NAME]", "a report of all accounts", reporting),
   "balance-sheet": action("[NAME]", "a report of assets, liabilities and equity", reporting),
   income: action("[NAME]", "a report of income and expenses", reporting),
+  "general-ledger": action("[NAME]", "every posting with its audit trail, as CSV", [
+    ...printing,
+    "currency",
+    "from",
+  ]),
   export: action("[JOURNAL]", "write the posted entries for hledger", ["through", "known-at"]),
   import: action("CSV", "book rows of date, debit, credit, amount and memo, once", [
     "json",

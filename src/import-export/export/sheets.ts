@@ -3,15 +3,8 @@
  * go at the end, because scripts may count them.
  */
 
-import type {
-  BalanceOptions,
-  Books,
-  Report,
-  ReportKind,
-  ReportOptions,
-  Row,
-  StatementRow,
-} from "../../books/types.ts";
+import { unitsOf } from "../../books/reports/postings.ts";
+import type { BalanceOptions, Books, Row, StatementRow } from "../../books/types.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Entry, Force, Money } from "../../protocol/books/values.ts";
 
@@ -26,13 +19,20 @@ export interface Sheet<Item> {
 
 export const figureOf = (money: Money): string => money.slice(0, money.indexOf(" "));
 export const currencyOf = (money: Money): string => money.slice(money.indexOf(" ") + 1);
-/** Of an amount with all decimals of its currency, as in every answer. */
-export const unitsOf = (money: Money): bigint => BigInt(figureOf(money).replace(".", ""));
+export { unitsOf };
+
+/** @param like - An amount of an answer, in the same currency. */
+export function moneyLike(units: bigint, like: Money): Money {
+  const decimals = figureOf(like).split(".")[1]?.length ?? 0;
+  return moneyText(units, { code: currencyOf(like), decimals });
+}
+
+export const namesText = (names: readonly string[] = []): string => names.join(", ");
 
 export const forceText = (force: readonly Force[]): string =>
   force.map(({ account, past }) => `${account} past ${past.join(" and ")}`).join(", ");
 
-const figureIfAny = (money: Money | undefined): string => (money ? figureOf(money) : "");
+export const figureIfAny = (money: Money | undefined): string => (money ? figureOf(money) : "");
 
 type NamedBalance = Balance & { account: string };
 type PostedBalance = Pick<Row, "account" | "type"> & { posted: Money };
@@ -57,11 +57,18 @@ export const postedSheet: Sheet<PostedBalance> = {
 };
 
 export const statementSheet: Sheet<StatementRow> = {
-  columns: ["date", "key", "change", "balance", "currency", "memo"],
-  figures: ["change", "balance"],
-  rowsOf: ({ date, key, change, balance, memo = "" }) => [
-    [date, key, figureOf(change), figureOf(balance), currencyOf(change), memo],
+  columns: [
+    ...["date", "key", "change", "balance", "currency", "memo"],
+    ...["opening", "accounts", "counter_accounts"],
   ],
+  figures: ["change", "balance", "opening"],
+  *rowsOf({ date, key, change, balance, memo = "", accounts, counterAccounts }) {
+    const opening = moneyLike(unitsOf(balance) - unitsOf(change), balance);
+    yield [
+      ...[date, key, figureOf(change), figureOf(balance), currencyOf(change), memo],
+      ...[figureOf(opening), namesText(accounts), namesText(counterAccounts)],
+    ];
+  },
 };
 
 /**
@@ -98,57 +105,6 @@ export const entrySheet: Sheet<Entry> = {
   },
 };
 
-const reportFigures = ["opening", "debits", "credits", "closing"] as const;
-
-/** Totals have no account, so no name can pass for one. */
-export const reportSheet: Sheet<Report> = {
-  columns: ["account", "type", ...reportFigures, "currency"],
-  figures: reportFigures,
-  *rowsOf({ rows, totals, netIncome }) {
-    const code = currencyOf(netIncome);
-    const decimals = figureOf(netIncome).split(".")[1]?.length ?? 0;
-    const figures = (row: Omit<Row, "account">) => reportFigures.map((name) => figureOf(row[name]));
-    const sum = (side: "debits" | "credits"): string =>
-      figureOf(
-        moneyText(
-          totals.reduce((units, row) => units + unitsOf(row[side]), 0n),
-          { code, decimals },
-        ),
-      );
-    for (const row of rows) yield [row.account, row.type, ...figures(row), code];
-    for (const row of totals) yield ["", `total ${row.type}`, ...figures(row), code];
-    yield ["", "total", "", sum("debits"), sum("credits"), "", code];
-    yield ["", "net income", "", "", "", figureOf(netIncome), code];
-  },
-};
-
-/** One report for each currency in use, or else for the first. All show the same moment. */
-export async function reportsIn(
-  books: Books,
-  kind: ReportKind,
-  currencies: readonly string[],
-  options: ReportOptions,
-): Promise<Report[]> {
-  const reports: Report[] = [];
-  for (const code of currencies) {
-    const knownAt = reports[0]?.knownAt ?? options.knownAt;
-    reports.push(await books.report(kind, code, { ...options, knownAt }));
-  }
-  const used = reports.filter(({ rows }) => rows.length > 0);
-  return used.length > 0 ? used : reports.slice(0, 1);
-}
-
-export async function postedIn(
-  books: Books,
-  currencies: readonly string[],
-  options: ReportOptions,
-): Promise<PostedBalance[]> {
-  const reports = await reportsIn(books, "trial-balance", currencies, options);
-  return reports.flatMap(({ rows }) =>
-    rows.map(({ account, type, closing }) => ({ account, type, posted: closing })),
-  );
-}
-
 /** All as of one moment, so that an exchange shows in both of its currencies or in neither. */
 export async function balancesIn(
   books: Books,
@@ -156,10 +112,9 @@ export async function balancesIn(
   currencies: readonly string[],
   { exact, ...at }: BalanceOptions,
 ): Promise<NamedBalance[]> {
+  const least = { under: account, depth: 1, titles: false, otherCurrencies: false };
   const { knownAt } =
-    currencies.length > 1
-      ? await books.report("income", currencies[0]!, { ...at, under: account, depth: 1 })
-      : at;
+    currencies.length > 1 ? await books.report("income", currencies[0]!, { ...at, ...least }) : at;
   const balanceIn = async (code: string): Promise<NamedBalance> => {
     const then = await books.balance(account, code, { ...at, exact, knownAt });
     if (knownAt === at.knownAt || (at.through ?? at.knownAt) !== undefined)

@@ -1,9 +1,9 @@
 /**
- * What a chart says only to `define`: its revision, and under `"*"` in a limit by currency, the limit that a new currency
- * gets. These *notes* must change together with their chart, but format level 4 allows a chart no further field. So they
- * are stored as a first `zone`, which `JSON.parse` replaces with the real one:
+ * What a chart says only to the library: its revision, its fiscal year, and under `"*"` in a limit by currency, the limit
+ * that a new currency gets. These *notes* must change together with their chart, but format level 4 allows a chart no
+ * further field. So they are stored as a first `zone`, which `JSON.parse` replaces with the real one:
  *
- *     {"zone":[REVISION or 0,[PATTERN,"min" or "max",LIMIT]…],"zone":"UTC",…}
+ *     {"zone":[REVISION or 0,[PATTERN,"min" or "max",LIMIT]…,"MM-DD" if any],"zone":"UTC",…}
  *
  * Invariant: no rule of the ledger depends on a note. It does not check them either, so a faulty one is ignored.
  */
@@ -11,12 +11,20 @@ import { type Chart, chartFault, isObject, limitPattern, type Rule } from "./cha
 
 export const laterCurrencies = "*";
 
-type LimitNote = [pattern: string, side: "min" | "max", limit: unknown];
+type Note = [pattern: string, side: "min" | "max", limit: unknown] | string;
 
 const isRevision = (value: unknown): value is number =>
   Number.isSafeInteger(value) && Number(value) > 0;
 const isLimit = (value: unknown): value is string =>
   typeof value === "string" && limitPattern.test(value);
+/** Every month has the day, so every quarter begins on it. */
+const isYearStart = (value: unknown): value is string =>
+  typeof value === "string" && /^(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])$/.test(value);
+
+function yearStartFault(start: unknown): string | null {
+  if (start === undefined || isYearStart(start)) return null;
+  return 'fiscalYearStart must be a month and a day up to the 28th, such as "04-01" for April 1';
+}
 
 export function revisionFault(revision: unknown): string | null {
   if (revision === undefined || isRevision(revision)) return null;
@@ -24,8 +32,11 @@ export function revisionFault(revision: unknown): string | null {
 }
 
 /** Whatever has the wrong form stays in the chart, so that `chartFault` names it. */
-function takeNotes({ revision: _, ...chart }: Chart): { chart: Chart; notes: LimitNote[] } {
-  const notes: LimitNote[] = [];
+function takeNotes({ revision: _, fiscalYearStart, ...chart }: Chart): {
+  chart: Chart;
+  notes: Note[];
+} {
+  const notes: Note[] = [];
   const plain = (pattern: string, given: Rule): Rule => {
     const rule = { ...given };
     for (const side of ["min", "max"] as const) {
@@ -43,12 +54,17 @@ function takeNotes({ revision: _, ...chart }: Chart): { chart: Chart; notes: Lim
       rules.map(([pattern, rule]) => [pattern, isObject(rule) ? plain(pattern, rule) : rule]),
     );
   }
+  if (fiscalYearStart !== undefined) notes.push(fiscalYearStart);
   return { chart, notes };
 }
 
 /** `chartFault` of a chart that may have notes. */
 export function notedChartFault(chart: Chart): string | null {
-  return revisionFault(chart.revision) ?? chartFault(takeNotes(chart).chart);
+  return (
+    revisionFault(chart.revision) ??
+    yearStartFault(chart.fiscalYearStart) ??
+    chartFault(takeNotes(chart).chart)
+  );
 }
 
 export function chartJson(given: Chart): string {
@@ -74,6 +90,7 @@ export function chartOf(json: string): Chart {
   const [revision, ...notes] = notesIn(json);
   if (isRevision(revision)) chart.revision = revision;
   for (const note of notes) {
+    if (isYearStart(note)) chart.fiscalYearStart = note;
     const [pattern, side, later] = Array.isArray(note) ? note : [];
     if (typeof pattern !== "string" || !Object.hasOwn(chart.accounts, pattern)) continue;
     const limit = side === "min" || side === "max" ? chart.accounts[pattern]![side as "min"] : null;

@@ -30,6 +30,8 @@ export interface Chart {
   currencies: Record<string, number>;
   /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
   accounts: Record<string, Rule>;
+  /** The month and day on which a fiscal year begins, such as `"04-01"`. Default `"01-01"`. Only reports use it. */
+  fiscalYearStart?: string | undefined;
   /** A whole number from 1. Once the book has it, `define` ignores a chart with a lower one. */
   revision?: number | undefined;
 }

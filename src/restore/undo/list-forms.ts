@@ -39,6 +39,8 @@ const journalHead = new RegExp(`${day} \\(([^)]+)\\)`);
 const journalRest = /^(?:\s*$|\s+[^\s\d]|\s+.*\S {2}|[;#]|(?:decimal-mark|commodity|account) )/;
 
 const tableHeader = /^date {2,}key {2,}/;
+/** The first and last row of a statement, which are no entries. */
+const tableBalance = /^ *(?:opening|closing) balance {2}/;
 const tableRow = new RegExp(`${day} {2}`);
 /** What follows the key in a row of entries or of a statement. */
 const afterKey = new RegExp(
@@ -58,7 +60,7 @@ const keyInJournal: KeyIn = (line) => {
 };
 
 const keyInTable: KeyIn = (line) => {
-  if (line.trim() === "" || tableHeader.test(line)) return undefined;
+  if (line.trim() === "" || tableHeader.test(line) || tableBalance.test(line)) return undefined;
   const start = tableRow.exec(line)?.[0].length;
   if (start === undefined) return null;
   const rest = line.slice(start);
@@ -73,7 +75,7 @@ export async function openList(path: string): Promise<List> {
   const first = file.head.trimStart();
   if (first.startsWith("decimal-mark") || journalHead.test(first))
     return { ...tableOfKeys(file, keyInJournal), keepsTexts: true };
-  if (tableHeader.test(first) || tableRow.test(first))
+  if (tableHeader.test(first) || tableRow.test(first) || tableBalance.test(first))
     return { ...tableOfKeys(file, keyInTable), keepsTexts: true };
   if (/^(?:\[\s*)?\{/.test(first))
     return { ...jsonlTable({ ...file, chunks: () => oneObjectPerLine(file) }), keepsTexts: true };

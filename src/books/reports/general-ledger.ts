@@ -1,0 +1,38 @@
+/** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
+import type { Channel } from "../channel.ts";
+import { correctStates } from "../entries.ts";
+import { checkFields } from "../input.ts";
+import { entrySource, type Source } from "../lists.ts";
+import { periodFields } from "../totals.ts";
+import type { GeneralLedgerEntry, GeneralLedgerFilter } from "../types.ts";
+import { postingsOf } from "./postings.ts";
+import { addTitles } from "./titles.ts";
+
+export const generalLedgerFields = [...periodFields, "account", "currency"];
+
+export async function generalLedgerSource(
+  channel: Channel,
+  filter: GeneralLedgerFilter = {},
+): Promise<Source<GeneralLedgerEntry>> {
+  checkFields("the filter", filter, generalLedgerFields);
+  const { currency, ...ofEntries } = filter;
+  if (currency !== undefined) await channel.withChart((chart) => chart.currency(currency));
+  const { query, read } = await entrySource(channel, ofEntries);
+  return {
+    query,
+    variant: `general ledger ${currency ?? ""}`,
+    read(reader, chart) {
+      const entry = read(reader, chart);
+      if (entry === null) return null;
+      const postings = postingsOf(entry, query.text!, currency).map((side) =>
+        Object.assign(side, { type: chart.rules.of(side.account)!.type }),
+      );
+      const { lines: _, ...head } = entry;
+      return postings.length === 0 ? null : Object.assign(head, { postings });
+    },
+    async finish(entries) {
+      const postings = entries.flatMap((entry) => entry.postings);
+      await Promise.all([correctStates(channel, entries), addTitles(channel, postings)]);
+    },
+  };
+}

@@ -1,0 +1,118 @@
+/** The arguments of a report, checked and copied at the call, and the cursor that ties a later page to them. */
+import { isObject } from "../../protocol/books/chart.ts";
+import type { AccountType } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { checkOf, listChanged } from "../cursor.ts";
+import { checkFields, flagOf, integerOf, malformed, nameOf, tagTexts, tooLarge } from "../input.ts";
+import { periodFields, periodOf } from "../totals.ts";
+import type { ReportKind, ReportOptions } from "../types.ts";
+import { monthsIn } from "./fiscal-year.ts";
+
+export const reportLimits = {
+  /** Without those of the year before. */
+  columns: 120,
+  excludedTags: 100,
+  /** Also the rows up to which a report has titles by default. */
+  pageRows: 10_000,
+} as const;
+
+export const reportTypes: Readonly<Record<ReportKind, readonly AccountType[]>> = {
+  "trial-balance": ["asset", "liability", "equity", "income", "expense"],
+  "balance-sheet": ["asset", "liability", "equity"],
+  income: ["income", "expense"],
+};
+
+const fields = [
+  ...periodFields,
+  ...["under", "depth", "columns", "previousYear", "excludeTags", "hideZeros"],
+  ...["titles", "otherCurrencies", "limit", "after", "signal"],
+];
+
+export type Question = Readonly<ReturnType<typeof questionOf>>;
+
+export function questionOf(kind: ReportKind, code: string, options: ReportOptions = {}) {
+  checkWord("the kind", kind, reportTypes);
+  checkFields("the options", options, fields);
+  const { under, depth, columns, titles, otherCurrencies = true, limit, after, signal } = options;
+  if (columns !== undefined) checkWord("columns", columns, monthsIn);
+  if (signal !== undefined && typeof signal?.throwIfAborted !== "function")
+    throw malformed("signal", "an AbortSignal", signal);
+  return {
+    kind,
+    code,
+    knownAt: periodOf(options).knownAt,
+    from: options.from,
+    through: options.through,
+    under: under === undefined ? "" : nameOf("under", under),
+    depth: depth === undefined ? undefined : integerOf("depth", depth, 1000),
+    columns,
+    previousYear: flagOf("previousYear", options.previousYear),
+    excluded: excludedOf(options.excludeTags),
+    hideZeros: flagOf("hideZeros", options.hideZeros),
+    titles: titles === undefined ? undefined : flagOf("titles", titles),
+    otherCurrencies: flagOf("otherCurrencies", otherCurrencies),
+    limit: limit === undefined ? undefined : integerOf("limit", limit, reportLimits.pageRows),
+    after: after === undefined ? undefined : parseCursor(after),
+    signal,
+  };
+}
+
+function checkWord(what: string, word: string, table: object): void {
+  const words = Object.keys(table);
+  if (!words.includes(word)) throw malformed(what, `one of ${words.join(", ")}`, word);
+}
+
+/** The texts of the tags, sorted. */
+function excludedOf(tags: ReportOptions["excludeTags"] = {}): string[] {
+  if (!isObject(tags))
+    throw malformed("excludeTags", 'an object such as { closing: "2025" }', tags);
+  const texts: string[] = [];
+  for (const [name, values] of Object.entries(tags)) {
+    for (const value of Array.isArray(values) ? values : [values]) {
+      if (texts.push(...tagTexts({ [name]: value })) > reportLimits.excludedTags)
+        throw tooLarge("excludeTags", reportLimits.excludedTags, "values");
+    }
+  }
+  return [...new Set(texts)].sort();
+}
+
+interface Place {
+  readonly knownAt: bigint;
+  /** Of the next row. */
+  readonly key: string;
+}
+
+/** As in ../cursor.ts, it ends with a check of its question and one of its history. */
+const cursorPattern = /^(\d{1,19})\.([\w-]{1,300})\.([\da-f]{24})$/;
+
+function parseCursor(after: unknown): Place & { checks: string } {
+  const [, knownAt, key, checks] = (typeof after === "string" && cursorPattern.exec(after)) || [];
+  if (checks === undefined) throw malformed("after", "the `next` of a report", after);
+  return { knownAt: BigInt(knownAt!), key: Buffer.from(key!, "base64url").toString(), checks };
+}
+
+const placeText = ({ knownAt, key }: Place): string =>
+  `${knownAt}.${Buffer.from(key).toString("base64url")}`;
+
+function questionCheck(question: Question, book: string, place: Place): string {
+  const { knownAt, titles, otherCurrencies, limit, after, signal, ...decisive } = question;
+  return checkOf([placeText(place), book, decisive]);
+}
+
+export function cursorText(question: Question, book: string, history: string, at: Place): string {
+  return `${placeText(at)}.${questionCheck(question, book, at)}${checkOf(history)}`;
+}
+
+export function checkCursor(question: Question, book: string, history: string): void {
+  const { after, knownAt } = question;
+  if (after === undefined) return;
+  // The cursor's moment may have been rounded up to a microsecond.
+  const isLater = knownAt !== 0n && after.knownAt >= knownAt + 1000n;
+  if (isLater || !after.checks.startsWith(questionCheck(question, book, after))) {
+    throw new Refused(
+      "malformed",
+      "after belongs to another report; repeat the other arguments of the first page",
+    );
+  }
+  if (!after.checks.endsWith(checkOf(history))) throw listChanged();
+}

@@ -1,0 +1,170 @@
+/**
+ * A report: its summary after one pass over the ledger (tally.ts), and then its rows, some at a time.
+ *
+ * Invariants:
+ * - A stream holds one window of rows (row-window.ts) and one page, whatever the size of the book.
+ * - All passes and pages are of one moment and one history.
+ * - The reads of a small report begin in one turn, so that they share one request.
+ */
+import { setImmediate } from "node:timers/promises";
+import { momentText } from "../../protocol/books/texts.ts";
+import type { Channel } from "../channel.ts";
+import { listChanged } from "../cursor.ts";
+import { isUnder } from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { checkBranch } from "../totals.ts";
+import type { Report, ReportRest, ReportStream, Row } from "../types.ts";
+import { type Layout, lastDayOf, layoutOf } from "./layout.ts";
+import { checkCursor, cursorText, type Question, reportLimits, reportTypes } from "./question.ts";
+import { Snapshot } from "./snapshot.ts";
+import { Tally } from "./tally.ts";
+import { addTitles, readTitles, type Titles } from "./titles.ts";
+
+/** A row may have 240 amounts, or a title of 32 KiB. */
+const streamRows = 256;
+/** Other work gets its turn after so many rows. */
+const turnRows = 4096;
+/** If the chart spells out no more names, their titles are read before it is known which have a row. */
+const earlyTitlesMax = 32;
+
+/** Runs a read that happens after the call has returned. */
+type Later = (read: () => Promise<void>) => Promise<void>;
+
+export async function report(channel: Channel, question: Question): Promise<Report> {
+  const { pages, rest, ...summary } = await streamReport(channel, question, (read) => read());
+  const rows: Row[] = [];
+  for await (const page of pages) rows.push(...page);
+  return { ...summary, rows, ...rest() };
+}
+
+export async function streamReport(
+  channel: Channel,
+  question: Question,
+  later: Later,
+): Promise<ReportStream> {
+  const { code, under, after, limit, signal } = question;
+  signal?.throwIfAborted();
+  let history = (after ?? limit) === undefined ? "" : await channel.historyName();
+  await channel.withChart((chart) => chart.currency(code));
+  await checkBranch(channel, under);
+  checkCursor(question, channel.book, history);
+  const assumed = channel.chart!;
+  const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt, signal);
+  let pass = await firstPass(snapshot, assumed, question);
+  const { moment, chart } = await snapshot.fixed;
+  if (chart.version !== assumed.version) pass = await firstPass(snapshot, chart, question);
+  const { tally, otherCurrencies, titles } = pass;
+  if (tally.window.end !== undefined) history ||= await channel.historyName();
+  const isTitled = question.titles ?? (limit !== undefined || isSmall(tally));
+  const source = { channel, question, later, history, moment };
+  const rows = new Rows(source, tally, isTitled ? titles : undefined);
+  return {
+    knownAt: momentText(moment),
+    ...tally.summary(),
+    ...(otherCurrencies && { otherCurrencies }),
+    pages: rows.pages(),
+    rest: () => rows.rest,
+  };
+}
+
+async function firstPass(snapshot: Snapshot, chart: KnownChart, question: Question) {
+  const { from, through, columns, previousYear, after } = question;
+  let layout: Layout = { from, through, columns: [] };
+  if (columns !== undefined || previousYear) {
+    const last = lastDayOf(through, snapshot);
+    const { fiscalYearStart } = chart.rules.chart;
+    layout = layoutOf(question, last instanceof Promise ? await last : last, fiscalYearStart);
+  }
+  const tally = new Tally(snapshot, chart, question, layout, after?.key ?? "");
+  const [titles, otherCurrencies] = await Promise.all([
+    readTitles(snapshot.channel, question.titles === false ? [] : likelyRows(chart, question)),
+    question.otherCurrencies && tally.otherCurrencies(),
+    tally.read(),
+  ]);
+  return { tally, titles, otherCurrencies };
+}
+
+function likelyRows({ rules }: KnownChart, { kind, under, depth }: Question): string[] {
+  const names: string[] = [];
+  for (const [name, { type }] of Object.entries(rules.chart.accounts)) {
+    if (name.includes("*") || !reportTypes[kind].includes(type) || !isUnder(name, under)) continue;
+    if (depth === undefined || name.split(":").length <= depth) names.push(name);
+    if (names.length > earlyTitlesMax) return [];
+  }
+  return names;
+}
+
+function isSmall(tally: Tally): boolean {
+  let count = 0;
+  for (const [, amounts] of tally.window.rows()) {
+    if (tally.shows(amounts)) count += 1;
+    if (count > reportLimits.pageRows) return false;
+  }
+  return tally.window.end === undefined;
+}
+
+interface Source {
+  readonly channel: Channel;
+  readonly question: Question;
+  readonly later: Later;
+  /** Known if a cursor or another pass may need it. */
+  readonly history: string;
+  readonly moment: bigint;
+}
+
+class Rows {
+  readonly rest: ReportRest = {};
+
+  /** @param titles - Those that are known already. Undefined if the rows get none. */
+  constructor(
+    private readonly source: Source,
+    private tally: Tally,
+    private readonly titles: Titles | undefined,
+  ) {}
+
+  async *pages(): AsyncGenerator<Row[]> {
+    const { limit = Number.POSITIVE_INFINITY, signal } = this.source.question;
+    const page: Row[] = [];
+    let seen = 0;
+    let shown = 0;
+    do {
+      for (const row of this.tally.window.rows()) {
+        seen += 1;
+        if (seen % turnRows === 0) await setImmediate();
+        signal?.throwIfAborted();
+        if (!this.tally.shows(row[1])) continue;
+        shown += 1;
+        if (shown > limit) this.omit(row[0]);
+        else if (page.push(this.tally.rowOf(row)) === streamRows)
+          yield await this.titled(page.splice(0));
+      }
+    } while (await this.readNextWindow());
+    if (page.length > 0) yield await this.titled(page);
+  }
+
+  private omit(key: string): void {
+    const { question, channel, history, moment } = this.source;
+    this.rest.omitted = (this.rest.omitted ?? 0) + 1;
+    this.rest.next ??= cursorText(question, channel.book, history, { knownAt: moment, key });
+  }
+
+  private async titled(rows: Row[]): Promise<Row[]> {
+    const { channel, later } = this.source;
+    if (this.titles !== undefined) await later(() => addTitles(channel, rows, this.titles));
+    return rows;
+  }
+
+  private async readNextWindow(): Promise<boolean> {
+    const { channel, later, history } = this.source;
+    const following = this.tally.following();
+    if (following === undefined) return false;
+    this.tally.window.clear();
+    this.tally = following;
+    await later(async () => {
+      await following.read();
+      // No restore brings a history back, so it was the same for all reads before this one.
+      if ((await channel.historyName()) !== history) throw listChanged();
+    });
+    return true;
+  }
+}

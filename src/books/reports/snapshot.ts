@@ -1,0 +1,47 @@
+/**
+ * Lets many reads see one moment, without a round trip to agree on it. The first read fixes the moment. Those that begin
+ * before its answer usually share its request, and so its moment. One that saw another moment is repeated.
+ */
+import { ItemKind, QueryFlag } from "../../protocol/books/format.ts";
+import type { Query } from "../../protocol/books/items.ts";
+import { dayText } from "../../protocol/books/texts.ts";
+import type { Day } from "../../protocol/books/values.ts";
+import type { Channel, Page } from "../channel.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { momentOfFirst } from "../totals.ts";
+
+export class Snapshot {
+  /** The moment to tell callers, and a chart that has every rule up to it. */
+  readonly fixed: Promise<{ moment: bigint; chart: KnownChart }>;
+
+  /** @param knownAt - 0: now. */
+  constructor(
+    readonly channel: Channel,
+    private knownAt: bigint,
+    private readonly signal: AbortSignal | undefined,
+  ) {
+    // No account has the empty name.
+    const first = channel.read({ kind: ItemKind.listTotals, flags: QueryFlag.exact, knownAt });
+    this.fixed = first.then((page) => {
+      this.knownAt = page.next.knownAt;
+      return { moment: momentOfFirst(page, knownAt), chart: channel.chart! };
+    });
+    // The caller may fail before it waits for this.
+    this.fixed.catch(() => {});
+  }
+
+  async read(query: Query): Promise<Page> {
+    this.signal?.throwIfAborted();
+    const { channel, knownAt } = this;
+    const page = await channel.read({ ...query, knownAt });
+    await this.fixed;
+    if (page.next.knownAt === this.knownAt) return page;
+    return channel.read({ ...query, knownAt: this.knownAt });
+  }
+
+  /** Where an open period ends. Unlike today, it is the same when the report is repeated with its `knownAt`. */
+  async day(): Promise<Day> {
+    const { moment, chart } = await this.fixed;
+    return dayText(chart.zone.dayAt(Number(moment / 1_000_000n)));
+  }
+}

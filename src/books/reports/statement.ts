@@ -1,0 +1,250 @@
+/**
+ * Statements. That of one account lists its postings. The ledger has no such list for a group, so that one is made of the
+ * entries that name it.
+ *
+ * Invariant: the first page decides whether it is a group, and in which direction it counts. The cursor's check carries
+ * both, so that an account that opens between two pages changes neither.
+ */
+import { checkReply } from "../../protocol/books/content.ts";
+import { readEntry } from "../../protocol/books/decode.ts";
+import {
+  bookLimits,
+  dayMax,
+  ItemKind,
+  QueryFlag,
+  queryRowMax,
+} from "../../protocol/books/format.ts";
+import {
+  accountTotals,
+  type Position,
+  type Query,
+  statementRow,
+  sumsTag,
+} from "../../protocol/books/items.ts";
+import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
+import { textAt, type WordReader } from "../../protocol/books/words.ts";
+import type { Channel } from "../channel.ts";
+import { belongsTo, type Cursor, otherList } from "../cursor.ts";
+import { findEntry } from "../entries.ts";
+import { checkFields, flagOf, isUnder, nameOf } from "../input.ts";
+import { backwards, isNewestFirst, readPage, type Source } from "../lists.ts";
+import {
+  addSum,
+  checkBranch,
+  forEachAccount,
+  netAt,
+  periodFields,
+  periodOf,
+  ruleOf,
+  type Sum,
+  signOf,
+  sumAt,
+  zeroSum,
+} from "../totals.ts";
+import type {
+  PageOptions,
+  StatementOptions,
+  StatementPage,
+  StatementRow,
+  StatementSummary,
+} from "../types.ts";
+import { postingsOf, type Side, unitsOf } from "./postings.ts";
+
+export const statementFields = [...periodFields, "order", "exact", "counterAccounts"];
+
+interface Form {
+  readonly exact: boolean;
+  /** 1 if debits raise the balance, else -1. */
+  readonly sign: bigint;
+}
+
+export async function statementPage(
+  channel: Channel,
+  account: string,
+  code: string,
+  options: StatementOptions = {},
+  pageOptions?: PageOptions,
+): Promise<StatementPage> {
+  checkFields("the period", options, statementFields);
+  flagOf("exact", options.exact);
+  flagOf("counterAccounts", options.counterAccounts);
+  const name = nameOf("the account", account);
+  let summary: StatementSummary | undefined;
+  const open = async (cursor: Cursor | null): Promise<Source<StatementRow>> => {
+    const currency = await channel.withChart((chart) => chart.currency(code));
+    const statement = new Statement(channel, name, currency, options);
+    await (options.exact ? ruleOf : checkBranch)(channel, name);
+    if (cursor !== null) return statement.continued(cursor);
+    const first = await statement.begun();
+    summary = first.summary;
+    return first.source;
+  };
+  const page = await readPage(channel, open, pageOptions);
+  return summary === undefined ? page : { ...page, summary };
+}
+
+class Statement {
+  private readonly newest: boolean;
+  /** Of the account's postings, oldest first. */
+  private readonly query: Query;
+
+  constructor(
+    private readonly channel: Channel,
+    private readonly name: string,
+    private readonly currency: Currency,
+    private readonly options: StatementOptions,
+  ) {
+    this.newest = isNewestFirst(options);
+    const period = periodOf(options);
+    this.query = { kind: ItemKind.listPostings, ...period, text: name, currency: currency.number };
+  }
+
+  async begun(): Promise<{ source: Source<StatementRow>; summary: StatementSummary }> {
+    let { exact = true } = this.options;
+    let totals = await this.readTotals(exact, this.query.knownAt!);
+    if (this.options.exact === undefined && totals.signs.size === 0) {
+      totals = await this.readTotals(false, totals.knownAt);
+      exact = false;
+    }
+    const { sum, signs, knownAt } = totals;
+    // As in a balance: by the name's own type, else that of all its accounts, else as an asset.
+    const own = this.channel.chart!.rules.of(this.name);
+    const sign = own === null && signs.size === 1 ? [...signs][0]! : signOf(own?.type ?? "asset");
+    const opening = sign * sum.opening;
+    const closing = opening + sign * (sum.debits - sum.credits);
+    const money = (units: bigint) => moneyText(units, this.currency);
+    return {
+      source: this.source({ exact, sign }, this.newest ? closing : opening, knownAt),
+      summary: {
+        exact,
+        knownAt: momentText(knownAt),
+        opening: money(opening),
+        debits: money(sum.debits),
+        credits: money(sum.credits),
+        closing: money(closing),
+      },
+    };
+  }
+
+  /** `readPage` refuses a cursor that fits no form. */
+  async continued(cursor: Cursor): Promise<Source<StatementRow>> {
+    const { channel, options } = this;
+    for (const sign of options.exact ? [] : [1n, -1n]) {
+      const group = this.source({ exact: false, sign }, cursor.balance);
+      if (belongsTo(cursor, { book: channel.book, ...group })) return group;
+    }
+    if (options.exact === false) throw otherList();
+    const sign = signOf((await ruleOf(channel, this.name)).type);
+    if (cursor.checks !== undefined) return this.source({ exact: true, sign }, cursor.balance);
+    const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
+    const net = await netBefore(channel, this.query, { ...cursor, row });
+    return this.source({ exact: true, sign }, sign * net);
+  }
+
+  private async readTotals(
+    exact: boolean,
+    asked: bigint,
+  ): Promise<{ sum: Sum; signs: Set<bigint>; knownAt: bigint }> {
+    const scope = exact ? { flags: QueryFlag.exact } : { tags: [`${sumsTag}1`] };
+    const query = { ...this.query, ...scope, knownAt: asked };
+    const sum = zeroSum();
+    const signs = new Set<bigint>();
+    const knownAt = await forEachAccount(this.channel, query, (_name, type, words, at) => {
+      addSum(sum, sumAt(words, at));
+      signs.add(signOf(type));
+    });
+    return { sum, signs, knownAt };
+  }
+
+  private source({ exact, sign }: Form, start: bigint, knownAt?: bigint): Source<StatementRow> {
+    const { name, currency, newest } = this;
+    const { counterAccounts = !exact } = this.options;
+    const query = exact ? this.query : { ...this.query, kind: ItemKind.listEntries };
+    let balance = start;
+    const rowOf = (key: string, date: string, memo: string | undefined, net: bigint) => {
+      const change = sign * net;
+      const after = newest ? balance : balance + change;
+      balance = newest ? after - change : after;
+      const row: StatementRow = {
+        key,
+        date,
+        change: moneyText(change, currency),
+        balance: moneyText(after, currency),
+      };
+      if (memo) row.memo = memo;
+      return row;
+    };
+    return {
+      query: newest ? backwards(query) : query,
+      variant: exact ? undefined : `group ${sign}`,
+      knownAt,
+      get balance() {
+        return balance;
+      },
+      read(reader, chart) {
+        if (exact) {
+          const { day, net, key, memo } = readPosting(reader);
+          return rowOf(key, dayText(day), memo, net);
+        }
+        const entry = readEntry(reader, chart);
+        const postings = postingsOf(entry, name, currency.code);
+        if (postings.length === 0) return null;
+        const row = rowOf(entry.key, entry.date, entry.memo, netOf(postings));
+        row.accounts = namesIn(postings, "account");
+        if (counterAccounts)
+          row.counterAccounts = namesIn(postings, "counterAccount").filter(
+            (other) => !isUnder(other, name),
+          );
+        return row;
+      },
+      finish: async (rows) => {
+        if (exact && counterAccounts) await Promise.all(rows.map((row) => this.addOtherSides(row)));
+      },
+    };
+  }
+
+  private async addOtherSides(row: StatementRow): Promise<void> {
+    const entry = await findEntry(this.channel, row.key);
+    checkReply(entry !== undefined);
+    const postings = postingsOf(entry!, this.name, this.currency.code);
+    const own = postings.filter(({ account }) => account === this.name);
+    row.counterAccounts = namesIn(own, "counterAccount");
+  }
+}
+
+const namesIn = (postings: readonly Side[], field: "account" | "counterAccount"): string[] => [
+  ...new Set(postings.map((posting) => posting[field])),
+];
+
+const netOf = (postings: readonly Side[]): bigint =>
+  postings.reduce(
+    (net, { side, amount }) => net + (side === "debit" ? 1n : -1n) * unitsOf(amount),
+    0n,
+  );
+
+/** Debits less credits of one account before a position: the total of that day, less its postings from there on. */
+async function netBefore(channel: Channel, query: Query, position: Position): Promise<bigint> {
+  const day = { ...query, knownAt: position.knownAt, through: position.from };
+  let net = 0n;
+  const exact = { ...day, from: 0, flags: QueryFlag.exact };
+  await forEachAccount(channel, exact, (_name, _type, words, at) => {
+    net = netAt(words, at + accountTotals.through);
+  });
+  for (let page = { next: position, more: true }; page.more; ) {
+    const rows = await channel.read({ ...day, ...page.next, limit: 1000 });
+    const reader = rows.items();
+    for (let index = 0; index < rows.count; index += 1) net -= readPosting(reader).net;
+    page = rows;
+  }
+  return net;
+}
+
+function readPosting(reader: WordReader): { day: number; net: bigint; key: string; memo: string } {
+  const { memory } = reader;
+  const at = reader.skip(statementRow.words);
+  const day = memory.words[at + statementRow.day]!;
+  const key = textAt(memory, reader.text(bookLimits.keyBytes));
+  const memo = textAt(memory, reader.text(bookLimits.memoBytes));
+  checkReply(reader.sound && day <= dayMax);
+  return { day, net: netAt(memory.words, at + statementRow.change), key, memo };
+}

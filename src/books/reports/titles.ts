@@ -1,0 +1,34 @@
+/** Looks up the present titles of names. Lookups of the same turn share a request. */
+import { type Channel, readSettings } from "../channel.ts";
+
+/** Names that wait for their settings together. */
+const lookupsMax = 256;
+
+/** Undefined: the name has no title. */
+export type Titles = Map<string, string | undefined>;
+
+export async function readTitles(channel: Channel, names: readonly string[]): Promise<Titles> {
+  const titles: Titles = new Map();
+  const lookUp = async (name: string): Promise<void> => {
+    titles.set(name, (await readSettings(channel, name)).settings.title || undefined);
+  };
+  // A name that only groups accounts cannot have one.
+  const wanted = [...new Set(names)].filter((name) => channel.chart!.rules.of(name) !== null);
+  for (let at = 0; at < wanted.length; at += lookupsMax)
+    await Promise.all(wanted.slice(at, at + lookupsMax).map(lookUp));
+  return titles;
+}
+
+/** @param known - These need no lookup. */
+export async function addTitles(
+  channel: Channel,
+  rows: readonly { account: string; title?: string }[],
+  known?: Titles,
+): Promise<void> {
+  const names = rows.map(({ account }) => account).filter((name) => !known?.has(name));
+  const titles = await readTitles(channel, names);
+  for (const row of rows) {
+    const title = known?.get(row.account) ?? titles.get(row.account);
+    if (title !== undefined) row.title = title;
+  }
+}

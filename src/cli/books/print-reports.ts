@@ -1,0 +1,178 @@
+/** Reports and statements. CSV and JSON have every figure; a table has those that a person reads. */
+import type {
+  Books,
+  ReportKind,
+  ReportOptions,
+  ReportStream,
+  Row,
+  StatementOptions,
+  StatementRow,
+} from "../../books/index.ts";
+import {
+  labelsOf,
+  movements,
+  partsOf,
+  type ReportLine,
+  type ReportPart,
+  reportJson,
+  reportSheet,
+  totalLinesOf,
+} from "../../import-export/export/report-sheets.ts";
+import {
+  currencyOf,
+  figureIfAny,
+  figureOf,
+  namesText,
+  type Sheet,
+  statementSheet,
+} from "../../import-export/export/sheets.ts";
+import { csvText, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
+import { formatCount } from "../output.ts";
+import type { BooksValues } from "./syntax.ts";
+import { tableText } from "./table-text.ts";
+
+type Format = BooksValues["format"];
+
+async function* joined<T>(first: readonly T[], others: AsyncIterable<T>): AsyncGenerator<T> {
+  yield* first;
+  yield* others;
+}
+
+/** One report for each currency that has rows, or else for the first. All show the same moment. */
+export async function* reportsIn(
+  books: Books,
+  kind: ReportKind,
+  currencies: readonly string[],
+  options: ReportOptions,
+): AsyncGenerator<ReportStream> {
+  let first: ReportStream | undefined;
+  let isEmpty = true;
+  for (const code of currencies) {
+    const report = await books.streamReport(kind, code, {
+      otherCurrencies: currencies.length === 1,
+      ...options,
+      knownAt: first?.knownAt ?? options.knownAt,
+    });
+    first ??= report;
+    const page = await report.pages.next();
+    if (page.done) continue;
+    isEmpty = false;
+    yield { ...report, pages: joined([page.value], report.pages) };
+  }
+  if (isEmpty && first !== undefined) yield first;
+}
+
+export async function* postedIn(books: Books, codes: readonly string[], options: ReportOptions) {
+  const bare = { ...options, titles: false, otherCurrencies: false };
+  for await (const { rows = [] } of partsOf(reportsIn(books, "trial-balance", codes, bare)))
+    yield* rows.map(({ account, type, closing }) => ({ account, type, posted: closing }));
+}
+
+export async function* reportsText(
+  reports: AsyncGenerator<ReportStream>,
+  format: Format,
+): AsyncGenerator<string> {
+  if (format === "json") {
+    let separator = "\n";
+    yield "[";
+    for await (const report of reports) {
+      yield separator;
+      yield* reportJson(report);
+      separator = ",\n";
+    }
+    yield "\n]\n";
+    return;
+  }
+  const first = await reports.next();
+  if (first.done) return;
+  const all = joined([first.value], reports);
+  if (format === "csv") return yield* csvText(reportSheet(first.value), partsOf(all));
+  for await (const report of all) yield* reportTable(report);
+  yield `known at ${first.value.knownAt}\n`;
+}
+
+const headings: Record<ReportKind, string> = {
+  "trial-balance": "Trial balance",
+  "balance-sheet": "Balance sheet",
+  income: "Income statement",
+};
+
+async function* reportTable(report: ReportStream): AsyncGenerator<string> {
+  const { kind, currency, from, through, yearFrom, excludedEntries, otherCurrencies = [] } = report;
+  const period = [from && `from ${from}`, through && `through ${through}`].filter(Boolean);
+  yield `${headings[kind]} in ${currency}, ${period.join(" ") || "all dates"}\n`;
+  if (yearFrom !== undefined) yield `The fiscal year began on ${yearFrom}.\n`;
+  if (excludedEntries !== undefined)
+    yield `Entries left out by their tags: ${formatCount(excludedEntries)}.\n`;
+  if (otherCurrencies.length > 0)
+    yield `There are also amounts in ${otherCurrencies.join(", ")}; leave out --currency to see them.\n`;
+  yield "\n";
+  yield* tableText(screenSheet(report), partsOf([report]), ["title"]);
+  yield "\n";
+}
+
+/** Columns take the place of the movements, and only an income statement has a sum across them. */
+function screenSheet(report: ReportStream): Sheet<ReportPart> {
+  const labels = labelsOf(report);
+  const periods = report.columns?.filter(({ previousYear }) => !previousYear).length;
+  const fields: Exclude<keyof Row, "amounts">[] = labels.length === 0 ? [...movements] : [];
+  if (report.kind === "income" && periods !== 1) fields.push("amount");
+  const figuresOf = (line: ReportLine): string[] => [
+    ...labels.map((_, at) => figureIfAny(line.amounts?.[at])),
+    ...fields.map((field) => figureIfAny(line[field])),
+  ];
+  // The period's net income is not the sum of the closing balances above it.
+  const totals = totalLinesOf(report)
+    .map((line) => (report.kind === "income" && !line.opening ? { ...line, closing: "" } : line))
+    .filter((line) => figuresOf(line).some((figure) => figure !== ""));
+  return {
+    columns: ["account", "title", "type", ...labels, ...fields, "currency"],
+    figures: [...labels, ...fields],
+    rowsOf: ({ rows = totals }: { rows?: readonly ReportLine[] }) =>
+      rows.map((line) => {
+        const { account = "", title = "", type } = line;
+        return [account, title, type, ...figuresOf(line), report.currency];
+      }),
+  };
+}
+
+/** Names in one cell of a table. */
+const namesShownMax = 3;
+
+function someOf(names: readonly string[] = []): string {
+  const more = names.length - namesShownMax;
+  return namesText(names.slice(0, namesShownMax)) + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** restore/undo/list-forms.ts reads this table. */
+const statementScreen: Sheet<StatementRow> = {
+  columns: ["date", "key", "change", "balance", "currency", "memo", "accounts", "counter_accounts"],
+  figures: statementSheet.figures,
+  rowsOf({ date, key, change, balance, memo = "", accounts, counterAccounts }) {
+    const amounts = [figureIfAny(change), figureOf(balance), currencyOf(balance)];
+    return [[date, key, ...amounts, memo, someOf(accounts), someOf(counterAccounts)]];
+  },
+};
+
+/** @param note - Tells a person what the table leaves out. */
+export async function* statementText(
+  books: Books,
+  [name, code, options]: [string, string, StatementOptions],
+  format: Format,
+  note: (text: string) => void,
+): AsyncGenerator<string> {
+  const list = (more?: StatementOptions) => books.statement(name, code, { ...options, ...more });
+  if (format === "json") return yield* jsonText(list({ counterAccounts: true }));
+  if (format === "csv") return yield* csvText(statementSheet, list({ counterAccounts: true }));
+  const { exact, knownAt, opening, closing } = (await list().page({ limit: 1 })).summary!;
+  async function* rows(): AsyncGenerator<StatementRow> {
+    yield { date: "", key: "opening balance", change: "", balance: opening };
+    yield* list({ exact, knownAt, counterAccounts: true });
+    yield { date: "", key: "closing balance", change: "", balance: closing };
+  }
+  yield* tableText(statementScreen, rows(), ["accounts"]);
+  if (!exact || options.exact) return;
+  const { posted } = await books.balance(name, code, { through: options.through, knownAt });
+  if (posted !== closing)
+    note(`with the accounts below it, ${oneLine(name)} has ${posted}; --group lists them too.`);
+}
