@@ -3,7 +3,7 @@
  *
  * Usage: node scripts/bench.mjs books [OPTIONS]
  *   --parts=A,B         posting: entries per second, and CPU time and bytes per entry; also of PostgreSQL (books/books.sql)
- *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
+ *                       growth: posts and reads with 1 million entries, alternating with 10 million
  *                       report: a trial balance of a million accounts
  *                       totals: income statements, the total of all wallets and balance sheets; `--scale=10` has a million
  *                       history: open holds beside 200,000 ended ones, and a start with 100,000 entries
@@ -99,17 +99,33 @@ const reads: Record<string, (server: BooksServer) => Promise<void>> = {
   },
 };
 
+/** Returns the entries per second. */
+async function postOrders(server: BooksServer, count: number): Promise<number> {
+  const end = server.orders.count + count;
+  const goesOn = () => server.orders.count < end;
+  const ms = await millisecondsOf(() => repeat(BooksServer.callers, goesOn, () => server.order()));
+  return (1000 * count) / ms;
+}
+
 async function growth(): Promise<void> {
   const servers: BooksServer[] = [];
   for (const entries of [scaled(1e6), scaled(1e7)]) {
     const server = await BooksServer.create(new Orders(accounts, entries));
-    const goesOn = () => server.orders.count < entries;
-    const ms = await millisecondsOf(() =>
-      repeat(BooksServer.callers, goesOn, () => server.order()),
-    );
-    console.log(`${entries} entries: ${Math.round((1000 * entries) / ms)}/s, ${server.sizes()}`);
+    while (server.orders.count < entries) {
+      const rate = await postOrders(server, scaled(1e6));
+      console.log(`up to ${server.orders.count} entries: ${Math.round(rate)}/s, ${server.sizes()}`);
+    }
     servers.push(server);
   }
+  // The machine's speed drifts while the larger ledger fills, so only turns can compare the two.
+  await alternate(
+    3 * rounds,
+    "entries/s",
+    servers.map((server) => [
+      `posting after ${server.orders.count} entries`,
+      () => postOrders(server, scaled(50_000)),
+    ]),
+  );
   // The default cache holds most of the smaller ledger. The small one holds neither, and so shows the effect of size.
   for (const cache of ["default", "128MiB"]) {
     for (const server of cache === "default" ? [] : servers) {

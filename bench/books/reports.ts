@@ -24,7 +24,16 @@ const through = dayOf(25);
 const total = async (books: Books, at: { through?: string; knownAt?: string } = {}) =>
   (await books.balance("wallets", "USD", at)).posted;
 const sheet = async (books: Books, at: { through?: string; knownAt?: string } = {}) =>
-  (await books.report("balance-sheet", "USD", { ...at, depth: 1 })).rows;
+  (await books.report("balance-sheet", "USD", { ...at, depth: 1 })).rows.map(
+    // Only the fields that every build has.
+    ({ account, opening, debits, credits, closing }) => [
+      account,
+      opening,
+      debits,
+      credits,
+      closing,
+    ],
+  );
 
 const reads: Record<string, Read> = {
   async "twelve monthly income statements"(books) {
