@@ -1,9 +1,11 @@
+# Runs the parts of .ci/run side by side.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -13,9 +15,13 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  ci:
+  test:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, servers, long, matrix, simulator]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -30,4 +36,13 @@ jobs:
           node-version: "20.19"
           cache: npm
       - run: sudo apt-get update
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
+
+  workflows:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

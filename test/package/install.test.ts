@@ -70,6 +70,18 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   ]);
 });
 
+test("its release files list the installed and bundled libraries, but no test tool", () => {
+  const [tarball, bill] = [`pacioli-${version}.tgz`, `pacioli-${version}.cdx.json`];
+  run("node", join(projectRoot, "scripts", "release-files.mjs"), tarball);
+  expect(run("sha256sum", "--check", "SHA256SUMS")).toBe(`${tarball}: OK\n${bill}: OK\n`);
+  const { metadata, components } = JSON.parse(readFileSync(join(folder, bill), "utf8"));
+  expect(metadata.component).toMatchObject({ name: "pacioli", version });
+  const names = components.map(({ name }: { name: string }) => name);
+  for (const name of ["@noble/hashes", "node-addon-api", "fastify", "pg-protocol", "preact"])
+    expect(names).toContain(name);
+  for (const name of ["vitest", "typescript", "pino"]) expect(names).not.toContain(name);
+});
+
 test("the command formats, serves, asks, measures and tells its version", async () => {
   const command = (...args: string[]): string => run("npx", "--no-install", "pacioli", ...args);
   expect(command("version")).toContain(version);
