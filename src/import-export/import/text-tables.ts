@@ -4,6 +4,7 @@
  */
 import { CsvError, parse } from "csv-parse";
 import { UserError } from "../../core/user-error.ts";
+import { RegularCsv } from "./regular-csv.ts";
 import { columnKey, errorAt, type RawRow, type Table } from "./table.ts";
 
 export interface TextFile {
@@ -43,7 +44,7 @@ export async function* linesOf(
     const all = rest + text;
     // A CR at the end may be half of a line end.
     const end = all.endsWith("\r") ? all.length - 1 : all.length;
-    const lines = all.slice(0, end).split(lineEnd);
+    const lines = all.slice(0, end).split(all.includes("\r") ? lineEnd : "\n");
     rest = lines.pop()! + all.slice(end);
     const long = [...lines, rest].findIndex((line) => line.length > lineSizeMax);
     if (long >= 0) throw errorAt({ path: file.path, unit: "line" }, first + long, null, tooLong);
@@ -94,10 +95,9 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
       let rows: RawRow[] = [];
       let next = header.line;
       let failure: Error | undefined;
-      parser.on("data", (cells: string[]) => {
+      const onRecord = (cells: string[], lines: number): void => {
         const line = next;
-        next += 1;
-        for (const cell of cells) if (cell.includes("\n")) next += cell.split("\n").length - 1;
+        next += lines;
         if (names === undefined) {
           names = cells;
           cellsMin = names.findLastIndex((name) => headerKeys.includes(columnKey(name))) + 1;
@@ -105,7 +105,9 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
           const isRow = cells.length >= (header.rowCellsMin ?? names.length);
           if (isRow || !isComment(cells, names, cellsMin)) rows.push({ line, names, cells });
         }
-      });
+      };
+      const regular = new RegularCsv(header.delimiter, onRecord);
+      parser.on("data", (cells: string[]) => onRecord(cells, cells.join("").split("\n").length));
       const closed = new Promise((resolve) => parser.on("close", resolve));
       parser.on("error", (error) => {
         failure = error;
@@ -127,12 +129,13 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
       for await (const { lines, first, share } of linesOf(file)) {
         const wanted = lines.slice(Math.max(0, header.line - first));
         if (wanted.length === 0) continue;
-        parser.write(`${wanted.join("\n")}\n`);
+        const left = regular.take(wanted);
+        if (left.length > 0) parser.write(`${left.join("\n")}\n`);
         // The stream delivers rows and errors before the event loop turns.
         await new Promise(setImmediate);
         yield { rows: take(), share };
       }
-      parser.end();
+      parser.end(regular.open.join("\n"));
       await closed;
       yield { rows: take(), share: 1 };
     },
