@@ -138,7 +138,7 @@ test("imports once after a dry run, and exports without overwriting", async () =
     saved("part.json", '{ "accounts": { "rent": { "type": "expense" } } }'),
     book,
   );
-  expect(await printed("import", file, book, "--dry-run")).toBe("would book 1 of 1 rows\n");
+  expect(await printed("import", file, book, "--dry-run")).toMatch(/\nwould book 1 of 1 rows\n$/);
   expect(await printed("import", file, book)).toBe("booked 1 of 1 rows\n");
   expect(await printed("import", file, book)).toBe("booked 0 of 1 rows; 1 booked earlier\n");
   const journal = join(folder, "other.journal");

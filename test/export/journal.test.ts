@@ -36,6 +36,7 @@ test("every spelling of a file has the same entries", async () => {
   expect(await load(books, header + coffee + coffee + wire)).toMatchObject({ booked: 3 });
   const forms: [string | Buffer, ImportOptions?][] = [
     [sample],
+    [`${sample}Total,,,1241.00,`],
     [`\ufeffJournal, 2024\r\n\r\n${sample.replaceAll("\n", "\r\n")},,,,\r\n# end`],
     [Buffer.from(`\ufeff${sample.replaceAll(",", "\t").normalize("NFD")}`, "utf16le")],
     [Buffer.from(sample.replaceAll("€", "\x80"), "latin1"), { encoding: "windows-1252" }],
@@ -52,7 +53,7 @@ test("every spelling of a file has the same entries", async () => {
     [spelt("1/2/24", "29/2/24", "1.234", "3,500"), { dateOrder: "dmy", decimalMark: "comma" }],
   ];
   for (const [content, options] of forms) {
-    expect(await load(books, content, options), String(content)).toEqual({
+    expect(await load(books, content, options), String(content)).toMatchObject({
       rows: 3,
       existing: 3,
       booked: 0,
@@ -104,7 +105,7 @@ test("what is unclear is named, and nothing is booked", async () => {
     [Buffer.from(sample, "latin1"), "--encoding"],
     [sample.replace("memo", "tax"), "--skip-unknown-columns"],
     [sample.replace("amount", "sum"), "column amount: the column is missing"],
-    [`${sample}Total,,,1241.00,`, "line 5, column debit"],
+    [`${sample}Total,,,1241.01,`, "not the total"],
     [sample.replace("007", '"007').replace("€", '€"'), "looks like the next row"],
     [sample + wire.slice(0, -10), "ends early"],
     [wire, "no CSV header"],
@@ -140,7 +141,7 @@ test("a dry run refuses exactly the rows that the ledger refuses one by one", as
   const file =
     header + rows.map(({ date, moved }) => `${date},${Object.values(moved)},\n`).join("");
   const dry = await load(books, file, { dryRun: true });
-  expect(await load(books, file)).toEqual(dry);
+  expect(await load(books, file)).toEqual({ ...dry, newAccounts: undefined });
   expect(await all(books.entries())).toHaveLength(3);
   const codes = await Promise.all(
     rows.map(({ date, moved }, at) => codeOf(books.post(String(at), { date, lines: [moved] }))),

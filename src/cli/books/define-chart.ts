@@ -7,6 +7,7 @@ import { bookLimits, jsonDepthMax } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
+import { setTitles, splitTitles, type TitleChange } from "./chart-titles.ts";
 import type { BooksValues } from "./syntax.ts";
 
 /** With room for indentation. Characters. */
@@ -40,12 +41,15 @@ export async function readChart(path: string, encoding: string | undefined): Pro
 
 export async function defineChart(
   books: Books,
-  chart: ChartPart,
+  file: ChartPart,
   values: BooksValues,
   terminal: Terminal,
 ): Promise<void> {
   const dryRun = values["dry-run"];
-  const defined = await books.define(chart, { dryRun });
+  const { chart, titles } = splitTitles(file);
+  const merged = await books.define(chart, { dryRun });
+  const titled = merged.newerRevision === undefined ? await setTitles(books, titles, dryRun) : [];
+  const defined = { ...merged, changes: [...merged.changes, ...titled] };
   if (values.json) return terminal.out(`${jsonLine(defined)}\n`);
   const { changes, unlimited, newerRevision } = defined;
   const print = (text: string): void => terminal.out(`${oneLine(text)}\n`);
@@ -62,7 +66,7 @@ export async function defineChart(
   for (const each of unlimited) terminal.error(`pacioli: ${oneLine(unlimitedText(each))}\n`);
 }
 
-function changeText({ field, of, from, to }: ChartChange): string {
+function changeText({ field, of, from, to }: ChartChange | TitleChange): string {
   const shown = (value: unknown): string => (value === null ? "none" : JSON.stringify(value));
   return `${of === undefined ? field : `${field} of ${of}`}: ${shown(from)} -> ${shown(to)}`;
 }

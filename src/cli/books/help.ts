@@ -1,5 +1,6 @@
 /** The help page of each action of `pacioli books`. Its options come from the action table, so they cannot go stale. */
 import type { HelpPage } from "../command.ts";
+import { importHelp } from "./import-options.ts";
 import { type Action, actions, type BooksValues, booksOptions } from "./syntax.ts";
 
 interface Details {
@@ -45,7 +46,7 @@ const details: Partial<Record<Action, Details>> = {
     options: { format: "How to print. It is too wide for a table, so that is CSV too" },
   },
   export: { examples: ["books.journal"] },
-  import: { examples: ["--dry-run journal.csv", "--currency=USD journal.csv"] },
+  import: importHelp,
 };
 
 export function actionPage(word: string): HelpPage | undefined {

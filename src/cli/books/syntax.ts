@@ -4,6 +4,7 @@ import { clusterOptions } from "../cluster-options.ts";
 import { CommandError } from "../command-error.ts";
 import { choice, flag, integer, type OptionValues, text, texts } from "../options.ts";
 import { fileOption, refuseWithFile } from "../with-file.ts";
+import { importOptions } from "./import-options.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
 
@@ -37,11 +38,6 @@ export const booksOptions = {
   titles: flag("Look up titles even for more than 10,000 rows"),
   held: flag("Only open holds"),
   "dry-run": flag("Only show what define would change, or what an import would book and refuse"),
-  source: text({
-    help: "Where the imported file comes from. Equal rows of different sources are different entries",
-    valueName: "NAME",
-    defaultText: "csv",
-  }),
   "date-order": choice(["dmy", "mdy"], { help: "How to import dates such as 01/02/2026" }),
   "decimal-mark": choice(["point", "comma"], { help: "How to import amounts such as 1,234" }),
   encoding: text({
@@ -49,7 +45,11 @@ export const booksOptions = {
     valueName: "NAME",
     defaultText: "UTF-8 or UTF-16",
   }),
-  "skip-unknown-columns": flag("Import a file that has further columns, without them"),
+  columns: texts({
+    help: "What the columns of the file mean, such as date=Day,skip=Checked",
+    valueName: "ROLE=NAME",
+  }),
+  ...importOptions,
   ...connectionOptions,
 } as const;
 
@@ -115,7 +115,7 @@ export const actions = {
     "from",
   ]),
   export: action("[JOURNAL]", "write the posted entries for hledger", ["through", "known-at"]),
-  import: action("CSV", "book rows of date, debit, credit, amount and memo, once", [
+  import: action("CSV", "book a journal that another program has exported, once", [
     "json",
     "currency",
     "dry-run",
@@ -123,7 +123,10 @@ export const actions = {
     "date-order",
     "decimal-mark",
     "encoding",
+    "columns",
     "skip-unknown-columns",
+    "write-chart",
+    "book-similar",
   ]),
 };
 

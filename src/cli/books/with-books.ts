@@ -28,7 +28,9 @@ export async function withBooks(
   };
   if (values.file === undefined) return withCluster(values.addresses, values, consequence, over);
   // A dry run creates no file.
-  if (action === "define" && values["dry-run"] && !existsSync(userPath(values.file))) {
+  const needsNoBook =
+    (action === "define" && values["dry-run"]) || values["write-chart"] !== undefined;
+  if (needsNoBook && !existsSync(userPath(values.file))) {
     const empty = await openLedger(":memory:");
     return over(empty).finally(empty.close);
   }

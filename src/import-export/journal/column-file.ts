@@ -3,7 +3,8 @@
  * the title rows above the header are recognized. A table of names gives each column its *role*, and `--columns`
  * overrides the table.
  *
- * Invariant: a role has at most one column. A column without a role is still listed, so that the caller can name it.
+ * Invariant: a role has at most one column, unless it is `repeatable`. A column without a role is still listed, so that
+ * the caller can name it.
  */
 import { UserError } from "../../core/user-error.ts";
 import { textOf } from "../import/cells.ts";
@@ -16,6 +17,8 @@ export interface FileKind<Role extends string> {
   readonly names: Readonly<Record<Role, readonly string[]>>;
   /** The roles with amounts. Their names may end with a currency, as in `Debit (USD)`. */
   readonly figures: readonly Role[];
+  /** A role that `--columns` may give to several columns. */
+  readonly repeatable?: Role;
   /** The first line that passes is the header. Let one role be missing, for a message that names it. */
   isHeader(roles: ReadonlySet<Role>): boolean;
   /** What to do about a file without a header: the end of a sentence. */
@@ -97,7 +100,7 @@ function headerReader<Role extends string>(kind: FileKind<Role>, choices: Choice
         at,
         name,
         known: found?.role,
-        rank: found?.rank ?? 0,
+        rank: 2 * (found?.rank ?? 0) + (whole === undefined ? 1 : 0),
         unit,
         role: undefined,
       };
@@ -123,14 +126,14 @@ function namesIn(lines: readonly string[], delimiter: string): string[] {
   return names;
 }
 
-const looksLikeRow = (text: string): boolean =>
+const looksLikeRow = (text: string, width: number): boolean =>
   /\d[-/. ]\w{1,9}[-/. ]\d|\d{8}|\d, \d{4}/.test(text) &&
-  delimiters.some((delimiter) => text.split(delimiter).length >= 4);
+  delimiters.some((delimiter) => text.split(delimiter).length >= Math.max(4, width / 2));
 
 export class ColumnFile<Role extends string> {
   constructor(
     private readonly table: Table,
-    private readonly kind: FileKind<Role>,
+    readonly kind: FileKind<Role>,
     readonly columns: readonly Column<Role>[],
   ) {}
 
@@ -167,15 +170,16 @@ export class ColumnFile<Role extends string> {
     const { columns } = this;
     const width = columns.findLastIndex(({ name, role }) => name !== "" || role !== undefined) + 1;
     for await (const page of this.table.pages()) {
-      for (const row of page.rows) {
-        const fault = this.shapeFault(row.cells as string[], width);
+      for (const [at, row] of page.rows.entries()) {
+        const spansLines = page.rows[at + 1]?.line !== row.line + 1;
+        const fault = this.shapeFault(row.cells as string[], width, spansLines);
         if (fault !== null) throw this.errorAt(row.line, null, fault);
       }
       yield page;
     }
   }
 
-  private shapeFault(cells: readonly string[], width: number): string | null {
+  private shapeFault(cells: readonly string[], width: number, spansLines: boolean): string | null {
     if (cells.length > width) {
       // `12,50` may have pushed an empty cell out of the row.
       const isSplit = ({ at, role }: Column<Role>): boolean =>
@@ -187,8 +191,15 @@ export class ColumnFile<Role extends string> {
         return "the row has more values than the header has names; put quotes around values that contain the separator.";
     }
     // A stray quote ends at the next one, however many rows later.
+    if (!spansLines) return null;
     for (const cell of cells) {
-      if (cell.includes("\n") && cell.split("\n").slice(1).some(looksLikeRow))
+      if (
+        cell.includes("\n") &&
+        cell
+          .split("\n")
+          .slice(1)
+          .some((text) => looksLikeRow(text, width))
+      )
         return "a quoted value contains what looks like the next row; close the quote, or write the value on one line.";
     }
     return null;
@@ -215,7 +226,13 @@ function assignRoles<Role extends string>(
     if (!free.some((other) => other.known === known && other.rank < rank)) column.role = known;
   }
   for (const { role, name, at } of columns) {
-    if (role === undefined || role === "skip" || file.column(role)!.at === at) continue;
+    if (
+      role === undefined ||
+      role === "skip" ||
+      role === file.kind.repeatable ||
+      file.column(role)!.at === at
+    )
+      continue;
     throw fault(
       name,
       `two columns give the ${role}; remove one, or leave it out with --columns=skip=#${at + 1}.`,

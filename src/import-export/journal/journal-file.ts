@@ -1,178 +1,275 @@
-/** Finds the rows of a bookkeeper's CSV file, and their cells by column. journal-values.ts says what they mean. */
+/**
+ * Finds the layout of a journal's file, and gives its rows as text by role. There are two layouts: a row has one account
+ * and belongs to a voucher, or it has a *pair* of accounts and is an entry by itself.
+ *
+ * Invariant: every value is used, known to be harmless, skipped by its column's name, or makes its column `unknown`.
+ */
 import { UserError } from "../../core/user-error.ts";
-import { textOf } from "../import/cells.ts";
-import { openTable } from "../import/open-table.ts";
-import { columnKey, errorAt, type RawRow, shown, type Table } from "../import/table.ts";
-import { type CsvLayout, delimiters, lineEnd, type TextFile } from "../import/text-tables.ts";
+import { withoutGuards } from "../export/text-forms.ts";
+import { type RawRow, shown } from "../import/table.ts";
+import {
+  type Column,
+  type ColumnFile,
+  type FileRules,
+  nameKey,
+  openColumns,
+  plain,
+} from "./column-file.ts";
+import { harmlessValues, journalKind, type Role, secondRoles } from "./column-names.ts";
 
-/** All rows are held in memory, because they are checked and sorted before the first is booked. */
-const rowsMax = 1_000_000;
-const charactersMax = 128 * 2 ** 20;
+/** Vouchers are held in memory, because they are checked and sorted before the first is booked. */
+const rowsMax = 2_000_000;
 
-const spellings = {
-  date: ["date", "bookingdate", "postingdate"],
-  debit: ["debit", "debitaccount"],
-  credit: ["credit", "creditaccount"],
-  amount: ["amount"],
-  currency: ["currency"],
-  memo: ["memo", "description"],
-};
-type Column = keyof typeof spellings;
-const columns = Object.keys(spellings) as Column[];
-const required = ["date", "debit", "credit", "amount"] as const;
+export const tooLarge = (path: string): UserError =>
+  new UserError(
+    `'${path}' has more than two million rows, a million entries or 128 MiB of text to store; divide it between two dates.`,
+  );
 
-export interface WrittenRow extends Readonly<Record<Column, string>> {
+type TextRole = Exclude<Role, "line-memo" | "account-type" | "reference" | "party" | "tag">;
+
+export interface WrittenRow
+  extends Readonly<Record<TextRole | "lineMemo" | "accountType", string>> {
   readonly line: number;
+  /** In the order of `tagNames`. */
+  readonly tags: readonly string[];
+  /** A currency's code in an unknown column. */
+  readonly stray: { readonly column: string; readonly code: string } | undefined;
 }
 
-export interface FileRules {
-  /** For a file that is neither UTF-8 nor UTF-16. */
-  readonly encoding?: string | undefined;
-  readonly skipUnknownColumns?: boolean | undefined;
+export interface ColumnUse {
+  readonly name: string;
+  /** `"unused"`: empty, or known not to change money. `"skip"`: left out by `--columns`. */
+  readonly role: Role | "unused" | "unknown" | "skip";
 }
 
-/** The currency in `Amount (EUR)`. */
-const unitIn = (name: string): string | undefined =>
-  /^amount ?[([](.+)[)\]]$/i.exec(name.trim())?.[1];
+const labelOf = ({ name, at }: Column<Role>): string => name || `#${at + 1}`;
+const none: readonly string[] = [];
+/** Without it, a large file has few different dates to read. */
+const localClock = /[ T](?:[01]?\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d+)?)?$/;
 
-function columnOf(written: string): Column | undefined {
-  const name = written.replace(/["']/g, "");
-  const key = unitIn(name) === undefined ? columnKey(name) : "amount";
-  return columns.find((column) => spellings[column].includes(key));
+/** Our hledger export writes special characters as in a URL. */
+export const percentDecoded = (text: string): string =>
+  text.replace(/(?:%[0-9A-F]{2})+/g, (run) =>
+    Buffer.from(run.replaceAll("%", ""), "hex").toString(),
+  );
+
+/** Whether debit and credit are accounts. A file with all four columns shows that only in its values. */
+async function hasPairs(file: ColumnFile<Role>): Promise<boolean> {
+  if (!file.column("account")) return true;
+  const sides = [file.column("debit"), file.column("credit")];
+  if (!file.column("amount") || sides.includes(undefined)) return false;
+  const isAccount = (text: string): boolean => /[1-9]|^\D*\p{L}\D*$/u.test(text);
+  for await (const { rows } of file.pages()) {
+    if (rows.length > 0)
+      return rows.every((row) => sides.every((side) => isAccount(file.text(row, side))));
+  }
+  return false;
 }
 
-function noHeader(path: string): UserError {
-  return new UserError(
-    `'${path}' has no CSV header; add a line that names the columns date, debit, credit, amount and memo.`,
+const isClassicMemo = ({ name }: Column<Role>): boolean =>
+  ["memo", "description"].includes(nameKey(name));
+
+/** The roles that depend on the other columns. */
+function completeRoles(file: ColumnFile<Role>, isPaired: boolean): void {
+  const free = (key: string) =>
+    file.columns.find(({ name, role }) => role === undefined && nameKey(name) === key);
+  const give = (role: Role, column: Column<Role> | undefined): void => {
+    if (column !== undefined && !file.column(role)) column.role = role;
+  };
+  if (free("state") || free("recorded")) give("key", free("key"));
+  if (file.column("key")) give("account-type", free("type"));
+  if (file.column("group")) give("voucher", free("code"));
+  if (isPaired) {
+    // Release 0.2.0 knew only these two names, and the memo is part of a row's key.
+    const classic = file.columns.find((column) => column.role !== "skip" && isClassicMemo(column));
+    const memo = file.column("memo");
+    if (classic && !classic.role && memo?.known === "memo")
+      [memo.role, classic.role] = [undefined, "memo"];
+    for (const role of ["account", "side", "title", "account-type"] as const) {
+      const column = file.column(role);
+      if (column !== undefined) column.role = undefined;
+    }
+  }
+  for (const column of file.columns) {
+    const second = column.role === undefined && column.known && secondRoles[column.known];
+    if (second && file.column(column.known!)) give(second, column);
+  }
+  give("memo", file.column("comment"));
+}
+
+function requireColumns(file: ColumnFile<Role>, isPaired: boolean): void {
+  const figures: Role[] = isPaired || !file.column("amount") ? ["debit", "credit"] : [];
+  const needed: Role[] = ["date", ...figures, isPaired ? "amount" : "account"];
+  const missing = needed.find((role) => !file.column(role));
+  if (missing === undefined) return;
+  throw file.errorAt(
+    file.headerLine,
+    missing,
+    "the column is missing; a row needs a date, and either an account with an amount or with debit and credit, or a debit account, a credit account and an amount. Name yours with --columns=ROLE=NAME.",
   );
 }
 
-function findHeader({ path, head }: TextFile): CsvLayout {
-  for (const [index, line] of head.split(lineEnd).entries()) {
-    for (const delimiter of delimiters) {
-      const found = line.split(delimiter).map(columnOf);
-      // One may be missing, for a message that names it.
-      if (required.filter((column) => !found.includes(column)).length > 1) continue;
-      return { line: index + 1, delimiter, rowCellsMin: required.length };
+export class JournalFile {
+  readonly by: Partial<Record<Role, Column<Role>>>;
+  readonly tagNames: readonly string[];
+  /** Release 0.2.0 would have imported the file without its memos. */
+  readonly hasNewMemo: boolean;
+  private readonly tagColumns: readonly Column<Role>[];
+  private readonly others: readonly { column: Column<Role>; harmless: RegExp | undefined }[];
+  private readonly unknown = new Set<Column<Role>>();
+  private readonly codes = new Set(Intl.supportedValuesOf("currency"));
+
+  /** @throws {UserError} */
+  static async open(path: string, rules: FileRules): Promise<JournalFile> {
+    const file = openColumns(path, journalKind, rules);
+    const isPaired = await hasPairs(file);
+    completeRoles(file, isPaired);
+    requireColumns(file, isPaired);
+    return new JournalFile(path, file, isPaired);
+  }
+
+  private constructor(
+    readonly path: string,
+    private readonly file: ColumnFile<Role>,
+    readonly isPaired: boolean,
+  ) {
+    const { columns } = file;
+    this.by = Object.fromEntries(columns.map((column) => [column.role, column]));
+    this.tagColumns = columns.filter(
+      ({ role }) => role === "reference" || role === "party" || role === "tag",
+    );
+    this.tagNames = this.tagColumns.map((column) =>
+      column.role === "tag" ? labelOf(column) : column.role!,
+    );
+    this.hasNewMemo = isPaired && this.by.memo !== undefined && !isClassicMemo(this.by.memo);
+    this.others = columns
+      .filter(({ role }) => role === undefined)
+      .map((column) => ({
+        column,
+        harmless: harmlessValues(column.name, this.by.key !== undefined),
+      }));
+  }
+
+  /** Complete once the rows have been read. */
+  get uses(): ColumnUse[] {
+    return this.file.columns
+      .map(
+        (column): ColumnUse => ({
+          name: labelOf(column),
+          role: column.role ?? (this.unknown.has(column) ? "unknown" : "unused"),
+        }),
+      )
+      .filter(({ role }, at) => role !== "unused" || this.file.columns[at]!.name !== "");
+  }
+
+  /** Names all at once, because the option that it suggests skips all. @throws {UserError} */
+  refuseUnknownColumns(): void {
+    const names = this.file.columns
+      .filter((column) => this.unknown.has(column) && column.name !== "")
+      .map(({ name }) => shown(name));
+    if (names.length === 0) return;
+    throw this.file.errorAt(
+      this.file.headerLine,
+      null,
+      `the import does not understand the values in ${names.join(", ")}; give each column a role with --columns=ROLE=NAME, or add --skip-unknown-columns if none changes what is booked.`,
+    );
+  }
+
+  /** Calls `use` with each of the row's amounts, and the currency that the row or the header states. */
+  eachAmount(row: WrittenRow, use: (amount: string, currency: string) => void): void {
+    const { by } = this;
+    if (row.amount !== "") use(row.amount, row.currency || by.amount!.unit);
+    if (this.isPaired) return;
+    if (row.debit !== "") use(row.debit, row.currency || by.debit!.unit);
+    if (row.credit !== "") use(row.credit, row.currency || by.credit!.unit);
+  }
+
+  /** Reads the file from its beginning. @throws {UserError} */
+  async read(use: (row: WrittenRow) => void, onShare?: (share: number) => void): Promise<void> {
+    let count = 0;
+    let last: RawRow | undefined;
+    for await (const { rows, share } of this.file.pages()) {
+      count += rows.length;
+      if (count > rowsMax) throw tooLarge(this.path);
+      for (const raw of rows) use(this.rowOf(raw));
+      last = rows.at(-1) ?? last;
+      onShare?.(share);
     }
-  }
-  throw noHeader(path);
-}
-
-function readHeader(
-  table: Table,
-  names: readonly string[],
-  rules: FileRules,
-): (Column | undefined)[] {
-  const fault = (column: string, text: string) => errorAt(table, table.headerLine!, column, text);
-  const header = names.map(columnOf);
-  const missing = required.find((column) => !header.includes(column));
-  if (missing !== undefined) {
-    throw fault(
-      missing,
-      "the column is missing; each row needs a date, a debit account, a credit account and an amount.",
+    if (last === undefined || !this.mayBeCut(last)) return;
+    throw this.file.errorAt(
+      last.line,
+      null,
+      "the last row ends early; add its separators, or copy the file again if it was cut short.",
     );
   }
-  for (const [at, column] of header.entries()) {
-    if (column !== undefined && header.indexOf(column) < at) {
-      throw fault(shown(names[at]), `two columns give the ${column}; remove one.`);
+
+  private mayBeCut(raw: RawRow): boolean {
+    const lacking = this.file.columns.slice(raw.cells.length);
+    // A voucher that has lost an amount does not balance.
+    if (!this.isPaired)
+      return /^\d/.test(this.rowOf(raw).date) && lacking.includes(this.by.account!);
+    return (
+      lacking.some(({ role }) => role !== undefined && role !== "skip") &&
+      this.rowOf(raw).debit !== ""
+    );
+  }
+
+  private rowOf(raw: RawRow): WrittenRow {
+    const { file, by } = this;
+    const date = file.text(raw, by.date);
+    const currency = file.text(raw, by.currency);
+    const comment = file.text(raw, by.comment);
+    return {
+      line: raw.line,
+      date: date.length > 10 ? date.replace(localClock, "").replace(/,$| at$/, "") : date,
+      account: file.text(raw, by.account),
+      debit: file.text(raw, by.debit),
+      credit: file.text(raw, by.credit),
+      amount: file.text(raw, by.amount),
+      side: file.text(raw, by.side),
+      currency: currency.length > 10 ? currency.replace(/^CURRENCY::/, "") : currency,
+      voucher: file.text(raw, by.voucher ?? by.key),
+      journal: file.text(raw, by.journal),
+      group: file.text(raw, by.group),
+      key: this.keyOf(raw),
+      memo: file.text(raw, by.memo),
+      lineMemo: file.text(raw, by["line-memo"]),
+      // The end of a line ends a tag, as a comma does.
+      comment: comment && this.commentOf(raw, comment),
+      title: file.text(raw, by.title),
+      accountType: file.text(raw, by["account-type"]),
+      tags:
+        this.tagColumns.length === 0
+          ? none
+          : this.tagColumns.map((column) => file.text(raw, column)),
+      stray: this.checkOthers(raw),
+    };
+  }
+
+  private commentOf(raw: RawRow, cleaned: string): string {
+    const cell = raw.cells[this.by.comment!.at] as string;
+    return cell.includes("\n") ? plain(cell.trim().replaceAll("\n", ", ")) : cleaned;
+  }
+
+  /** Keys are exact, so their spaces are kept. Our hledger export has them as codes. */
+  private keyOf({ cells }: RawRow): string {
+    const { key, group, voucher } = this.by;
+    if (key !== undefined) return withoutGuards(String(cells[key.at] ?? ""));
+    const code = group && voucher ? String(cells[voucher.at] ?? "") : "";
+    return code.includes("%") ? percentDecoded(code) : code;
+  }
+
+  private checkOthers({ cells }: RawRow): WrittenRow["stray"] {
+    let stray: WrittenRow["stray"];
+    for (const { column, harmless } of this.others) {
+      const cell = cells[column.at] as string | undefined;
+      if (cell === undefined || cell === "") continue;
+      const value = cell.trim();
+      const used = column.known && this.by[column.known];
+      if (value === "" || harmless?.test(value) || (used && cells[used.at] === cell)) continue;
+      this.unknown.add(column);
+      if (this.codes.has(value)) stray = { column: labelOf(column), code: value };
     }
-    if (column !== undefined || names[at]!.trim() === "" || rules.skipUnknownColumns) continue;
-    throw fault(
-      shown(names[at]),
-      `the columns are ${columns.join(", ")}; rename this one, or add --skip-unknown-columns.`,
-    );
+    return stray;
   }
-  return header;
-}
-
-const looksLikeRow = (text: string): boolean =>
-  /\d[-/. ]\w{1,9}[-/. ]\d|\d{8}|\d, \d{4}/.test(text) &&
-  delimiters.some((delimiter) => text.split(delimiter).length >= required.length);
-
-function shapeFault({ names, cells }: RawRow, amountAt: number): string | null {
-  // `12,50` may have pushed an empty cell out of the row.
-  const isShifted = cells.length > names.length && /^\d/.test(textOf(cells[amountAt + 1]));
-  const named = names.findLastIndex((name) => name.trim() !== "") + 1;
-  if (isShifted || cells.slice(named).some((cell) => textOf(cell) !== "")) {
-    return "the row has more values than the header has names; put quotes around values that contain the separator.";
-  }
-  // A stray quote ends at the next one, however many rows later.
-  if (cells.some((cell) => String(cell).split("\n").slice(1).some(looksLikeRow))) {
-    return "a quoted value contains what looks like the next row; close the quote, or write the value on one line.";
-  }
-  return null;
-}
-
-/** Programs differ in the spaces, line ends and accents that they save. */
-const plain = (text: string): string => text.replace(/\s+/g, " ").trim().normalize();
-
-function rowOf(table: Table, header: readonly (Column | undefined)[], raw: RawRow): WrittenRow {
-  const { line, names, cells } = raw;
-  const amountAt = header.indexOf("amount");
-  const fault = shapeFault(raw, amountAt);
-  if (fault !== null) throw errorAt(table, line, null, fault);
-  const row = { line, date: "", debit: "", credit: "", amount: "", currency: "", memo: "" };
-  for (const column of columns) {
-    const cell = String(cells[header.indexOf(column)] ?? "");
-    // A memo may begin with a real apostrophe.
-    row[column] = plain(column === "memo" && /^\s*'\p{L}/u.test(cell) ? cell : textOf(cell));
-    if (!cell.includes("\ufffd")) continue;
-    throw errorAt(
-      table,
-      line,
-      column,
-      `${shown(cell)} has an unreadable character; save the file as UTF-8, or name its encoding, such as --encoding=windows-1252.`,
-    );
-  }
-  const empty = required.find((column) => row[column] === "");
-  if (empty !== undefined) {
-    throw errorAt(
-      table,
-      line,
-      empty,
-      "the value is missing; fill it in, or delete the row if it is a total or a note.",
-    );
-  }
-  const unit = unitIn(names[amountAt]!);
-  if (unit !== undefined && row.currency !== "" && row.currency !== unit) {
-    throw errorAt(
-      table,
-      line,
-      "currency",
-      `the header says ${shown(unit)}; correct one of the two.`,
-    );
-  }
-  row.currency ||= unit ?? "";
-  return row;
-}
-
-/** @throws {UserError} */
-export async function readJournalFile(path: string, rules: FileRules): Promise<WrittenRow[]> {
-  const table = await openTable(path, false, findHeader, rules.encoding);
-  if (table.headerLine === undefined) throw noHeader(path);
-  const rows: WrittenRow[] = [];
-  let header: (Column | undefined)[] | undefined;
-  let characters = 0;
-  let mayBeCut = false;
-  for await (const page of table.pages()) {
-    for (const raw of page.rows) {
-      header ??= readHeader(table, raw.names, rules);
-      rows.push(rowOf(table, header, raw));
-      for (const cell of raw.cells) characters += String(cell).length;
-      mayBeCut = header.slice(raw.cells.length).some((column) => column !== undefined);
-    }
-    if (rows.length > rowsMax || characters > charactersMax) {
-      throw new UserError(
-        `'${path}' has more than a million rows or 128 MiB; divide it between two dates.`,
-      );
-    }
-  }
-  if (!mayBeCut) return rows;
-  throw errorAt(
-    table,
-    rows.at(-1)!.line,
-    null,
-    "the last row ends early; add its separators, or copy the file again if it was cut short.",
-  );
 }

@@ -32,7 +32,7 @@ function provenStyles<Style>(
   return [...proven];
 }
 
-/** The reader takes one of the written dates, and throws `CellError`. */
+/** The written dates settle the order of day and month. The reader throws `CellError`. */
 export function dateReader(
   written: Iterable<string>,
   chart: Pick<Chart, "zone">,
@@ -55,9 +55,13 @@ export function dateReader(
     (text, order) => typeof read(text) === "string" && typeof read(text, order) === "string",
   );
   const order = rules.dateOrder ?? orders[0];
-  const days = new Map(texts.map((text) => [text, read(text, order)]));
+  const days = new Map<string, ReturnType<typeof read>>();
   return (date) => {
-    const day = days.get(date)!;
+    let day = days.get(date);
+    if (day === undefined) {
+      day = read(date, order);
+      days.set(date, day);
+    }
     if (typeof day === "string") return day;
     const fault =
       typeof read(date) === "string"
@@ -186,6 +190,11 @@ export class AmountReader {
     this.currencyOf = currencyReader(chart, rules.currency);
   }
 
+  /** If so, an amount that was read before all were observed may be ambiguous after all. */
+  get hasBothMarks(): boolean {
+    return [...this.proven.point].some((group) => this.proven.comma.has(group));
+  }
+
   observe(amount: string, currency: string): void {
     if (simple.test(amount)) {
       if (amount.includes(".")) this.proven.point.add(currency);
@@ -257,6 +266,16 @@ export class AmountReader {
     // A chart may have a currency `CR`.
     const isCurrency = Object.hasOwn(this.chart.currencies, amount.slice(-2).toUpperCase());
     return partsOf(amount, isCurrency ? undefined : this.rules.positive);
+  }
+}
+
+/** Undefined if a value cannot be read. */
+export function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof CellError) return undefined;
+    throw error;
   }
 }
 

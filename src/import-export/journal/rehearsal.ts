@@ -1,27 +1,33 @@
 /**
- * Says which of a series of one-line entries the ledger would refuse, and books none.
+ * Says which of a series of vouchers the ledger would refuse, and books none.
  *
- * The ledger judges each in a dry run, but a dry run does not see the entries before it. Only limits depend on those,
+ * The ledger judges them in dry runs, but a dry run does not see the entries before it. Only limits depend on those,
  * and they come last among the rules. So they are judged here, on running balances, as in ledger/books/rules.ts.
+ *
+ * A dry run costs more than booking. So after the first vouchers, the ledger sees only those that are unusually large,
+ * or have a date or an account that it has not accepted yet. That misses only a key that an undo has used up.
  */
 
 import { signOf } from "../../books/totals.ts";
 import type { Books } from "../../books/types.ts";
-import { type Chart, limitIn } from "../../protocol/books/chart.ts";
+import { limitIn } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
-import type { Line, NewEntry } from "../../protocol/books/values.ts";
+import type { Day } from "../../protocol/books/values.ts";
 import { currencyOf, unitsOf } from "../export/sheets.ts";
+import type { FileAccount } from "./posting.ts";
+import { type EntryMaker, postingsOf, type Voucher } from "./voucher.ts";
 
-export interface Planned {
-  readonly key: string;
-  readonly entry: NewEntry & { lines: [Line] };
-}
+/** So many vouchers are all shown to the ledger. */
+const thoroughCount = 4000;
+
+/** Within these, an entry is within `bookLimits`, even with three bytes for each character. */
+const usual = { rows: 12, memo: 1300, lineMemo: 100, tag: 100, tags: 16, units: 2n ** 100n };
 
 /** An account with a limit. */
 interface Bounded {
-  readonly name: string;
+  readonly account: FileAccount;
   /** 1 if debits raise it. */
   readonly sign: bigint;
   readonly min: string | null;
@@ -45,42 +51,85 @@ function excess(units: bigint, decimals: number, limit: string): bigint {
   );
 }
 
+function isUsual({ rows, memo, details, last }: Voucher): boolean {
+  const { comment, number, journal, tags } = details;
+  if (rows > usual.rows || memo.length + comment.length > usual.memo || tags.length > usual.tags)
+    return false;
+  if (number.length + journal.length > usual.tag || tags.some((tag) => tag.length > usual.tag))
+    return false;
+  for (let posting = last; posting !== null; posting = posting.before)
+    if (posting.memo.length > usual.lineMemo || posting.units > usual.units) return false;
+  return rows > 1 || last?.account !== last?.before?.account;
+}
+
 export class Rehearsal {
-  private readonly accounts = new Map<string, Promise<Bounded | null>>();
+  private readonly accepted = new Set<FileAccount | Day>();
+  private readonly bounded = new Map<FileAccount, Bounded>();
+  private judged = 0;
 
   constructor(
     private readonly books: Books,
-    private readonly chart: Chart,
+    private readonly maker: EntryMaker,
   ) {}
 
-  /** The next entries of the series. Null for each that would be booked. */
-  async judge(batch: readonly Planned[]): Promise<(Refused | null)[]> {
-    const answers = await Promise.all(batch.map((planned) => this.ask(planned).catch(refusalOf)));
-    return answers.map((answer, at) =>
-      answer instanceof Refused ? answer : this.move(answer, batch[at]!.entry.lines[0]),
+  /** The next vouchers of the series. Null for each that would be booked. */
+  async judge(batch: readonly Voucher[]): Promise<(Refused | null)[]> {
+    const answers = new Map<Voucher, Refused | "new" | "replayed">();
+    const askAll = (vouchers: readonly Voucher[]) =>
+      Promise.all(
+        vouchers.map(async (voucher) =>
+          answers.set(voucher, await this.ask(voucher).catch(refusalOf)),
+        ),
+      );
+    const asked = new Set<FileAccount | Day>();
+    const bringsNews = (voucher: Voucher): boolean => {
+      const { size } = asked;
+      for (const each of this.untried(voucher)) asked.add(each);
+      return asked.size > size || !isUsual(voucher);
+    };
+    await askAll(this.judged < thoroughCount ? batch : batch.filter(bringsNews));
+    await askAll(
+      batch.filter((voucher) => this.untried(voucher).length > 0 && !answers.has(voucher)),
     );
+    this.judged += batch.length;
+    return batch.map((voucher) => {
+      const answer = answers.get(voucher) ?? "new";
+      return answer === "new" ? this.move(voucher) : answer === "replayed" ? null : answer;
+    });
   }
 
-  /** Returns the accounts whose limits remain to be judged. */
-  private async ask(planned: Planned): Promise<Bounded[]> {
+  private untried({ date, last }: Voucher): (FileAccount | Day)[] {
+    const untried: (FileAccount | Day)[] = this.accepted.has(date) ? [] : [date];
+    for (let posting = last; posting !== null; posting = posting.before)
+      if (!this.accepted.has(posting.account)) untried.push(posting.account);
+    return untried;
+  }
+
+  /** @throws {Refused} for anything but a limit. */
+  private async ask(voucher: Voucher): Promise<"new" | "replayed"> {
+    const entry = this.maker.entryOf(voucher);
     try {
       // Another import of the same file may be ahead of this one.
-      if ((await this.books.post(planned.key, planned.entry, { dryRun: true })).replayed) return [];
+      if ((await this.books.post(voucher.key, entry, { dryRun: true })).replayed) return "replayed";
     } catch (error) {
       if (!["below_minimum", "above_maximum"].includes(refusalOf(error).code)) throw error;
     }
-    const [{ debit, credit, amount }] = planned.entry.lines;
-    const accounts = [debit, credit].map((name) => {
-      const id = `${currencyOf(amount)} ${name}`;
-      if (!this.accounts.has(id)) this.accounts.set(id, this.load(name, planned));
-      return this.accounts.get(id)!;
-    });
-    return (await Promise.all(accounts)).filter((account) => account !== null);
+    // The ledger has not seen an account whose postings cancel out.
+    const names = new Set(entry.lines.flatMap(({ debit, credit }) => [debit, credit]));
+    if (names.size > 0) this.accepted.add(voucher.date);
+    for (const { account } of postingsOf(voucher)) {
+      if (this.accepted.has(account) || !names.has(account.name)) continue;
+      this.accepted.add(account);
+      const bounded = await this.load(account);
+      if (bounded !== null) this.bounded.set(account, bounded);
+    }
+    return "new";
   }
 
-  private async load(name: string, { entry }: Planned): Promise<Bounded | null> {
+  private async load(fileAccount: FileAccount): Promise<Bounded | null> {
     const { books } = this;
-    const code = currencyOf(entry.lines[0].amount);
+    const { name } = fileAccount;
+    const { code } = fileAccount.currency;
     const account = (await books.account(name))!;
     const min = limitIn(account.min, code);
     const max = limitIn(account.max, code);
@@ -94,18 +143,21 @@ export class Rehearsal {
           highest += unitsOf(amount);
       }
     }
-    return { name, sign, min, max, available: unitsOf(available), highest };
+    return { account: fileAccount, sign, min, max, available: unitsOf(available), highest };
   }
 
-  private move(accounts: readonly Bounded[], { debit, amount }: Line): Refused | null {
-    const code = currencyOf(amount);
-    const decimals = this.chart.currencies[code]!;
-    const changes = accounts.map(
-      ({ name, sign }) => (name === debit ? sign : -sign) * unitsOf(amount),
-    );
-    for (const [at, { name, min, max, available, highest }] of accounts.entries()) {
-      const change = changes[at]!;
-      const after = (units: bigint): string => moneyText(units + change, { code, decimals });
+  private move(voucher: Voucher): Refused | null {
+    if (this.bounded.size === 0) return null;
+    const changes = new Map<Bounded, bigint>();
+    for (const { account, units } of postingsOf(voucher)) {
+      const bounded = this.bounded.get(account);
+      if (bounded !== undefined)
+        changes.set(bounded, (changes.get(bounded) ?? 0n) + bounded.sign * units);
+    }
+    for (const [{ account, min, max, available, highest }, change] of changes) {
+      const { name, currency } = account;
+      const { code, decimals } = currency;
+      const after = (units: bigint): string => moneyText(units + change, currency);
       if (change < 0n && min !== null && excess(available + change, decimals, min) < 0n) {
         return new Refused(
           "below_minimum",
@@ -119,9 +171,9 @@ export class Rehearsal {
         );
       }
     }
-    for (const [at, account] of accounts.entries()) {
-      account.available += changes[at]!;
-      account.highest += changes[at]!;
+    for (const [account, change] of changes) {
+      account.available += change;
+      account.highest += change;
     }
     return null;
   }

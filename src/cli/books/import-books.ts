@@ -1,0 +1,179 @@
+/** `pacioli books import`: runs the import of a journal, and prints what it understood, left out and booked. */
+import type { Books } from "../../books/index.ts";
+import { refuseExisting, writeOutput } from "../../import-export/export/output-file.ts";
+import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
+import { shown } from "../../import-export/import/table.ts";
+import {
+  type ImportOptions,
+  type ImportResult,
+  importJournal,
+  surveyJournal,
+} from "../../import-export/journal/import-journal.ts";
+import type { ProposedChart } from "../../import-export/journal/proposed-chart.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { formatCount, formatTable } from "../output.ts";
+import { userPath } from "../paths.ts";
+import { Progress } from "../progress.ts";
+import type { BooksValues } from "./syntax.ts";
+import { forCommand } from "./with-books.ts";
+
+const listedMax = 20;
+
+const entriesText = (count: number): string =>
+  `${formatCount(count)} ${count === 1 ? "entry" : "entries"}`;
+const rowsText = (count: number, { rows }: ImportResult): string =>
+  `${formatCount(count)} of ${formatCount(rows)} rows`;
+const moreText = ({ length }: readonly unknown[]): string =>
+  `and ${formatCount(length - listedMax)} more (--json lists all)`;
+
+function optionsOf(values: BooksValues, progress: Progress): ImportOptions {
+  const { source, currency, encoding, columns } = values;
+  let drawn = "";
+  return {
+    source,
+    currency,
+    encoding,
+    columns,
+    dryRun: values["dry-run"],
+    dateOrder: values["date-order"],
+    decimalMark: values["decimal-mark"],
+    skipUnknownColumns: values["skip-unknown-columns"],
+    bookSimilar: values["book-similar"],
+    onProgress(step, share) {
+      const state = `${step} ${Math.floor(100 * share)}`;
+      if (state !== drawn) progress.show(step, share, 1, 0);
+      drawn = state;
+    },
+  };
+}
+
+function overview({
+  columns,
+  layout,
+  from = "",
+  through = "",
+  totals,
+  newAccounts = [],
+}: ImportResult): string {
+  const side = layout === "two-accounts" ? "account" : "amount";
+  const words: Record<string, string> = {
+    debit: `debit ${side}`,
+    credit: `credit ${side}`,
+    unused: "(not needed)",
+    unknown: "(unknown, left out)",
+    skip: "(left out)",
+  };
+  const table = (head: string[], rows: string[][], isNumber?: boolean[]): string =>
+    rows.length === 0
+      ? ""
+      : `${formatTable(
+          head,
+          rows.map((row) => row.map(oneLine)),
+          isNumber,
+        ).trimEnd()}\n\n`;
+  const accounts = newAccounts
+    .slice(0, listedMax)
+    .map(({ name, type, title }) => [name, type ?? "(not in the chart)", title]);
+  if (newAccounts.length > listedMax) accounts.push([moreText(newAccounts), "", ""]);
+  return (
+    table(
+      ["column", "read as"],
+      columns.map(({ name, role }) => [name, words[role] ?? role]),
+    ) +
+    table(
+      ["from", "through", "debits", "credits"],
+      totals.map(({ debits, credits }) => [from, through, debits, credits]),
+    ) +
+    table(["new account", "type", "title"], accounts, [false, false, false])
+  );
+}
+
+function* remarks(
+  path: string,
+  { columns, notices, problems, absent }: ImportResult,
+): Generator<string> {
+  const unknown = columns.filter(({ role }) => role === "unknown").map(({ name }) => shown(name));
+  if (unknown.length > 0) yield `left out the values in ${unknown.join(", ")}.`;
+  // Each kind has its own list, so that many changed memos do not hide one reversal.
+  const kinds = [...new Set(notices.map(({ code }) => code))];
+  for (const list of [
+    ...kinds.map((kind) => notices.filter(({ code }) => code === kind)),
+    problems,
+  ]) {
+    for (const { line, message } of list.slice(0, listedMax))
+      yield `'${path}', line ${line}: ${forCommand(message)}`;
+    if (list.length > listedMax) yield `${moreText(list)}.`;
+  }
+  if (absent.length > 0 && problems.length === 0)
+    yield `the file lacks ${formatCount(absent.length)} of the entries imported earlier for its dates, such as ${absent[0]}; if you deleted or changed their rows, take them back with 'pacioli books reverse'.`;
+}
+
+function refusal(result: ImportResult): CommandError {
+  const { problems, booked, layout } = result;
+  const { length } = problems;
+  const what =
+    layout === "two-accounts"
+      ? `refused ${rowsText(length, result)}`
+      : `found ${formatCount(length)} problem${length === 1 ? "" : "s"}`;
+  const hint = problems.some(({ code }) => code === "unknown_account")
+    ? " --write-chart=chart.json proposes the missing accounts."
+    : "";
+  return new CommandError(
+    `${what} and booked ${booked === 0 ? "nothing" : rowsText(booked, result)}; correct that and import the file again.${hint}`,
+  );
+}
+
+function outcome(result: ImportResult, isDry: boolean): string {
+  const { rows, existing, entries, layout } = result;
+  const as = layout === "one-account" && entries > 0 ? ` as ${entriesText(entries)}` : "";
+  const earlier = existing === 0 ? "" : `; ${formatCount(existing)} booked earlier`;
+  return `${isDry ? "would book" : "booked"} ${rowsText(rows - existing, result)}${as}${earlier}`;
+}
+
+/** Each account has one line, for editing. Returns what to do next. */
+async function writeChart(
+  path: string,
+  { zone, currencies, accounts }: ProposedChart,
+): Promise<string> {
+  const lines = Object.entries(accounts).map(
+    ([name, rule]) => `\n    ${jsonLine(name)}: ${jsonLine(rule)}`,
+  );
+  const text = `{\n  "zone": ${jsonLine(zone)},\n  "currencies": ${jsonLine(currencies)},\n  "accounts": {${lines.join(",")}\n  }\n}\n`;
+  await writeOutput(userPath(path), (file) => file.append(Buffer.from(text)));
+  const task = Object.values(accounts).some(({ type }) => type === "?")
+    ? 'replace each "?" with asset, liability, equity, income or expense'
+    : "check it";
+  return `wrote '${path}' and booked nothing; ${task}, then give it to 'pacioli books define'`;
+}
+
+export async function importBooks(
+  books: Books,
+  file: string,
+  values: BooksValues,
+  terminal: Terminal,
+): Promise<void> {
+  const path = userPath(file);
+  const chartPath = values["write-chart"];
+  if (chartPath !== undefined) refuseExisting(userPath(chartPath));
+  else if ((await books.chart()) === undefined) {
+    throw new CommandError(
+      `the ledger has no book '${values.book}'; check --book, or create it with 'pacioli books define'. --write-chart=chart.json proposes its chart.`,
+    );
+  }
+  const progress = new Progress(terminal);
+  const run = chartPath === undefined ? importJournal : surveyJournal;
+  const result: ImportResult & { chart?: ProposedChart } = await run(
+    books,
+    path,
+    optionsOf(values, progress),
+  ).finally(() => progress.clear());
+  if (values.json) terminal.out(`${jsonLine(result)}\n`);
+  else if (result.newAccounts !== undefined) terminal.out(overview(result));
+  for (const remark of remarks(path, result)) terminal.error(`pacioli: ${oneLine(remark)}\n`);
+  if (result.problems.length > 0) throw refusal(result);
+  const last = result.chart
+    ? await writeChart(chartPath!, result.chart)
+    : outcome(result, values["dry-run"]);
+  if (!values.json) terminal.out(`${oneLine(last)}\n`);
+}

@@ -1,0 +1,83 @@
+/**
+ * Proposes the currencies and accounts that a book lacks for a journal. A type can never be changed, so it is filled in
+ * only where the file states it. Elsewhere it is "?", which `define` refuses.
+ */
+import type { AccountType } from "../../protocol/books/account-types.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { Rules } from "../../protocol/books/rules.ts";
+import type { JournalFile } from "./journal-file.ts";
+import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
+import type { FileAccount } from "./posting.ts";
+
+export interface ProposedChart extends Pick<Chart, "zone" | "currencies"> {
+  accounts: Record<string, { type: AccountType | "?"; title?: string }>;
+}
+
+const typeWords: [AccountType, RegExp][] = [
+  ["asset", /^(?:other )?(?:current |fixed )?assets?$/i],
+  ["liability", /^(?:other )?(?:current |long.term )?(?:liability|liabilities|debts?)$/i],
+  ["equity", /^equity$/i],
+  ["income", /^(?:other )?(?:incomes?|revenues?)$/i],
+  ["expense", /^(?:other )?(?:expenses?|costs?|cost of goods sold)$/i],
+];
+
+const typeOf = (word: string): AccountType | undefined =>
+  typeWords.find(([, words]) => words.test(word))?.[0];
+
+function usualDecimals(currency: string): number {
+  if (!/^[A-Z]{3}$/.test(currency)) return 0;
+  return new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions()
+    .maximumFractionDigits!;
+}
+
+/** The book's currencies and the file's. A new one has its usual decimals, or more if the file needs them. */
+export async function proposeCurrencies(
+  file: JournalFile,
+  known: Chart["currencies"],
+  rules: ValueRules,
+): Promise<Chart["currencies"]> {
+  const decimals = new Map(Object.entries(known));
+  if (rules.currency !== undefined && !decimals.has(rules.currency))
+    decimals.set(rules.currency, usualDecimals(rules.currency));
+  const own = new AmountReader(
+    { currencies: Object.fromEntries(decimals) },
+    { ...rules, positive: "debit" },
+  );
+  const all = Object.fromEntries(Intl.supportedValuesOf("currency").map((code) => [code, 0]));
+  const world = new AmountReader({ currencies: all }, {});
+  const codes = new Map<string, string | undefined>();
+  const codeOf = (unit: string): string | undefined =>
+    ifReadable(() => own.codeOf(unit, "")) ??
+    ifReadable(() => world.codeOf(unit, "")) ??
+    /^[A-Za-z][\w.-]{0,23}$/.exec(unit)?.[0];
+  const note = (amount: string, currency: string): void => {
+    const digits = ifReadable(() => own.digitsOf(amount, currency));
+    if (digits === undefined || codes.size > bookLimits.currencies) return;
+    const unit = currency || digits.unit;
+    if (!codes.has(unit)) codes.set(unit, codeOf(unit));
+    const code = codes.get(unit);
+    if (code === undefined || Object.hasOwn(known, code)) return;
+    const needed = Math.min(digits.fraction.replace(/0+$/, "").length, bookLimits.decimals);
+    decimals.set(code, Math.max(decimals.get(code) ?? usualDecimals(code), needed));
+  };
+  await file.read((row) => file.eachAmount(row, own.observe.bind(own)));
+  await file.read((row) => file.eachAmount(row, note));
+  return Object.fromEntries(decimals);
+}
+
+export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): ProposedChart {
+  const rules = new Rules(chart);
+  const proposed = new Map<string, ProposedChart["accounts"][string]>();
+  for (const account of accounts) {
+    const { name, title } = account;
+    const parts = name.split(":");
+    // A rule of its own would take the account away from the limits of its pattern.
+    if (rules.of(name) !== null) continue;
+    const ofBranch = typeOf(parts[0]!);
+    const type = typeOf(account.type) ?? ofBranch ?? "?";
+    if (title !== "" && title !== parts.at(-1)) proposed.set(name, { type, title });
+    else proposed.set(parts.length > 1 && type === ofBranch ? `${parts[0]}:*` : name, { type });
+  }
+  return { zone: chart.zone, currencies: chart.currencies, accounts: Object.fromEntries(proposed) };
+}

@@ -1,0 +1,332 @@
+/** Journals with one row per account: how they are read, and that no voucher is booked twice. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { type Books, type Chart, openBooks } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import {
+  type ImportOptions,
+  importJournal,
+} from "../../src/import-export/journal/import-journal.ts";
+import { all, line } from "../books/shop.ts";
+import { cleanUp, temporaryFolder } from "../process/server.ts";
+
+const path = join(temporaryFolder(), "journal.csv");
+const chart: Chart = {
+  zone: "UTC",
+  currencies: { USD: 2, JPY: 0 },
+  accounts: {
+    bank: { type: "asset" },
+    till: { type: "asset", min: "0" },
+    fees: { type: "expense" },
+    sales: { type: "income" },
+  },
+};
+let ledger: Awaited<ReturnType<typeof openLedger>>;
+let bookCount = 0;
+
+beforeAll(async () => {
+  ledger = await openLedger(":memory:");
+});
+afterAll(() => ledger.close().finally(cleanUp));
+
+async function newBook(): Promise<Books> {
+  bookCount += 1;
+  const books = await openBooks(ledger, { book: `book-${bookCount}` });
+  await books.define(chart);
+  return books;
+}
+
+function load(books: Books, content: string, options: ImportOptions = {}) {
+  writeFileSync(path, content);
+  return importJournal(books, path, { currency: "USD", ...options });
+}
+
+const saying = (text: string) => ({ message: expect.stringContaining(text) });
+const header = "date,voucher,memo,account,amount\n";
+const sale = (date: string, number: string, amount: number | string, memo = "Sale", to = "bank") =>
+  `${date},${number},${memo},${to},${amount}\n${date},${number},${memo},sales,-${amount}\n`;
+
+const hledger = `txnidx,date,date2,status,code,description,comment,account,amount,commodity,credit,debit,posting-status,posting-comment
+9,2024-03-15,,*,7,Sale,"shop:north
+kind: card",bank,1170.00,$,,1170.00,,
+9,2024-03-15,,*,7,Sale,"shop:north
+kind: card",[fees],30.00,$,,30.00,,Card fee
+9,2024-03-15,,*,7,Sale,"shop:north
+kind: card",sales,-1200.00,$,1200.00,,,
+`;
+const report = `A company
+Journal
+
+,Date,Transaction Type,Num,Name,Memo/Description,Account,Debit,Credit
+,03/15/2024,Receipt,7,Shop,Sale,bank,"1,170.00",
+,,,,,Card fee,fees,30.00,
+,,,,,Sale,sales,,"1,200.00"
+,,,,,,,"$1,200.00","$1,200.00"
+TOTAL,,,,,,,"$1,200.00","$1,200.00"
+
+"Friday, Mar 15, 2024 - Accrual Basis"
+`;
+const manual = `*Narration,*Date,Description,*AccountCode,*TaxRate,*Amount
+Sale,15/03/2024,,bank,No VAT,1170
+Sale,15/03/2024,Card fee,fees,No VAT,30
+Sale,15/03/2024,,sales,No VAT,-1200
+`;
+
+test.each<[string, string, Record<string, string>, ImportOptions?]>([
+  ["hledger's columns", hledger, { voucher: "7", shop: "north", kind: "card" }],
+  ["continuation rows and totals", report, { voucher: "7", journal: "Receipt", party: "Shop" }],
+  ["no numbers", manual, {}],
+  [
+    "French names and a side",
+    `JournalCode|EcritureNum|EcritureDate|CompteNum|PieceRef|EcritureLib|Montant|Sens
+VE|7|20240315|bank|F1|Sale|1 170,00|D
+VE|7|20240315|fees|F1|Card fee|30,00|D
+VE|7|20240315|sales|F1|Sale|1 200,00|C`,
+    { voucher: "7", journal: "VE", reference: "F1" },
+  ],
+  [
+    "values beside amounts",
+    `Date,Transaction ID,Number,Description,Commodity/Currency,Void Reason,Memo,Full Account Name,Amount Num.,Value Num.,Rate/Price
+2024-03-15,ab,7,Sale,CURRENCY::USD,,,bank,1170.00,1170.00,1.00
+,,,,,,Card fee,fees,30.00,30.00,1.00
+,,,,,,,sales,-1200.00,-1200.00,1.00`,
+    { voucher: "ab", reference: "7" },
+  ],
+  [
+    "the currency in the header",
+    `Posting Date,Account,Debit (USD),Credit (USD),Balance (USD),Voucher No,Remarks
+,'Opening',0,0,0,,
+2024-03-15,bank,1170,0,1170,7,Sale
+2024-03-15,fees,30,-,1200,7,Card fee
+2024-03-15,sales,0,1200,0,7,Sale
+,'Total',1200,1200,0,,`,
+    { voucher: "7" },
+    { currency: "JPY" },
+  ],
+  [
+    "a heading row and names of its own",
+    "Day;Ledger;Sum, net;Text;Project;Seen\n15.03.2024;;;Sale;;\n;bank;1.170;;P1;x\n;fees;30,00;Card fee;;x\n;sales;(1.200);;;x",
+    { Project: "P1" },
+    { columns: ["date=Day,amount=Sum, net,account=#2", "tag=Project,skip=Seen"] },
+  ],
+])("a voucher with %s becomes one entry", async (_, content, tags, options) => {
+  const books = await newBook();
+  const totals = [{ debits: "1200.00 USD", credits: "1200.00 USD" }];
+  expect(await load(books, content, options)).toMatchObject({
+    problems: [],
+    rows: 3,
+    booked: 3,
+    entries: 1,
+    totals,
+  });
+  expect(await load(books, content, options)).toMatchObject({ existing: 3, notices: [] });
+  expect(
+    (await all(books.entries())).map(({ date, memo, tags, lines }) => ({
+      date,
+      memo,
+      tags,
+      lines,
+    })),
+  ).toEqual([
+    {
+      date: "2024-03-15",
+      memo: "Sale",
+      tags: { import: "csv", ...tags },
+      lines: [line("bank", "sales", 1170), { ...line("fees", "sales", 30), memo: "Card fee" }],
+    },
+  ]);
+});
+
+test("signs, the order of rows and leading zeros do not change a key", async () => {
+  const books = await newBook();
+  const rows =
+    sale("2024-03-01", "007", 5) + sale("2024-03-01", "8", 5) + sale("2024-03-02", "", 5);
+  await load(books, header + rows);
+  // With other keys, a later version would not recognize what this one has booked.
+  expect((await all(books.entries())).map(({ key }) => key)).toMatchInlineSnapshot(`
+    [
+      "csv--XKJORuJXPjCtXhefP9S-1",
+      "csv-Db_E-oS2zi7WebZ0lTjB-1",
+      "csv-kWlFpTSwP33x5y0wqCp5-1",
+    ]
+  `);
+  for (const credit of [
+    "(5.00)",
+    "($5)",
+    "$(5)",
+    "-$5",
+    "$-5",
+    "5-",
+    "−5 USD",
+    "USD -5",
+    "5.00 CR",
+  ]) {
+    const [a, b, c, d, e, f] = rows
+      .replaceAll("-5", () => credit)
+      .replaceAll("007", "7")
+      .split("\n");
+    expect(await load(books, header + [d, b, f, e, a, c].join("\n")), credit).toMatchObject({
+      existing: 6,
+      problems: [],
+    });
+  }
+});
+
+test("what could change money is named, and nothing is booked", async () => {
+  const books = await newBook();
+  const plain = header + sale("2024-03-01", "7", 5);
+  const paired = (name: string) =>
+    `Date,Checked by,Debit,Credit,Amount,${name}\n2024-03-05,office,fees,bank,9000,JPY\n`;
+  const cases: [string, string, ImportOptions?][] = [
+    [
+      plain.replace("-5", "-4"),
+      "voucher '7' in lines 2, 3 does not balance: its debits less its credits are 1.00 USD",
+    ],
+    [plain.replace("-5", "-500 JPY"), "--infer-equity"],
+    [plain.replace("bank", ""), "the account is missing"],
+    [plain + sale("", "8", 5), "the date is missing"],
+    [header + sale("2024-03-01", "7", 5).repeat(1001), "more than the 1000 lines"],
+    [report.replaceAll("$1,200", "$1,300"), "not the total"],
+    [manual.replace("No VAT", "20%"), "values in '*TaxRate'"],
+    [hledger.replace("*", "void"), "values in 'status'"],
+    [hledger.replace(",,30.00", ",,31.00"), "differs from the row's debit and credit"],
+    [hledger.replace("[fees]", "(fees)"), "--real"],
+    [hledger.replace("Card fee", "date:2024-04-01"), "a date of its own"],
+    [paired("Unit"), "values in 'Checked by', 'Unit'"],
+    [paired("Unit"), "the column 'Unit' says JPY", { skipUnknownColumns: true }],
+    [plain, "no such column", { columns: ["party=Who"] }],
+    [plain, "one of the roles", { columns: ["day=date"] }],
+    ["2024-03-01 Sale\n    bank  $5\n    sales\n", "print -O csv"],
+    ["PK\x03\x04", "save its sheet"],
+  ];
+  for (const [content, text, options] of cases) {
+    const message = await load(books, content, options).then(
+      ({ problems }) => problems[0]?.message,
+      String,
+    );
+    expect(message, content.slice(0, 500)).toContain(text);
+  }
+  expect(await all(books.entries())).toEqual([]);
+  await load(books, paired("Currency Code"), { skipUnknownColumns: true });
+  expect((await books.balance("fees", "JPY")).posted).toBe("9000 JPY");
+});
+
+test.each(["7", ""])(
+  "a corrected voucher with the number '%s' waits for the reversal of its entry",
+  async (number) => {
+    const books = await newBook();
+    const others =
+      header + sale("2024-03-01", "1", 1, "First") + sale("2024-03-31", "9", 9, "Last");
+    const original = others + sale("2024-03-05", number, 5);
+    await load(books, original);
+    const { key } = (await all(books.entries()))[1]!;
+    for (const [rows, text] of [
+      [sale("2024-03-05", number, 6), "the amounts '5.00 USD / 5.00 USD' instead of '6.00"],
+      [sale("2024-04-06", number, 5), "the date '2024-03-05' instead of '2024-04-06'"],
+      [
+        sale("2024-03-05", number, 5, "Sale", "till"),
+        "the accounts 'bank / sales' instead of 'till / sales'",
+      ],
+      [sale("2024-03-05", number, 6, "Corrected"), `reverse ${key}`],
+    ] as const) {
+      expect(await load(books, others + rows)).toMatchObject({
+        booked: 0,
+        problems: [{ line: 6, code: "changed", ...saying(text) }],
+      });
+    }
+    await books.post("back", { reverses: key });
+    expect(await load(books, original)).toMatchObject({
+      booked: 0,
+      notices: [{ line: 6, code: "reversed", ...saying(key) }],
+    });
+    expect(await load(books, others + sale("2024-03-05", number, 6))).toMatchObject({
+      booked: 2,
+      absent: [],
+    });
+    expect((await books.balance("sales", "USD")).posted).toBe("16.00 USD");
+  },
+);
+
+test("a number finds its voucher in another month, but may begin again next year", async () => {
+  const books = await newBook();
+  await load(books, header + sale("2023-03-31", "7", 5));
+  expect(await load(books, header + sale("2023-03-31", "7", 5, "Other"))).toMatchObject({
+    existing: 2,
+    notices: [{ code: "text_changed" }],
+  });
+  const moved = header + sale("2023-04-01", "7", 5);
+  expect(await load(books, moved)).toMatchObject({ problems: [{ code: "changed" }] });
+  expect(await load(books, header + sale("2023-03-31", "8", 5))).toMatchObject({ booked: 2 });
+  expect(await load(books, header + sale("2024-03-20", "7", 6))).toMatchObject({ booked: 2 });
+  expect(await load(books, moved, { bookSimilar: true })).toMatchObject({ booked: 2 });
+});
+
+test("columns that release 0.2.0 skipped do not make its rows new", async () => {
+  const books = await newBook();
+  const content =
+    "Date,Debit,Credit,Amount,Voucher,Narration,Ccy\n2024-03-05,fees,bank,9000,7,Taxi,USD\n";
+  await load(books, content, { columns: ["skip=Voucher,skip=Narration,skip=Ccy"] });
+  expect(await load(books, content)).toMatchObject({ existing: 1, absent: [] });
+  expect(await load(books, content.replace("USD", "JPY"))).toMatchObject({
+    booked: 0,
+    problems: [saying("9000 JPY")],
+  });
+});
+
+test("a corrected row with two accounts is refused in a file that was imported before", async () => {
+  const books = await newBook();
+  const content =
+    "date,debit,credit,amount,memo\n2024-03-05,fees,bank,11,Taxi\n2024-03-06,fees,bank,22,Bus\n";
+  await load(books, content);
+  expect(await load(books, content.replace("22", "23"))).toMatchObject({
+    booked: 0,
+    problems: [{ line: 3, code: "changed" }],
+  });
+});
+
+test("late in a long file, the check still finds every kind of refusal", async () => {
+  const books = await newBook();
+  const day = "2024-03-01";
+  const faulty = [
+    sale(day, "a", 1, "Sale", "typo"),
+    sale(day, "b", 1, "Sale", "typo"),
+    sale(day, "c", 1, "x".repeat(5000)),
+    `${day},d,,till,-4001\n${day},d,,bank,4001\n`,
+    sale("2199-01-01", "e", 1, "Sale", "till"),
+  ];
+  const { booked, problems } = await load(
+    books,
+    header + sale(day, "", 1, "Sale", "till").repeat(4000) + faulty.join(""),
+  );
+  expect(problems.map(({ code }) => code)).toEqual([
+    "unknown_account",
+    "unknown_account",
+    "too_large",
+    "below_minimum",
+    "future_date",
+  ]);
+  expect(booked).toBe(0);
+});
+
+test("a voucher that moves nothing keeps its number, and one within an account says so", async () => {
+  const books = await newBook();
+  const content = header + sale("2024-03-01", "1", 0) + sale("2024-03-01", "2", 5, "Sale", "sales");
+  expect(await load(books, content)).toMatchObject({
+    booked: 4,
+    notices: [{ line: 4, code: "netted" }],
+  });
+  expect(await all(books.entries())).toMatchObject([
+    { lines: [], tags: { voucher: "1" } },
+    { lines: [] },
+  ]);
+  expect(await load(books, content)).toMatchObject({ existing: 4 });
+});
+
+test("at format level 4, the memos of lines are kept as data", async () => {
+  const books = await openBooks(`${path}.pacioli`, { levelMax: 4 });
+  onTestFinished(() => books.close());
+  await books.define(chart);
+  await load(books, manual);
+  expect(await all(books.entries())).toMatchObject([{ data: { lineMemos: ["", "Card fee"] } }]);
+});
