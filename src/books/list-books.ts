@@ -1,15 +1,27 @@
-/** The books of a ledger, for the commands that handle all of them. */
+/** The books of a ledger. */
 
 import type { SendRequest } from "../client/raw-requests.ts";
 import { checkReply } from "../protocol/books/content.ts";
-import { bookLimits, ItemKind } from "../protocol/books/format.ts";
+import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Channel } from "./channel.ts";
 
-/** `names` are in the order of creation. `latest` is the time of the newest record of any book, or 0. */
-export async function listBooks(send: SendRequest): Promise<{ names: string[]; latest: bigint }> {
+/** The books that the caller may read. */
+export async function listOwnBooks(send: SendRequest): Promise<string[]> {
+  return (await listBooks(send, QueryFlag.exact)).names;
+}
+
+/**
+ * Needs the right to read all books. `names` are in the order of creation. `latest` is the time of the newest record of
+ * any book, or 0.
+ */
+export async function listBooks(
+  send: SendRequest,
+  flags = 0,
+): Promise<{ names: string[]; latest: bigint }> {
   const page = await new Channel(send, "", "").read({
     kind: ItemKind.listBooks,
+    flags,
     limit: bookLimits.books,
   });
   const reader = page.items();

@@ -206,7 +206,7 @@ export const posterVerified = 0x4000_0000;
 export const QueryFlag = {
   /** `listEntries`: only open holds. */
   held: 1,
-  /** `listTotals`: without the names below. */
+  /** `listTotals`: without the names below. `listBooks`: only those that the caller may read. */
   exact: 2,
   /** All lists but `listTotals`: backwards. `from` is then the latest day, and `through` the earliest. */
   newest: 4,

@@ -1,11 +1,12 @@
 /**
  * Rights and posters of books. A request names its book and poster in its envelope, and its operation says which right
- * it needs. Of its items, only two flags are read here: `forces` needs `force`, and `copied` needs `admin`, because it
+ * it needs. Of its entries, only two flags are read here: `forces` needs `force`, and `copied` needs `admin`, because it
  * turns off the check of versions.
  *
  * Invariants:
  * - A write carries a verified poster exactly if its connection has proved a name, and then it carries that name.
  * - A reply leaves only while its caller may read the book. That includes the reply to a write, which shows balances.
+ * - A list of books leaves with only those that its caller may read.
  *
  * The gate cannot write the poster itself: the primary must derive the client's checksum from a forwarded request
  * (client-ids.ts). So the client asks for its name, with a read that has no items.
@@ -18,14 +19,23 @@ import {
   type Envelope,
   entryAt,
   itemEnd,
+  itemHeadWords,
   posterCells,
   writePoster,
 } from "../../protocol/books/envelope.ts";
-import { cellWords, EntryFlag } from "../../protocol/books/format.ts";
-import { textAt, WordWriter } from "../../protocol/books/words.ts";
+import {
+  bookLimits,
+  cellWords,
+  EntryFlag,
+  ItemKind,
+  pageLayout,
+  QueryFlag,
+  queryLayout,
+} from "../../protocol/books/format.ts";
+import { textAt, WordReader, WordWriter } from "../../protocol/books/words.ts";
 import { isOfBooks, isRead, Operation } from "../../protocol/operations.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
-import { type BookRight, type Caller, hasBookRight, quoted } from "./identity.ts";
+import { type BookRight, type Caller, everyBook, hasBookRight, quoted } from "./identity.ts";
 import { Filtered } from "./reply-rules.ts";
 
 export interface BookRequest {
@@ -34,6 +44,7 @@ export interface BookRequest {
   /** The poster, if the request calls it verified. */
   readonly claim: string | null;
   readonly asksPoster: boolean;
+  readonly listsOwnBooks: boolean;
   /** It shows plain rows too, so no right in books suffices. */
   readonly wholeFeed: boolean;
 }
@@ -49,6 +60,13 @@ function rightToPost({ memory: { words }, items, itemsAt }: Envelope): BookRight
   return (flags & EntryFlag.forces) !== 0 ? "force" : "post";
 }
 
+/** Without the flag, the caller relies on getting all books, as an export does. */
+function asksForOwnBooks({ memory: { words }, items, itemsAt }: Envelope): boolean {
+  if (items !== 1 || words[itemsAt] !== ItemKind.listBooks) return false;
+  const flagsAt = itemsAt + itemHeadWords + queryLayout.word.flags;
+  return flagsAt < itemEnd(words, itemsAt) && words[flagsAt] === QueryFlag.exact;
+}
+
 /** Null for another operation, or an invalid body. */
 export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
   const operation = bytes[requestHeader.at.operation]!;
@@ -61,6 +79,7 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
     needs: reads ? "read" : operation === Operation.postEntries ? rightToPost(envelope) : "admin",
     claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
     asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
+    listsOwnBooks: operation === Operation.readBook && book === "" && asksForOwnBooks(envelope),
     wholeFeed: operation === Operation.readFeed && book === "",
   };
 }
@@ -72,8 +91,9 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
 export function bookDenial(
   caller: Caller,
   poster: string | null,
-  { book, needs, claim, wholeFeed }: BookRequest,
+  { book, needs, claim, wholeFeed, listsOwnBooks }: BookRequest,
 ): string | null {
+  if (listsOwnBooks) return null;
   if (wholeFeed && !caller.read.isAll) {
     return `identity ${quoted(caller.name)} needs the right to read all ledgers for the whole feed`;
   }
@@ -86,6 +106,30 @@ export function bookDenial(
     : `identity ${quoted(caller.name)} must post under its own verified name`;
 }
 
+/** The reply is the number of results, then a status, a size in words and a page of names. */
+function filterBookList(caller: Caller, reply: Message): number {
+  const { words } = reply;
+  const pageAt = headerWords + 3;
+  const namesAt = pageAt + pageLayout.size / 4;
+  const end = reply.size / 4;
+  // A malformed query, or one with too little room, gets no page.
+  if (words[headerWords] === 0 || words[pageAt - 1] === 0) return Filtered.unchanged;
+  const reader = new WordReader().open(reply, namesAt, end);
+  const names = Array.from({ length: words[pageAt + pageLayout.word.count]! }, () =>
+    textAt(reply, reader.text(bookLimits.bookNameBytes)),
+  ).filter((name) => hasBookRight(caller, name, "read"));
+  if (!reader.sound) return Filtered.withheld;
+  // The page's position goes too, because it shows when any book last changed.
+  words.fill(0, pageAt, end);
+  const writer = new WordWriter().open(reply, namesAt, end);
+  for (const name of names) writer.text(name);
+  words[pageAt + pageLayout.word.count] = names.length;
+  words[pageAt - 1] = writer.at - pageAt;
+  const cells = Math.ceil((writer.at - headerWords) / cellWords);
+  words[frame.word.size] = headerSize + 4 * cellWords * cells;
+  return Filtered.changed;
+}
+
 /** @returns A `Filtered`. */
 export function filterBookReply(
   caller: Caller,
@@ -93,6 +137,8 @@ export function filterBookReply(
   request: BookRequest | null,
   reply: Message,
 ): number {
+  if (request?.listsOwnBooks && !hasBookRight(caller, everyBook, "read"))
+    return filterBookList(caller, reply);
   if (request === null || !hasBookRight(caller, request.book, "read")) return Filtered.withheld;
   if (request.wholeFeed && !caller.read.isAll) return Filtered.withheld;
   if (!request.asksPoster || poster === null) return Filtered.unchanged;
