@@ -273,6 +273,46 @@ groups:
             See which in 'pacioli backup status DIR'. Give the backup a faster disk or network, or raise --backup-spool
             on the replicas.
 
+  - name: pacioli-gateway
+    rules:
+      - alert: PacioliGatewayDown
+        expr: |
+          avg_over_time(up{job="pacioli-gateway"}[5m]) < 0.5
+            or changes(process_start_time_seconds{job="pacioli-gateway"}[10m]) > 3
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway at {{ $labels.instance }} does not answer, or keeps restarting."
+          action: Read the last line of its log, and check its memory limit.
+
+      - alert: PacioliGatewayFailing
+        expr: |
+          sum by (cluster, instance) (rate(pacioli_gateway_requests_total{status=~"429|5.."}[2m]))
+            > 0.05 * sum by (cluster, instance) (rate(pacioli_gateway_requests_total[2m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway at {{ $labels.instance }} answers more than 5 % of its requests with 429 or 5xx."
+          action: Its log says whether the cluster fails to answer. If not, callers exceed its limits; add a gateway.
+
+      - alert: PacioliGatewayNearlyFull
+        expr: avg_over_time(pacioli_gateway_load_ratio[5m]) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway at {{ $labels.instance }} uses more than 80 % of its room for requests."
+          action: Check the latency of the cluster. If it is normal, add a gateway.
+
+      # A status has no series before its first answer, so increase() alone would miss that one.
+      - alert: PacioliGatewayInternalError
+        expr: |
+          increase(pacioli_gateway_requests_total{status="500"}[10m]) > 0
+            or (pacioli_gateway_requests_total{status="500"} unless pacioli_gateway_requests_total offset 10m)
+        labels: { severity: warning }
+        annotations:
+          summary: "The gateway at {{ $labels.instance }} has answered {{ $labels.operation }} with status 500."
+          action: This is a bug. Report it with the line 'a request failed' from the gateway's log.
+
   - name: pacioli-feed
     rules:
       - alert: PacioliFeedBehind

@@ -1,4 +1,4 @@
-# Prometheus configuration for a cluster of three and its backup. See monitoring.md.
+# Prometheus configuration for a cluster of three, its backup and a gateway. See monitoring.md.
 # Replace the addresses. Keep the job names, because alerts.yml and the dashboard use them.
 global:
   scrape_interval: 15s
@@ -22,6 +22,12 @@ scrape_configs:
   - job_name: pacioli-backup
     static_configs:
       - targets: ["10.0.0.4:9301"]
+        labels: { cluster: main }
+
+  # Remove this job if you run no `pacioli gateway`.
+  - job_name: pacioli-gateway
+    static_configs:
+      - targets: ["10.0.0.1:9302"]
         labels: { cluster: main }
 
   # For each `pacioli feed` or `pacioli amqp`:

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
+import { serveHttp } from "../gateway/command.ts";
 import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
 import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
@@ -48,6 +49,7 @@ async function startAlertmanager(port: number): Promise<Alert[]> {
 function localConfig(targets: number[], alertmanager: number): string {
   const config = operatingText("prometheus.yml")
     .replace(/10\.0\.0\.(\d):9301/g, (_, machine) => `${host}:${targets[Number(machine) - 1]}`)
+    .replace("10.0.0.1:9302", `${host}:${targets[4]}`)
     .replace(":9093", `:${alertmanager}`)
     .replaceAll(": 15s", ": 500ms");
   const ports = [...config.matchAll(/"([^"]+)"/g)].map((match) => match[1]);
@@ -55,11 +57,11 @@ function localConfig(targets: number[], alertmanager: number): string {
   return config;
 }
 
-test("the configuration has three replicas, a backup and an Alertmanager", () => {
-  expect(localConfig([1, 2, 3, 4], 5)).toContain("- alerts.yml");
+test("the configuration has three replicas, a backup, a gateway and an Alertmanager", () => {
+  expect(localConfig([1, 2, 3, 4, 5], 6)).toContain("- alerts.yml");
 });
 
-/** @param targets - The ports of the three replicas and the backup. Returns a function that reads its log. */
+/** @param targets - The ports of the three replicas, the backup and the gateway. Returns a function that reads its log. */
 function startPrometheus(port: number, targets: number[], alertmanager: number): () => string {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "prometheus.yml"), localConfig(targets, alertmanager));
@@ -97,7 +99,7 @@ async function query(port: number, expression: string): Promise<unknown[]> {
 
 test("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
   promtool(["--version"]);
-  const [port, alertmanager, ...targets] = (await freePorts(6)) as [number, number, ...number[]];
+  const [port, alertmanager, ...targets] = (await freePorts(7)) as [number, number, ...number[]];
   const alerts = await startAlertmanager(alertmanager);
   const log = startPrometheus(port, targets, alertmanager);
 
@@ -140,6 +142,12 @@ test("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
   const command = [mainScript, "backup", `--addresses=${cluster.addresses}`, ...follow];
   const backup = spawn(process.execPath, command, { stdio: "ignore" });
   killAtCleanUp(backup);
+  await serveHttp([
+    "gateway",
+    `--addresses=${cluster.addresses}`,
+    "--listen=0",
+    `--metrics=${targets[4]}`,
+  ]);
 
   // A cluster that works: every panel has data, and no alert is left. Slow disks are the test machine's.
   const client = createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });

@@ -104,6 +104,12 @@ function certificate(instance: number | "backup", daysLeft: number, days: number
 const expiring = ["CertificateExpiring", "CertificateAboutToExpire"];
 const forbidden = on(0, "pacioli_refusals_total", 'cause="forbidden"');
 
+const gateway = '{job="pacioli-gateway"}';
+const answers = (status: number, values: Values): Series => ({
+  'pacioli_gateway_requests_total{status="201"}': (minute) => 100 * minute,
+  [`pacioli_gateway_requests_total{status="${status}"}`]: values,
+});
+
 type Case = readonly [what: string, firing: readonly string[], changes: Series, minutes?: number];
 
 const cases: readonly Case[] = [
@@ -229,6 +235,22 @@ const cases: readonly Case[] = [
     { 'process_start_time_seconds{job="pacioli-feed"}': (m) => 60 * m },
   ],
   ["an unfinished move", ["CopyUnfinished"], { [on(1, "pacioli_copy_unfinished")]: always(1) }],
+  ["a gateway that has ended", ["GatewayDown"], { [`up${gateway}`]: from(10, 1, 0) }],
+  [
+    "one that keeps restarting",
+    ["GatewayDown"],
+    { [`process_start_time_seconds${gateway}`]: (m) => 60 * m },
+  ],
+  ["many 503", ["GatewayFailing"], answers(503, (m) => 10 * m)],
+  ["503 during an election", [], answers(503, from(16, 0, 100))],
+  ["many refused entries", [], answers(422, (m) => 100 * m)],
+  ["a first 500", ["GatewayInternalError"], answers(500, from(15, null, 1))],
+  ["an old 500", [], answers(500, always(1))],
+  [
+    "a full gateway",
+    ["GatewayNearlyFull"],
+    { [`pacioli_gateway_load_ratio${gateway}`]: always(0.9) },
+  ],
   ["a gap", ["BackupGap"], { [on("backup", "pacioli_backup_gaps_total")]: from(5, 1, 2) }],
   ["a gap at a start", ["BackupGap"], { [on("backup", "process_start_time_seconds")]: always(0) }],
 ];
