@@ -1,5 +1,5 @@
 // Unpacks Debian's builds of nginx and Go into build/, for the tests in test/gateway/ that use other people's software.
-// Skips what is already available.
+// Skips what is already available. With --java it also unpacks Jackson, which only `npm run test:release` needs.
 import { join } from "node:path";
 import { build, unpack, works } from "./debian-packages.mjs";
 
@@ -19,3 +19,12 @@ function goPackages(ask) {
 
 provide("nginx", "-v", ".", (folder) => unpack(folder, ["nginx"], "usr/sbin"));
 provide("go", "version", "bin", (folder) => unpack(folder, goPackages, "usr"));
+
+if (process.argv.includes("--java")) {
+  const jackson = () =>
+    ["core", "databind", "annotations"].map((part) => `libjackson2-${part}-java`);
+  if (!unpack(join(build, "jackson"), jackson, "usr/share/java")) {
+    console.error("pacioli: Jackson cannot be downloaded; put its jars into build/jackson/.");
+    process.exitCode = 1;
+  }
+}

@@ -7,9 +7,9 @@ import { Table } from "../parts/table.tsx";
 
 interface Schema {
   $ref?: string;
-  type?: string;
+  type?: string | string[];
   description?: string;
-  enum?: string[];
+  enum?: (string | null)[];
   examples?: string[];
   anyOf?: Schema[];
   items?: Schema;
@@ -49,7 +49,11 @@ function typeOf(schema: Schema): string {
   if (schema.$ref) return schema.$ref.split("/").at(-1)!;
   if (schema.items) return `${typeOf(schema.items)}[]`;
   if (schema.additionalProperties) return `map of ${typeOf(schema.additionalProperties)}`;
-  return (schema.enum ?? schema.anyOf?.map(typeOf))?.join(" | ") ?? schema.type ?? "any";
+  return (
+    schema.enum?.map(String) ??
+    schema.anyOf?.map(typeOf) ??
+    [schema.type ?? "any"].flat()
+  ).join(" | ");
 }
 
 const prose = (text = "") =>

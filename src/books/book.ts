@@ -16,6 +16,7 @@ import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
 import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
 import {
   accountFilterFields,
   accountSource,
@@ -58,6 +59,7 @@ export async function openBook(
     throw malformed("the place of the books", "a path, or a client or ledger of pacioli", client);
   const channel = new Channel(send, book, by);
   const books = booksOver(channel, client as ExtendedClient, release);
+  opened.set(books, { channel, client: client as ExtendedClient });
   try {
     await channel.findChart();
   } catch (error) {
@@ -65,6 +67,32 @@ export async function openBook(
     throw error;
   }
   return books;
+}
+
+const opened = new WeakMap<Books, { channel: Channel; client: ExtendedClient }>();
+
+/** @param books - From `openBook`. */
+export const channelOf = (books: Books): Channel => opened.get(books)!.channel;
+
+/**
+ * The same book for one of its many readers. `check` runs before each page, and ends this reader's call by throwing. The
+ * channel's own reads, such as that of the chart, serve other readers too, so they are never stopped.
+ */
+export function stoppable(books: Books, check: () => void): Books {
+  const { channel, client } = opened.get(books)!;
+  const read: Channel["read"] = async (...request) => {
+    check();
+    return channel.read(...request);
+  };
+  const view = new Proxy(channel, {
+    get(_, field: keyof Channel) {
+      if (field === "read") return read;
+      const value = channel[field];
+      const isMethod = typeof value === "function" && !Object.hasOwn(channel, field);
+      return isMethod ? value.bind(channel) : value;
+    },
+  });
+  return { ...booksOver(view, client, async () => {}), close: books.close };
 }
 
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
@@ -96,7 +124,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     });
   return {
     define: (chart, options) => call(() => define(channel, chart, options)),
-    chart: () => call(() => chartOf(channel)),
+    chart: () => call(() => channel.findChart().then(shownChart)),
     post: (key, entry, options) => post(channel, key, entry, options),
     postMany: (entries) => call(() => postMany(channel, entries)),
     update: (account, settings) => call(() => update(channel, account, settings)),
@@ -135,8 +163,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   };
 }
 
-async function chartOf(channel: Channel): ReturnType<Books["chart"]> {
-  const known = await channel.findChart();
+export function shownChart(known: KnownChart | null): Awaited<ReturnType<Books["chart"]>> {
   if (known === null) return undefined;
   const { lockedThrough } = known;
   const chart = JSON.parse(JSON.stringify(known.rules.chart));

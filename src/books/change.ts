@@ -15,6 +15,7 @@ import { checkReply } from "../protocol/books/content.ts";
 import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
 import { writeLock, writeSettings } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
+import type { Rules } from "../protocol/books/rules.ts";
 import { tagsFrom } from "../protocol/books/texts.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
@@ -84,13 +85,23 @@ function settingsIn(
 }
 
 export async function update(channel: Channel, account: string, settings: Settings): Promise<void> {
-  const name = nameOf("the account", account);
   const written: Settings = JSON.parse(jsonOf(settings));
+  return updateWith(channel, account, () => written);
+}
+
+/** @param change - Gives the settings to replace, or throws. It is called again if another caller was faster. */
+export async function updateWith(
+  channel: Channel,
+  account: string,
+  change: (name: string, own: Settings, rules: Rules) => Settings,
+): Promise<void> {
+  const name = nameOf("the account", account);
   for (;;) {
     const { version, settings: known } = await readSettings(channel, name);
     // The read has brought the chart up to date.
     const { rules } = channel.chart!;
     const rule = rules.of(name);
+    const written: Settings = JSON.parse(jsonOf(change(name, known, rules)));
     if (!rules.allowsSettings(name, written ?? {})) throw unknownAccount(name);
     if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
     const given = rule === null ? written : settingsIn(written, name, known, rule);

@@ -30,6 +30,7 @@ import { dayOf, Zone } from "./calendar.ts";
 import { send } from "./change.ts";
 import type { Channel } from "./channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
 import { namesSource, pagesOf } from "./lists.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
@@ -39,10 +40,12 @@ const sides = ["min", "max"] as const;
 /** The names that a dry run shows for one pattern. */
 const namesShownMax = 100;
 
+/** @param check - Sees each chart that the part is about to be merged into, and may throw. */
 export async function define(
   channel: Channel,
   part: ChartPart,
   options: { dryRun?: boolean | undefined } = {},
+  check?: (known: KnownChart | null) => void,
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
@@ -54,6 +57,7 @@ export async function define(
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
   for (;;) {
     const known = await channel.findChart();
+    check?.(known);
     const before = known?.rules.chart;
     if (given.revision !== undefined && given.revision < (before?.revision ?? 0))
       return { changes: [], unlimited: [], newerRevision: before!.revision! };

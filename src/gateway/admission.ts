@@ -1,17 +1,21 @@
 /**
- * Decides which requests get room, before their bodies are read. What does not fit is refused at once.
+ * Decides which requests get room, before their bodies are read. What does not fit takes the room of a slow
+ * reader, or is refused. Only new tokens and reports wait for their turn.
  *
  * Invariants:
  * - A request counts until its handler has finished and its response has left. So neither hanging up nor reading slowly
  *   gets a caller more room.
+ * - Neither one token nor all unknown tokens together can fill any kind of room.
  * - A session is closed only while it has no request, and never for a token that the cluster has not accepted.
  */
+import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { Caller, type ClusterOptions } from "./caller.ts";
+import { Bearer, type ClusterOptions } from "./bearer.ts";
 import { limits } from "./limits.ts";
 import { overloaded, Problem } from "./problem.ts";
 import { dropSlowest, Pace } from "./slow-readers.ts";
+import { Turns } from "./turns.ts";
 
 const hungUp = new Problem(408, "timeout", "the connection has closed");
 
@@ -25,7 +29,7 @@ export class Visit {
 
   constructor(
     private readonly admission: Admission,
-    readonly caller: Caller,
+    readonly bearer: Bearer,
     public weight: number,
     readonly response: ServerResponse,
   ) {}
@@ -52,13 +56,16 @@ export class Visit {
     }
   }
 
-  /** False if too many large answers wait for their readers already. They may fill the room a second time. */
+  /** False if too many large answers wait for their readers already. They may fill the room twice, but not for one token. */
   holdAnswer(bytes: number): boolean {
+    this.pace.sending(bytes);
     const more = Math.min(bytes, limits.answerBytes) - this.weight;
     if (more <= 0 || this.ended) return true;
-    if (this.admission.workBytes + more > 2 * limits.workBytes) return false;
+    const { token, workBytes } = this.bearer;
+    if (token !== null && workBytes + more > 0.75 * limits.workBytes) return false;
+    if (!this.admission.makeRoom(more, 2 * limits.workBytes)) return false;
     this.admission.workBytes += more;
-    this.caller.workBytes += more;
+    this.bearer.workBytes += more;
     this.weight += more;
     return true;
   }
@@ -92,44 +99,46 @@ export class Visit {
   }
 }
 
+/** If one token has all places for reports, there is one more for the others. */
 class Places {
   private readonly holders = new Set<Visit>();
-  private readonly waiting = new Set<() => void>();
+  private readonly turns: Turns;
 
-  constructor(private readonly waitMs: number) {}
+  constructor(waitMs: number) {
+    this.turns = new Turns(waitMs, overloaded("reports in progress"));
+  }
 
-  take(visit: Visit): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.waiting.delete(enter);
-        reject(overloaded("reports in progress"));
-      }, this.waitMs);
-      const enter = (): void => {
-        clearTimeout(timer);
-        this.waiting.delete(enter);
-        this.holders.add(visit);
-        resolve();
-      };
-      if (this.holders.size < limits.reports) enter();
-      else {
-        this.waiting.add(enter);
-        dropSlowest(this.holders);
-      }
+  async take(visit: Visit): Promise<void> {
+    await this.turns.wait(visit.bearer, () => {
+      visit.checkWanted();
+      const holders = [...this.holders];
+      const bearers = new Set(holders.map(({ bearer }) => bearer));
+      const getsSpare = bearers.size === 1 && !bearers.has(visit.bearer);
+      if (holders.length < limits.reports || getsSpare) return this.holders.add(visit);
+      // A visit that has ended is about to free its place.
+      if (!holders.some(({ ended }) => ended)) dropSlowest(holders);
+      return null;
     });
   }
 
   free(visit: Visit): void {
-    if (this.holders.size > 0 && this.holders.delete(visit)) this.waiting.values().next().value?.();
+    if (this.holders.size > 0 && this.holders.delete(visit)) this.turns.serve();
   }
 }
+
+const digestOf = (token: string): string => createHash("sha256").update(token).digest("base64");
 
 const tooMany = (what: string): Problem =>
   new Problem(429, "too_many_requests", `${what}; repeat the request later`);
 
 export class Admission {
   workBytes = 0;
-  readonly callers = new Map<string | null, Caller>();
+  readonly bearers = new Map<string | null, Bearer>();
   readonly reports: Places;
+  readonly visits = new Set<Visit>();
+  private readonly checks: Turns;
+  /** Digests, oldest first. They decide about the order of checks, never about their results. */
+  private readonly formerTokens = new Set<string>();
   private readonly streams = new Set<Visit>();
   /** Node.js emits no "close" for the responses to pipelined requests whose connection has ended. */
   private readonly pipelined = new WeakMap<Socket, Set<Visit>>();
@@ -137,18 +146,63 @@ export class Admission {
 
   constructor(private readonly options: ClusterOptions & { readonly sessionsMax: number }) {
     this.reports = new Places(options.timeoutMs);
+    this.checks = new Turns(options.timeoutMs, tooMany("too many new tokens are being checked"));
+  }
+
+  /** Like `enter`, but a new token waits until the cluster can check it. Network addresses take turns. */
+  enterInTurn(
+    token: string | null,
+    weight: number,
+    response: ServerResponse,
+  ): Visit | Promise<Visit> {
+    if (token === null || this.bearers.get(token)?.known)
+      return this.enter(token, weight, response);
+    const { socket } = response.req;
+    // A revoked token may wait long for its earlier requests to end, and must not hold up its address.
+    const waitsAlone = this.bearers.get(token)?.refused || this.formerTokens.has(digestOf(token));
+    const group = waitsAlone ? token : `from ${socket.remoteAddress}`;
+    return this.checks.wait(group, () => {
+      if (socket.destroyed) throw hungUp;
+      return this.canCheck(token, weight) ? this.enter(token, weight, response) : null;
+    });
+  }
+
+  private canCheck(token: string, weight: number): boolean {
+    const own = this.bearers.get(token);
+    if (own?.known) return true;
+    if ([...this.bearers.values()].some(({ known, refused }) => refused && !known))
+      dropSlowest([...this.visits].filter(({ bearer }) => !bearer.known));
+    const strangers = [...this.bearers.values()].filter(({ known }) => !known);
+    const workBytes = strangers.reduce((sum, { workBytes }) => sum + workBytes, weight);
+    // A refused token queues again, so that repeating it cannot keep its place.
+    const hasPlace = own === undefined ? strangers.length < limits.strangers : !own.refused;
+    return hasPlace && workBytes <= limits.workBytes / 8;
+  }
+
+  /** Whether so many more bytes fit, if need be in place of slow readers. Their room returns a moment later. */
+  makeRoom(bytes: number, bytesMax: number): boolean {
+    for (let lacking = this.workBytes + bytes - bytesMax; lacking > 0; ) {
+      const dropped = dropSlowest(this.visits);
+      if (dropped === undefined) return false;
+      lacking -= dropped.weight;
+    }
+    return true;
   }
 
   /** @throws {Problem} */
   enter(token: string | null, weight: number, response: ServerResponse): Visit {
-    if (this.workBytes + weight > limits.workBytes) throw overloaded("requests in progress");
-    const caller = this.callers.get(token) ?? this.add(token);
-    if (token !== null && caller.workBytes + weight > limits.workBytes / 2) {
+    if (
+      token !== null &&
+      (this.bearers.get(token)?.workBytes ?? 0) + weight > limits.workBytes / 2
+    ) {
       throw tooMany("this token has too many requests in progress");
     }
+    if (!this.makeRoom(weight, limits.workBytes)) throw overloaded("requests in progress");
+    const bearer = this.bearers.get(token) ?? this.add(token);
     this.workBytes += weight;
-    caller.workBytes += weight;
-    const visit = new Visit(this, caller, weight, response);
+    bearer.workBytes += weight;
+    const visit = new Visit(this, bearer, weight, response);
+    this.visits.add(visit);
     const queue = response.socket === null ? this.queueOf(response.req.socket).add(visit) : null;
     response.on("close", () => {
       queue?.delete(visit);
@@ -159,33 +213,37 @@ export class Admission {
 
   /** A stream keeps its session in use for ever, so streams may hold only half of the sessions. */
   addStream(visit: Visit): void {
-    const callers = [visit, ...this.streams].map(({ caller }) => caller);
-    if (
-      callers.length > limits.streams ||
-      new Set(callers).size > Math.ceil(this.options.sessionsMax / 2)
-    )
-      throw overloaded("streams of events");
-    const own = callers.filter((caller) => caller === visit.caller).length;
-    if (visit.caller.token !== null && own > limits.streams / 2)
-      throw tooMany("this token has too many streams of events");
+    for (;;) {
+      const bearers = [visit, ...this.streams].map(({ bearer }) => bearer);
+      const own = bearers.filter((bearer) => bearer === visit.bearer).length;
+      if (visit.bearer.token !== null && own > limits.streams / 2)
+        throw tooMany("this token has too many streams of events");
+      const sessionsMax = Math.ceil(this.options.sessionsMax / 2);
+      if (bearers.length <= limits.streams && new Set(bearers).size <= sessionsMax) break;
+      const dropped = dropSlowest(this.streams);
+      if (dropped === undefined) throw overloaded("streams of events");
+      this.streams.delete(dropped);
+    }
     this.streams.add(visit);
   }
 
   leave(visit: Visit): void {
-    const { caller, weight } = visit;
+    const { bearer, weight } = visit;
     this.reports.free(visit);
     this.streams.delete(visit);
+    this.visits.delete(visit);
     this.workBytes -= weight;
-    caller.workBytes -= weight;
-    if (caller.workBytes > 0) return;
-    caller.usedAtMs = performance.now();
-    if (!caller.known) this.remove(caller);
-    else if (this.callers.size > this.options.sessionsMax) this.trim(this.options.sessionsMax);
+    bearer.workBytes -= weight;
+    if (bearer.workBytes > 0) return;
+    bearer.usedAtMs = performance.now();
+    if (!bearer.known) this.remove(bearer);
+    else if (this.bearers.size > this.options.sessionsMax) this.trim(this.options.sessionsMax);
+    if (!bearer.known) this.checks.serve();
   }
 
   close(): void {
     clearInterval(this.sweeper);
-    for (const caller of this.callers.values()) this.remove(caller);
+    for (const bearer of this.bearers.values()) this.remove(bearer);
   }
 
   private queueOf(socket: Socket): Set<Visit> {
@@ -199,41 +257,45 @@ export class Admission {
     return queue;
   }
 
-  private add(token: string | null): Caller {
+  private add(token: string | null): Bearer {
     const { sessionsMax } = this.options;
     this.trim(sessionsMax);
-    const all = [...this.callers.values()];
-    if (all.filter(({ known }) => !known).length >= limits.strangers) {
-      throw tooMany("too many new tokens are being checked");
+    const isBusy = ({ known, workBytes }: Bearer): boolean => known && workBytes > 0;
+    while ([...this.bearers.values()].filter(isBusy).length >= sessionsMax) {
+      if (dropSlowest(this.visits) === undefined) throw overloaded("tokens in use");
     }
-    if (all.filter(({ known, workBytes }) => known && workBytes > 0).length >= sessionsMax) {
-      throw overloaded("tokens in use");
-    }
-    const caller = new Caller(this.options, token);
-    this.callers.set(token, caller);
-    return caller;
+    const bearer = new Bearer(this.options, token);
+    this.bearers.set(token, bearer);
+    return bearer;
   }
 
   /** Closes the least recently used sessions beyond this number. */
   private trim(sessions: number): void {
-    const accepted = [...this.callers.values()].filter(({ known }) => known);
+    const accepted = [...this.bearers.values()].filter(({ known }) => known);
     if (accepted.length <= sessions) return;
     const idle = accepted.filter(({ workBytes }) => workBytes === 0);
     idle.sort((a, b) => a.usedAtMs - b.usedAtMs);
-    for (const caller of idle.slice(0, accepted.length - sessions)) this.remove(caller);
+    for (const bearer of idle.slice(0, accepted.length - sessions)) this.remove(bearer);
   }
 
   /** Otherwise the client of a revoked token would try to reconnect for ever. */
   private closeIdle(): void {
     const sinceMs = performance.now() - limits.sessionIdleMs;
-    for (const caller of this.callers.values()) {
-      const isIdle = caller.workBytes === 0 && caller.usedAtMs < sinceMs;
-      if (isIdle && caller.token !== null) this.remove(caller);
+    for (const bearer of this.bearers.values()) {
+      const isIdle = bearer.workBytes === 0 && bearer.usedAtMs < sinceMs;
+      if (isIdle && bearer.token !== null) this.remove(bearer);
     }
   }
 
-  private remove(caller: Caller): void {
-    this.callers.delete(caller.token);
-    caller.close();
+  private remove(bearer: Bearer): void {
+    this.bearers.delete(bearer.token);
+    bearer.close();
+    if (bearer.token === null) return;
+    const { formerTokens } = this;
+    const digest = digestOf(bearer.token);
+    formerTokens.delete(digest);
+    if (bearer.known) formerTokens.add(digest);
+    if (formerTokens.size > limits.formerTokens)
+      formerTokens.delete(formerTokens.values().next().value!);
   }
 }

@@ -1,18 +1,23 @@
 /** The routes under /v1/books. Each is one call of `pacioli/books`. */
 import * as Type from "typebox/type";
+import { hasCode } from "../books/channel.ts";
+import { refuseFault } from "../books/input.ts";
 import { withOutcome } from "../books/lane.ts";
-import { listBooks } from "../books/list-books.ts";
+import { listOwnBooks } from "../books/list-books.ts";
 import { listOf } from "../books/lists.ts";
 import type { Books, List } from "../books/types.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { entrySheet } from "../import-export/export/sheets.ts";
-import { bookNamePattern } from "../protocol/books/chart.ts";
+import { parseStrictly } from "../import-export/strict-json.ts";
+import { bookNamePattern, tagsFault } from "../protocol/books/chart.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import type { NewEntry, Tags } from "../protocol/books/values.ts";
 import { type Caller, failedWith } from "./caller.ts";
+import { defineChart, updateAccount } from "./changes.ts";
+import { checkConditions, preconditionFailed, untagged } from "./conditions.ts";
 import { limits } from "./limits.ts";
-import { found, malformed, type Problem, problemOf } from "./problem.ts";
+import { found, malformed, Problem, problemOf } from "./problem.ts";
 import { type Route, route } from "./route.ts";
 import * as schemas from "./schemas.ts";
 import { currency, key, name, optional, order, paging } from "./schemas.ts";
@@ -32,8 +37,14 @@ export const tag = optional(
 );
 export const format = optional(schemas.oneOf(["json", "csv"], "CSV has all rows, without pages."));
 
-export function tagsOf(written: readonly string[] = []): Tags {
-  const tags = new Map<string, string>();
+export const tags = optional(
+  schemas.text("More tags as a JSON object, whose names may contain `=`.", "{}"),
+);
+
+export function tagsOf(written: readonly string[] = [], json = "{}"): Tags {
+  const given = parseStrictly("tags", json, limits.bodyDepth);
+  refuseFault(tagsFault(given));
+  const tags = new Map(Object.entries(given as Tags));
   for (const text of written) {
     const end = text.indexOf("=");
     if (end < 1 || tags.has(text.slice(0, end))) {
@@ -73,18 +84,47 @@ async function chartOf(caller: Caller, book: string) {
 
 async function booksOf(caller: Caller) {
   try {
-    const { names } = await caller.withClient((client) => listBooks(senderOf(client)!));
+    const names = await caller.withClient((client) => listOwnBooks(senderOf(client)!));
     return { items: names.map((name) => ({ name })), complete: true };
   } catch (error) {
     if (failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL)) return { items: [], complete: true };
     if (!failedWith(error, ErrorCodes.ERR_FORBIDDEN)) throw error;
   }
+  // Replicas of release 0.2.0 list books only for a caller that may read them all.
   const main = await caller
     .read("main", (books) => books.chart())
     .catch((error: unknown) => {
       if (!failedWith(error, ErrorCodes.ERR_FORBIDDEN)) throw error;
     });
   return { items: main === undefined ? [] : [{ name: "main" }], complete: false };
+}
+
+const keyMismatch = (key: string): Problem =>
+  new Problem(
+    400,
+    "key_mismatch",
+    `the path has the key ${JSON.stringify(key)}, and the body another; percent-encode it, and let no proxy decode it`,
+  );
+
+type Posting = ReturnType<Books["post"]>;
+
+/** An empty `force` shows a client that sends `[]` for every unset list, so its empty lines do not ask for a release. */
+function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: boolean }): Posting {
+  const { settles, action, lines, force } = entry;
+  if (settles !== undefined && action === undefined && lines?.length === 0 && force?.length === 0) {
+    const detail =
+      'lines and force are empty, as if they were unset; give the action "capture" or "release"';
+    return Promise.reject(new Refused("malformed", detail));
+  }
+  return books.post(key, entry, options);
+}
+
+async function onlyIfNew(posting: Posting): Posting {
+  const posted = await posting.catch((error: unknown) => {
+    throw hasCode(error, "key_reused") ? preconditionFailed : error;
+  });
+  if (posted.replayed) throw preconditionFailed;
+  return posted;
 }
 
 /** Null unless the error concerns this entry alone, and nothing was booked for it. */
@@ -102,7 +142,7 @@ async function postAll(books: Books, entries: readonly (NewEntry & { key: string
   const failures: unknown[] = [];
   const results = await Promise.all(
     entries.map(({ key, ...entry }) =>
-      books.post(key, entry).then(
+      post(books, key, entry).then(
         (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
         (error: unknown) => {
           const problem = ownProblem(error, entry);
@@ -129,7 +169,7 @@ const chartRoutes = [
       method: "GET",
       path: "/v1/books",
       tag: "Books",
-      summary: "List the books",
+      summary: "List the books that the caller may read",
       result: schemas.BookList,
     },
     ({ caller }) => booksOf(caller),
@@ -143,6 +183,7 @@ const chartRoutes = [
       summary: "Read the chart",
       params: { book },
       result: schemas.Chart,
+      conditional: true,
     },
     ({ caller, params }) => chartOf(caller, params.book),
   ),
@@ -159,10 +200,13 @@ const chartRoutes = [
       query: { dryRun: optional(schemas.flag("Only shows what would change.")) },
       body: schemas.ChartPart,
       result: schemas.Defined,
+      conditional: true,
       statuses: { 204: "Done.", 200: "A dry run, or the chart had a `revision`." },
     },
-    async ({ caller, params, query, body }) => {
-      const defined = await caller.write(params.book, (books) => books.define(body, query));
+    async ({ caller, params, query, body, reply }) => {
+      const defined = await caller.write(params.book, (books) =>
+        defineChart(books, reply.request, body, query),
+      );
       return query.dryRun || body.revision !== undefined ? defined : undefined;
     },
   ),
@@ -205,12 +249,24 @@ const entryRoutes = [
       query: { dryRun: optional(schemas.flag("Only checks the entry.")) },
       body: schemas.NewEntry,
       result: schemas.Posted,
+      conditional: true,
       statuses: { 201: "Booked now.", 200: "Booked before, or a dry run." },
     },
-    async ({ caller, params, query, body, reply }) => {
-      const posted = await caller.write(params.book, (books) =>
-        books.post(params.key, body, query),
-      );
+    async ({ caller, params: { book, key }, query, body, reply }) => {
+      const { key: stated, ...fields } = body;
+      // A key alone must not pass for `{}`, which books an empty entry.
+      const entry = stated === undefined ? fields : { ...fields, lines: fields.lines };
+      if (stated !== undefined && stated.normalize() !== key.normalize()) throw keyMismatch(key);
+      const { request } = reply;
+      // An entry never goes away, so If-Match can be judged first. Only posting shows that a key is still free.
+      const exists =
+        "if-match" in request.headers && (await caller.read(book, (books) => books.entry(key)));
+      checkConditions(request, exists ? untagged : null);
+      const mustBeNew = request.headers["if-none-match"] === "*";
+      const posted = await caller.write(book, (books) => {
+        const posting = post(books, key, entry, query);
+        return mustBeNew ? onlyIfNew(posting) : posting;
+      });
       reply.code(posted.replayed || query.dryRun ? 200 : 201);
       return posted;
     },
@@ -261,6 +317,7 @@ const entryRoutes = [
         ...period,
         account: under,
         tag,
+        tags,
         state: optional(schemas.oneOf(["held"], "Only open holds.")),
         key: optional(schemas.text("Only this entry. No path can name the keys `.` and `..`.")),
         order,
@@ -272,11 +329,13 @@ const entryRoutes = [
       weight: limits.listBytes,
     },
     async ({ caller, params: { book }, query, reply }) => {
-      const { after, limit, format, key, tag, ...filter } = query;
-      let list = listIn(caller, book, (books) => books.entries({ ...filter, tags: tagsOf(tag) }));
+      const { after, limit, format, key, tag, tags, ...filter } = query;
+      let list = listIn(caller, book, (books) =>
+        books.entries({ ...filter, tags: tagsOf(tag, tags) }),
+      );
       if (key !== undefined) {
         const { knownAt, order: _, ...others } = filter;
-        if (Object.keys(others).length > 0 || (tag ?? after) !== undefined) {
+        if (Object.keys(others).length > 0 || (tag ?? tags ?? after) !== undefined) {
           throw malformed("key takes no other filter than knownAt");
         }
         const entry = await caller.read(book, (books) => books.entry(key, { knownAt }));
@@ -297,14 +356,14 @@ const accountRoutes = [
       tag: "Accounts",
       summary: "List the names that were used or updated",
       params: { book },
-      query: { under, tag, ...paging },
+      query: { under, tag, tags, ...paging },
       result: schemas.pageOf(schemas.NamedAccount, "NamedAccountPage"),
       weight: limits.listBytes,
     },
-    ({ caller, params, query: { under, tag, ...page } }) =>
-      listIn(caller, params.book, (books) => books.accounts({ under, tags: tagsOf(tag) })).page(
-        page,
-      ),
+    ({ caller, params, query: { under, tag, tags, ...page } }) =>
+      listIn(caller, params.book, (books) =>
+        books.accounts({ under, tags: tagsOf(tag, tags) }),
+      ).page(page),
   ),
   route(
     {
@@ -315,6 +374,7 @@ const accountRoutes = [
       summary: "Read an account's type and settings",
       params: { book, name },
       result: schemas.NamedAccount,
+      conditional: true,
     },
     async ({ caller, params: { book, name } }) => {
       const account = await caller.read(book, (books) => books.account(name));
@@ -328,12 +388,15 @@ const accountRoutes = [
       path: "/v1/books/{book}/accounts/{name}",
       tag: "Accounts",
       summary: "Replace the given settings",
-      description: "`null` removes a title, and returns a limit to the chart's.",
+      description:
+        "`null` removes a title, and returns a limit to the chart's. " +
+        "As application/merge-patch+json, tags and limits by currency are merged, not replaced.",
       params: { book, name },
       body: schemas.Settings,
+      conditional: true,
     },
-    ({ caller, params, body }) =>
-      caller.write(params.book, (books) => books.update(params.name, body)),
+    ({ caller, params, body, reply }) =>
+      caller.write(params.book, (books) => updateAccount(books, reply.request, params.name, body)),
   ),
   route(
     {

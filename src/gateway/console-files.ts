@@ -2,11 +2,11 @@
  * Serves the built console. Its few files are read once, so no path of a request ever reaches the file system. They hold
  * no data, and need no token.
  */
-import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { FastifyReply, FastifyRequest } from "fastify";
+import { checkConditions, etagOf } from "./conditions.ts";
 
 /** The same from src/gateway, dist/gateway and the bundle in dist/command. */
 const folder = fileURLToPath(new URL("../../dist/console", import.meta.url));
@@ -35,7 +35,7 @@ function readFiles() {
       .filter((name) => extname(name) in mediaTypes)
       .map((name) => {
         const bytes = readFileSync(join(folder, name));
-        const etag = `"${createHash("sha256").update(bytes).digest("base64url")}"`;
+        const etag = etagOf(bytes);
         return [
           name === "index.html" ? "/" : `/console/${name}`,
           { bytes, etag, type: mediaTypes[extname(name)]! },
@@ -47,13 +47,13 @@ function readFiles() {
 let files: ReturnType<typeof readFiles> | undefined;
 
 /** False if there is none. */
-export function sendConsoleFile({ url, headers }: FastifyRequest, reply: FastifyReply): boolean {
+export function sendConsoleFile(request: FastifyRequest, reply: FastifyReply): boolean {
   files ??= readFiles();
-  const [path = ""] = url.split("?");
+  const [path = ""] = request.url.split("?");
   const file = files.get(path);
   if (file === undefined) return false;
   reply.headers({ ...pageHeaders, etag: file.etag });
-  if (headers["if-none-match"] === file.etag) reply.code(304).send();
-  else reply.type(file.type).send(file.bytes);
+  checkConditions(request, file.etag);
+  reply.type(file.type).send(file.bytes);
   return true;
 }

@@ -53,7 +53,7 @@ class EventStream {
   }
 
   async run(): Promise<void> {
-    const { stopping, reply } = this.call;
+    const { stopping, reply, visit } = this.call;
     const { signal } = this.ending;
     if (stopping.aborted) throw unavailable;
     const end = (): void => {
@@ -61,7 +61,7 @@ class EventStream {
       // A reader that lags must not hold up the stop. It drops an incomplete event.
       if (reply.raw.writableLength > 0) reply.raw.req.socket.destroy();
     };
-    reply.raw.once("close", () => this.ending.abort());
+    visit.signal.addEventListener("abort", () => this.ending.abort());
     const stopListening = onAbort(stopping, end);
     try {
       while (await this.follow()) await sleep(retryMs, undefined, { signal }).catch(() => {});
@@ -99,10 +99,16 @@ class EventStream {
     // Only now, so that a stranger takes no place.
     if (isFirst) this.call.visit.placeForStream();
     this.response ??= beginStream(this.call.reply, headers);
+    const beginsNow = this.after === "now";
     this.after = cursor;
     let piece = isFirst ? `retry: ${retryMs}\n` : "";
-    // An id without data is no event. It gives a reader that began "now" a place to come back to.
-    if (events.length === 0 && (isFirst || performance.now() - this.writtenAtMs >= heartbeatMs))
+    // A reader that began "now" needs a place to come back to, and some keep an id only if it comes with data.
+    if (events.length === 0 && beginsNow)
+      piece += `event: position\nid: ${cursor}\ndata: ${JSON.stringify({ type: "position", cursor })}\n\n`;
+    else if (
+      events.length === 0 &&
+      (isFirst || performance.now() - this.writtenAtMs >= heartbeatMs)
+    )
       piece += `id: ${cursor}\n\n`;
     for (const event of events) {
       piece += `id: ${event.cursor}\ndata: ${JSON.stringify(this.shown(event))}\n\n`;
@@ -130,6 +136,7 @@ const common = {
   streams: streamType,
   description:
     "Server-sent events without an end. Each is JSON with type, id, cursor, timestamp and data. " +
+    "A stream from `now` begins with the event `position`, which has its cursor. " +
     "The event `problem` reports an error, and ends the stream unless its status is 503.",
   query: {
     after: optional(

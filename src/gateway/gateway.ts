@@ -14,7 +14,10 @@ import { LatencyHistogram } from "../service/metrics/latency-histogram.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { Credentials } from "../wire/credentials.ts";
 import { Admission, type Visit } from "./admission.ts";
-import type { ClusterOptions } from "./caller.ts";
+import type { ClusterOptions } from "./bearer.ts";
+import { Caller } from "./caller.ts";
+import { checkConditions, etagOf, isRead, untagged } from "./conditions.ts";
+import { Connections } from "./connections.ts";
 import { sendConsoleFile } from "./console-files.ts";
 import { apiHeaders, checkLocal, isLoopback, tokenOf } from "./guards.ts";
 import {
@@ -24,12 +27,14 @@ import {
   secureOptionsOf,
   sendProblem,
 } from "./http-server.ts";
+import { isMergePatch } from "./json-body.ts";
 import { limits } from "./limits.ts";
 import { openApiOf } from "./openapi.ts";
 import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
 import type { Route } from "./route.ts";
 import { routes } from "./routes.ts";
 import { object } from "./schemas.ts";
+import { respell, type Shape } from "./spellings.ts";
 import { badUrl, checker, readQuery } from "./validation.ts";
 
 declare module "fastify" {
@@ -47,6 +52,8 @@ export interface GatewayOptions extends ClusterOptions {
   readonly fault?: () => string | null;
   /** For tests. Default: `limits.requestMs`. */
   readonly requestMs?: number;
+  /** For tests. Default: `limits.connections`. */
+  readonly connectionsMax?: number;
 }
 
 /** The answers of one operation. */
@@ -63,7 +70,7 @@ export class Tally {
 /** Between two log lines with the same code. */
 const logGapMs = 10_000;
 const jsonType = "application/json; charset=utf-8";
-const methods: readonly HTTPMethods[] = ["GET", "PUT", "POST", "PATCH"];
+const methods: readonly HTTPMethods[] = ["GET", "HEAD", "PUT", "POST", "PATCH"];
 /** Node.js reads other bytes as Latin-1, and the router cuts a path at "#". Either would change a key. */
 const encodedUrl = /^[!"$-~]*$/;
 
@@ -74,7 +81,7 @@ export class Gateway {
   private openApi: Buffer | undefined;
   private readonly app: FastifyInstance;
   private readonly scheme: string;
-  private readonly sockets = new Set<Socket>();
+  private readonly connections: Connections;
   private readonly stopping = new AbortController();
   private readonly loggedAtMs = new Map<LogCode, number>();
 
@@ -104,13 +111,12 @@ export class Gateway {
     this.admission = new Admission(options);
     const app = createHttpServer(options.https, options.requestMs ?? limits.requestMs);
     this.app = app;
-    app.server.on("connection", (socket: Socket) => {
-      this.sockets.add(socket.on("close", () => this.sockets.delete(socket)));
-    });
-    app.decorateRequest("visit", null);
-    app.setErrorHandler((error, request, reply) =>
-      sendProblem(reply, this.explain(error, request)),
+    this.connections = new Connections(options.connectionsMax ?? limits.connections, () =>
+      [...this.admission.visits].map(({ response }) => response.req.socket),
     );
+    app.server.on("connection", (socket: Socket) => this.connections.add(socket));
+    app.decorateRequest("visit", null);
+    app.setErrorHandler((error, _request, reply) => this.fail(error, reply));
     // Not a handler, because Fastify would first read a body that nothing has admitted.
     app.addHook("onRequest", (request, reply, next) => {
       reply.headers(apiHeaders);
@@ -137,7 +143,7 @@ export class Gateway {
     // Browsers open connections in advance, which Node.js does not count as idle.
     const timer = setInterval(() => {
       if (this.admission.workBytes > 0 && performance.now() < untilMs) return;
-      for (const socket of this.sockets) socket.destroy();
+      this.connections.closeAll();
     }, 20);
     await this.app.close();
     clearInterval(timer);
@@ -153,47 +159,70 @@ export class Gateway {
     const tally = new Tally();
     this.tallies.set(route.id, tally);
     this.app.route({
-      method: route.method,
+      method: route.method === "GET" ? ["GET", "HEAD"] : route.method,
       url: route.path.replace(/\{(\w+)\}/g, ":$1"),
       onRequest: (request, { raw }, next) => {
         const startMs = performance.now();
         raw.on("finish", () => tally.record(raw.statusCode, performance.now() - startMs));
-        const visit = this.admit(route, request, raw);
-        request.visit = visit;
-        const { book } = checkParams(request.params) as { book?: string };
-        if (visit.caller.known || book === undefined) return next();
-        // The cluster judges a new token first, so that a stranger cannot hold room with a slow body.
-        visit
-          .during(() => visit.caller.read(book, (books) => books.chart()))
-          .then(() => next(), next);
+        const begin = (visit: Visit): void => {
+          request.visit = visit;
+          const { book } = checkParams(request.params) as { book?: string };
+          if (visit.bearer.known || book === undefined) return void next();
+          // The cluster judges a new token first, so that a stranger cannot hold room with a slow body.
+          visit
+            .during(() => visit.bearer.read(book, (books) => books.chart()))
+            .then(() => next(), next);
+        };
+        const admitted = this.admit(route, request, raw);
+        if (admitted instanceof Promise) admitted.then(begin).catch(next);
+        else begin(admitted);
       },
       handler: (request, reply) => {
         const visit = request.visit!;
+        // The handler of a merge patch needs its nulls too.
+        const body = isMergePatch(request) ? structuredClone(request.body) : request.body;
         const call = {
           params: request.params,
           query: checkQuery(readQuery(request.url, query)),
-          body: checkBody?.(request.body),
-          caller: visit.caller,
+          body: checkBody?.(respell(route.body as Shape, body)),
+          caller: new Caller(visit),
           visit,
           reply,
           stopping,
         };
+        if (!isRead(request) && !route.conditional) checkConditions(request, untagged);
         visit
           .during(() => route.handle(call))
-          .then((result) => {
-            if (reply.sent) return;
-            if (result === undefined) return void reply.code(204).send();
-            const text = JSON.stringify(result);
-            if (visit.holdAnswer(text.length)) reply.type(jsonType).send(text);
-            else throw route.body ? outcomeUnknown : overloaded("unread answers");
-          })
-          .catch((error: unknown) => {
-            const problem = this.explain(error, request);
-            if (reply.sent) reply.raw.destroy();
-            else sendProblem(reply, problem);
-          });
+          .then((result) => this.answer(route, result, reply))
+          .catch((error: unknown) => this.fail(error, reply));
       },
     });
+  }
+
+  /** @throws {Problem} */
+  private answer(route: Route, result: unknown, reply: FastifyReply): void {
+    const { request } = reply;
+    const text = result === undefined ? "" : JSON.stringify(result);
+    if (!request.visit!.holdAnswer(text.length))
+      throw route.body ? outcomeUnknown : overloaded("unread answers");
+    if (reply.sent) return;
+    if (result === undefined) return void reply.code(204).send();
+    if (isRead(request)) {
+      const etag = route.conditional ? etagOf(text) : untagged;
+      if (route.conditional) reply.header("etag", etag);
+      checkConditions(request, etag);
+    }
+    reply.type(jsonType).send(text);
+  }
+
+  private fail(error: unknown, reply: FastifyReply): void {
+    const { visit } = reply.request;
+    const problem = this.explain(error, reply.request);
+    if (reply.sent) reply.raw.destroy();
+    else sendProblem(reply, problem);
+    // A stranger must not keep its place by leaving its refusal unread.
+    if (visit?.bearer.known) visit.pace.sending(0);
+    else visit?.end();
   }
 
   /** @throws {Problem} */
@@ -201,7 +230,7 @@ export class Gateway {
     route: Route,
     { headers, url }: FastifyRequest,
     response: FastifyReply["raw"],
-  ): Visit {
+  ): Visit | Promise<Visit> {
     const needsToken = this.options.tls !== undefined;
     if (!needsToken) checkLocal(headers, this.scheme, false);
     const token = tokenOf(headers, needsToken);
@@ -211,14 +240,18 @@ export class Gateway {
     }
     const bodyBytes = route.body ? Number(headers["content-length"] ?? limits.bodyBytes) : 0;
     if (bodyBytes > limits.bodyBytes) throw bodyTooLarge;
-    return this.admission.enter(token, (route.weight ?? limits.callBytes) + bodyBytes, response);
+    return this.admission.enterInTurn(
+      token,
+      (route.weight ?? limits.callBytes) + bodyBytes,
+      response,
+    );
   }
 
   /** All that is no operation of the API. @throws {Problem} */
   private serveOther(request: FastifyRequest, reply: FastifyReply): void {
     if (this.options.tls === undefined) checkLocal(request.headers, this.scheme, true);
     const [url = ""] = request.url.split("?");
-    if ((request.method === "GET" || request.method === "HEAD") && !url.startsWith("/v1/")) {
+    if (isRead(request) && !url.startsWith("/v1/")) {
       const fault = url === "/readyz" ? this.unready() : null;
       if (fault !== null) throw new Problem(503, "unavailable", fault);
       if (url === "/livez" || url === "/readyz") return void reply.send("ok\n");
@@ -230,15 +263,16 @@ export class Gateway {
     }
     const allowed = methods.filter((method) => this.app.findRoute({ method, url })).join(", ");
     if (allowed === "") {
-      const detail = "there is no such route; see /openapi.json, and write a / in a key as %2F";
+      const detail =
+        "there is no such route; see /openapi.json, and write a / in a key as %2F, which a proxy must not decode";
       throw new Problem(404, "unknown_route", detail);
     }
     reply.header("allow", allowed);
     throw new Problem(405, "unknown_route", `this route takes ${allowed}`);
   }
 
-  private explain(error: unknown, { method }: FastifyRequest): Problem {
-    const problem = problemOf(error, method !== "GET") ?? problemOfReading(error);
+  private explain(error: unknown, request: FastifyRequest): Problem {
+    const problem = problemOf(error, !isRead(request)) ?? problemOfReading(error);
     if (problem === null) {
       this.logRarely(
         "error",

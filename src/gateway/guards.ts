@@ -10,6 +10,7 @@ import { Problem } from "./problem.ts";
 /** For every answer of the API. */
 export const apiHeaders = {
   "cache-control": "no-store",
+  vary: "accept",
   "x-content-type-options": "nosniff",
 };
 

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import Fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 import type { Credentials } from "../wire/credentials.ts";
 import { apiHeaders } from "./guards.ts";
-import { parseBody } from "./json-body.ts";
+import { isMergePatch, mergePatchType, parseBody } from "./json-body.ts";
 import { limits } from "./limits.ts";
 import { malformed, Problem, problemType } from "./problem.ts";
 import { badUrl } from "./validation.ts";
@@ -15,11 +15,19 @@ export const bodyTooLarge = new Problem(
   `the body may have at most ${limits.bodyBytes} bytes`,
 );
 
+const bodyTypes = ["application/json", mergePatchType];
+const notJson = new Problem(415, "not_json", "send the body with 'Content-Type: application/json'");
+const encodedBody = new Problem(415, "not_json", "send the body without a Content-Encoding");
+
 export const secureOptionsOf = ({ cert, key }: Credentials) =>
   ({ cert, key, minVersion: "TLSv1.3" }) as const;
 
 export function sendProblem(reply: FastifyReply, problem: Problem): void {
   const { status } = problem;
+  if (status === 304) return void reply.code(status).send();
+  if (problem === encodedBody) reply.header("accept-encoding", "identity");
+  if (problem === notJson && reply.request.method === "PATCH")
+    reply.header("accept-patch", bodyTypes.join(", "));
   if (status === 401) reply.header("www-authenticate", "Bearer");
   if (status === 429 || status === 503) reply.header("retry-after", "1");
   reply.code(status).headers(apiHeaders).type(problemType).send(JSON.stringify(problem));
@@ -30,7 +38,7 @@ export function problemOfReading(error: unknown): Problem | null {
   const { statusCode = 500, message = "" } = error as { statusCode?: number; message?: string };
   if (statusCode === 413) return bodyTooLarge;
   if (statusCode !== 415) return statusCode < 500 ? malformed(message) : null;
-  return new Problem(415, "not_json", "send the body with 'Content-Type: application/json'");
+  return notJson;
 }
 
 const connectionProblems: Readonly<Record<string, Problem>> = {
@@ -88,14 +96,15 @@ export function createHttpServer(
     clientErrorHandler: endConnection,
     frameworkErrors: (_error, _request, reply) => sendProblem(reply, badUrl),
   });
-  app.server.maxConnections = limits.connections;
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser("application/json", { parseAs: "buffer" }, (_request, bytes, done) => {
+  app.addContentTypeParser(bodyTypes, { parseAs: "buffer" }, (request, bytes, done) => {
     let body: unknown;
     try {
+      if (request.method !== "PATCH" && isMergePatch(request)) throw notJson;
       body = parseBody(bytes as Buffer);
     } catch (problem) {
-      return done(problem as Error);
+      const { "content-encoding": encoding = "identity" } = request.headers;
+      return done((encoding === "identity" ? problem : encodedBody) as Error);
     }
     done(null, body);
   });

@@ -1,9 +1,15 @@
 /** Reads a JSON body, and refuses what decoding or `JSON.parse` would silently change. */
 import { isUtf8 } from "node:buffer";
+import type { FastifyRequest } from "fastify";
 import { parseStrictly } from "../import-export/strict-json.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { limits } from "./limits.ts";
 import { malformed, Problem } from "./problem.ts";
+
+export const mergePatchType = "application/merge-patch+json";
+
+export const isMergePatch = ({ headers }: FastifyRequest): boolean =>
+  headers["content-type"]?.toLowerCase().startsWith(mergePatchType) === true;
 
 /** @throws {Problem} */
 export function parseBody(bytes: Buffer): unknown {

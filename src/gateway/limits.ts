@@ -34,6 +34,10 @@ export const limits = {
   streams: 128,
   /** Tokens that the cluster has not judged yet. A replica has room for 32 such connections. */
   strangers: 16,
+  /** Tokens whose sessions have closed, and that need not queue behind unknown ones when they return. */
+  formerTokens: 4096,
+  /** Requests that wait for a token's check, and as many that wait for a report's place. */
+  waiting: 1024,
   /** A token's session closes after one to two such periods without a request. */
   sessionIdleMs: 300_000,
   /** Open books of one session. */

@@ -11,7 +11,7 @@ import { limits } from "./limits.ts";
 
 interface Figures {
   readonly tallies: Gateway["tallies"];
-  readonly admission: Pick<Gateway["admission"], "workBytes" | "callers">;
+  readonly admission: Pick<Gateway["admission"], "workBytes" | "bearers">;
 }
 
 export function createGatewayRegistry({ tallies, admission }: Figures): Registry {
@@ -45,7 +45,7 @@ export function createGatewayRegistry({ tallies, admission }: Figures): Registry
   addGauge(
     registry,
     { name: "pacioli_gateway_sessions", help: "Sessions with the cluster, one for each token." },
-    () => admission.callers.size,
+    () => admission.bearers.size,
   );
   return registry;
 }

@@ -5,6 +5,7 @@ import { version } from "../core/version.ts";
 import { problemType } from "./problem.ts";
 import type { Route } from "./route.ts";
 import { Problem } from "./schemas.ts";
+import { type Shape, takesNull } from "./spellings.ts";
 
 const json = "application/json";
 
@@ -23,6 +24,7 @@ const problems = {
   403: "The token lacks a right, or the request comes from a foreign page.",
   404: "There is no such book, account or entry.",
   409: "The ledger's state does not allow this, such as a format level that is too low (format_level).",
+  412: "If-Match or If-None-Match does not hold. Nothing was changed.",
   413: "The body is too large or too deep.",
   415: "The body is not application/json.",
   422: "The books refuse it. Nothing was changed.",
@@ -39,6 +41,43 @@ function parametersOf(place: string, fields: TProperties = {}): object[] {
   });
 }
 
+const etag = {
+  ETag: { description: "For If-Match and If-None-Match.", schema: { type: "string" } },
+};
+const conditions = Object.entries({
+  "If-Match": "Only if the resource still has this ETag. `*`: only if it exists.",
+  "If-None-Match": "Only if the resource has another ETag. `*`: only if it does not exist.",
+}).map(([name, description]) => ({
+  name,
+  in: "header",
+  required: false,
+  description,
+  schema: { type: "string" },
+}));
+
+function orNull(shape: Shape): object {
+  if (takesNull(shape)) return shape;
+  if ("title" in shape || shape.anyOf) return { anyOf: [shape, { type: "null" }] };
+  return {
+    ...shape,
+    type: [shape.type, "null"],
+    ...(shape.enum && { enum: [...shape.enum, null] }),
+  };
+}
+
+/** A body's optional fields may be `null`. Generators that are not told so begin each list as `[]`, and send that. */
+function asRequest(shape: Shape): Shape {
+  const { items, additionalProperties: each, properties, required = [] } = shape;
+  if (items) return { ...shape, items: asRequest(items) };
+  if (each) return { ...shape, additionalProperties: asRequest(each) };
+  if (!properties) return shape;
+  const fields = Object.entries(properties).map(([name, field]) => [
+    name,
+    required.includes(name) ? asRequest(field) : orNull(asRequest(field)),
+  ]);
+  return { ...shape, properties: Object.fromEntries(fields) };
+}
+
 function operationOf(route: Route): object {
   const { id, tag, summary, description, body, result, streams } = route;
   const content = (result ?? streams) && {
@@ -46,9 +85,11 @@ function operationOf(route: Route): object {
     ...(streams && { [streams]: { schema: { type: "string" } } }),
   };
   const responses: Record<string, object> = {};
+  const headers = route.conditional && route.method === "GET" ? etag : undefined;
+  if (headers) responses[304] = { description: "It still has the ETag in If-None-Match.", headers };
   const successes = route.statuses ?? (content ? { 200: "The result." } : { 204: "Done." });
   for (const [status, description] of Object.entries(successes)) {
-    responses[status] = status === "204" ? { description } : { description, content };
+    responses[status] = status === "204" ? { description } : { description, headers, content };
   }
   for (const [status, description] of Object.entries(problems)) {
     if (body === undefined && (status === "413" || status === "415")) continue;
@@ -60,8 +101,15 @@ function operationOf(route: Route): object {
     tags: [tag],
     summary,
     description,
-    parameters: [...parametersOf("path", route.params), ...parametersOf("query", route.query)],
-    requestBody: body && { required: true, content: { [json]: { schema: body } } },
+    parameters: [
+      ...parametersOf("path", route.params),
+      ...parametersOf("query", route.query),
+      ...(route.conditional ? conditions : []),
+    ],
+    requestBody: body && {
+      required: true,
+      content: { [json]: { schema: asRequest(body as Shape) } },
+    },
     responses,
   };
 }
@@ -73,13 +121,15 @@ function withReferences(value: unknown, named: Record<string, unknown>): unknown
   const fields = Object.entries(value).map(([name, field]) => [name, withReferences(field, named)]);
   const copy = Object.fromEntries(fields);
   if (typeof copy.title !== "string") return copy;
-  named[copy.title] = copy;
+  named[copy.title] ??= copy;
   return { $ref: `#/components/schemas/${copy.title}` };
 }
 
 export function openApiOf(routes: readonly Route[]): object {
   const paths: Record<string, object> = {};
   const schemas = {};
+  // A type that answers share with requests has the form of requests.
+  for (const { body } of routes) if (body) withReferences(asRequest(body as Shape), schemas);
   for (const route of routes) {
     const operation = withReferences(operationOf(route), schemas);
     paths[route.path] = { ...paths[route.path], [route.method.toLowerCase()]: operation };
@@ -94,7 +144,8 @@ export function openApiOf(routes: readonly Route[]): object {
         "Double-entry books. Amounts are exact text. Every write can safely be repeated.",
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
-    servers: [{ url: "/" }],
+    // Relative to this document, because a proxy may serve both under any path.
+    servers: [{ url: "." }],
     security: [{ token: [] }, {}],
     tags: Object.entries(tags).map(([name, description]) => ({ name, description })),
     paths,

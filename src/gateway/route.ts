@@ -34,6 +34,8 @@ interface Declaration<Params, Query, Body> {
   readonly statuses?: Readonly<Record<number, string>>;
   /** The media type of a response that is not JSON. */
   readonly streams?: string;
+  /** A GET answers with an ETag. Another method's handler checks the request's conditions itself. */
+  readonly conditional?: boolean;
   /** Default: `limits.callBytes`. */
   readonly weight?: number;
 }

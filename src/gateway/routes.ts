@@ -17,8 +17,8 @@ const statusRoute = route(
     summary: "Ask every replica for its health",
     result: Status,
   },
-  async ({ caller }) => {
-    const { healthy, replicas } = await caller.status();
+  async ({ visit }) => {
+    const { healthy, replicas } = await visit.bearer.status();
     const shown = (replica: object): object =>
       Object.fromEntries(Object.entries(replica).filter(([field]) => field in Replica.properties));
     return { healthy, version, replicas: replicas.map(shown) };

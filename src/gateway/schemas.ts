@@ -48,10 +48,11 @@ export const key = text("Up to 256 bytes. Derive it from the business event.", "
 export const name = text("Colons divide an account's name into parts.", "wallets:ada");
 export const currency = text("A currency of the chart.", "USD");
 export const day = (description: string) => text(description, "2026-11-30");
-export const moment = (description: string) => text(description, "2026-11-30T12:00:00.000000001Z");
+export const moment = (description: string) =>
+  Type.String({ description, examples: ["2026-11-30T12:00:00.000000001Z"], "x-kind": "moment" });
 export const exact = flag("Only this account, without those below it.");
 export const money = (description = "An exact amount and its currency.") =>
-  text(description, "12.50 USD");
+  Type.String({ description, examples: ["12.50 USD"], "x-kind": "money" });
 export const tags = mapOf(text(), "Up to 32 searchable names with their values.");
 export const type = oneOf(accountTypes);
 
@@ -237,7 +238,7 @@ const newEntry = {
   hold: optional(object({ seconds: optional(seconds) }, "Hold")),
   settles: optional(
     text(
-      "The key of a hold. Without `action`, absent lines capture all of it, and `[]` releases it.",
+      "The key of a hold. Give `action` too. Without it, absent lines capture all of it, and `[]` releases it.",
     ),
   ),
   action: optional(
@@ -255,7 +256,15 @@ const newEntry = {
     }),
   ),
 };
-export const NewEntry = object(newEntry, "NewEntry");
+export const NewEntry = object(
+  {
+    key: optional(
+      text("The key in the path. State it, so that a path that a proxy has changed is refused."),
+    ),
+    ...newEntry,
+  },
+  "NewEntry",
+);
 
 const entry = {
   key,
@@ -299,7 +308,9 @@ export const BulkResults = object({ results: listOf(BulkResult) }, "BulkResults"
 export const BookList = object(
   {
     items: listOf(object({ name: text() }, "Book")),
-    complete: flag("False if the caller may not read every book. Then at most `main` is listed."),
+    complete: flag(
+      "These are all books that the caller may read. False only with replicas of release 0.2.0.",
+    ),
   },
   "BookList",
 );

@@ -1,7 +1,7 @@
 /** Searches by words and amounts. One request scans a bounded stretch, and the caller cancels by not asking for the next. */
 import type { TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
-import { book, period, tag, tagsOf, under } from "./book-routes.ts";
+import { book, period, tag, tags, tagsOf, under } from "./book-routes.ts";
 import { limits } from "./limits.ts";
 import { type Route, route } from "./route.ts";
 import * as schemas from "./schemas.ts";
@@ -44,6 +44,7 @@ export const searchRoutes: readonly Route[] = [
         ...period,
         account: under,
         tag,
+        tags,
         order,
         ...paging,
       },
@@ -52,9 +53,9 @@ export const searchRoutes: readonly Route[] = [
       }),
       weight: 4 * limits.listBytes,
     },
-    ({ caller, visit: { signal }, params, query: { after, limit, tag, ...search } }) =>
+    ({ caller, visit: { signal }, params, query: { after, limit, tag, tags, ...search } }) =>
       caller.read(params.book, (books) =>
-        books.findEntries({ ...search, tags: tagsOf(tag), signal }).page({ after, limit }),
+        books.findEntries({ ...search, tags: tagsOf(tag, tags), signal }).page({ after, limit }),
       ),
   ),
   route(
@@ -66,13 +67,13 @@ export const searchRoutes: readonly Route[] = [
       summary: "Find accounts by parts of their names and titles",
       description,
       params: { book },
-      query: { text: words("the name or the title", "ada"), under, tag, ...paging },
+      query: { text: words("the name or the title", "ada"), under, tag, tags, ...paging },
       result: scanOf(schemas.NamedAccount, "NamedAccountScan"),
       weight: 4 * limits.listBytes,
     },
-    ({ caller, visit: { signal }, params, query: { after, limit, tag, ...search } }) =>
+    ({ caller, visit: { signal }, params, query: { after, limit, tag, tags, ...search } }) =>
       caller.read(params.book, (books) =>
-        books.findAccounts({ ...search, tags: tagsOf(tag), signal }).page({ after, limit }),
+        books.findAccounts({ ...search, tags: tagsOf(tag, tags), signal }).page({ after, limit }),
       ),
   ),
 ];

@@ -6,8 +6,10 @@
  */
 import type { ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
+import Negotiator from "negotiator";
 import type { Items, Sheet } from "../import-export/export/sheets.ts";
 import { csvText, inChunks } from "../import-export/export/text-forms.ts";
+import { checkConditions, untagged } from "./conditions.ts";
 import { apiHeaders } from "./guards.ts";
 import { malformed } from "./problem.ts";
 import type { Pace } from "./slow-readers.ts";
@@ -19,6 +21,7 @@ const paces = new WeakMap<ServerResponse, Pace>();
 
 /** After this, an error of the handler breaks the connection. The answer to HEAD ends here. */
 export function beginStream(reply: FastifyReply, headers: Record<string, string>): ServerResponse {
+  checkConditions(reply.request, untagged);
   const response = reply.hijack().raw.writeHead(200, { ...apiHeaders, ...headers });
   paces.set(response, reply.request.visit!.pace);
   return reply.request.method === "HEAD" ? response.end() : response;
@@ -42,12 +45,19 @@ export async function written(response: ServerResponse, text: string): Promise<b
   });
 }
 
+const csvOffer = `${csvType};charset=utf-8;header=present`;
+const offers = ["application/json;charset=utf-8", csvOffer];
+
+/** `format` overrides `Accept`. A caller that accepts neither type gets JSON, as RFC 9110 allows. */
 export function wantsCsv(
   { request }: FastifyReply,
   { format, after, limit }: { format?: string; after?: string; limit?: number },
 ): boolean {
-  if (format === undefined ? !request.headers.accept?.startsWith(csvType) : format !== "csv")
-    return false;
+  const isCsv =
+    format === undefined
+      ? new Negotiator(request).mediaType(offers) === csvOffer
+      : format === "csv";
+  if (!isCsv) return false;
   if ((after ?? limit) !== undefined) throw malformed("CSV has all rows; omit after and limit");
   return true;
 }

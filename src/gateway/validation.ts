@@ -1,10 +1,11 @@
 /**
  * Checks the parts of a request against their schemas. Nothing is coerced or dropped. A query string has no types, so
- * its integers, booleans and lists are read by the schema, each from its one spelling.
+ * its integers, booleans and lists are read by the schema.
  */
 import type { TProperties, TSchema } from "typebox";
 import { Compile, Errors } from "typebox/schema";
 import { malformed, Problem } from "./problem.ts";
+import type { Shape } from "./spellings.ts";
 
 /** Returns a function that returns its argument or throws a `Problem`. It compiles at first use, for a quick start. */
 export function checker(part: string, schema: TSchema): (value: unknown) => unknown {
@@ -35,6 +36,9 @@ function faultOf(part: string, schema: TSchema, value: unknown): Problem {
   }
 }
 
+/** An unescaped "+" arrives as a space. Between a time and its offset, it can mean nothing else. */
+const lostPlus = /(:\d\d(?:\.\d{1,9})?) (\d\d(?::?\d\d)?)$/;
+
 /** Unlike `URLSearchParams`, it refuses escapes that are not UTF-8. @throws {Problem} */
 export function readQuery(url: string, fields: TProperties): Record<string, unknown> {
   const query: Record<string, unknown> = {};
@@ -48,13 +52,15 @@ export function readQuery(url: string, fields: TProperties): Record<string, unkn
       throw malformed(`there is no parameter ${JSON.stringify(name)}; this route has ${known}`);
     }
     const text = rest.join("=");
-    const { type } = fields[name] as { type?: string };
+    const { type, "x-kind": kind } = fields[name] as Shape;
     if (type === "array") {
       query[name] ??= [];
       (query[name] as string[]).push(text);
     } else if (name in query) throw malformed(`the parameter ${name} is given twice`);
     else if (type === "integer" && /^(0|[1-9]\d{0,14})$/.test(text)) query[name] = Number(text);
-    else if (type === "boolean" && /^(true|false)$/.test(text)) query[name] = text === "true";
+    else if (type === "boolean" && /^(true|false)$/i.test(text))
+      query[name] = text.toLowerCase() === "true";
+    else if (kind === "moment") query[name] = text.replace(lostPlus, "$1+$2");
     else query[name] = text;
   }
   return query;

@@ -356,8 +356,7 @@ test("signing in and out, with a token for one book that is then revoked", async
   expect(await open("overview", gateway.url)).toContain("Sign in");
   expect(await enter("Token", "wrong")).toContain("does not accept");
   await expectAccessible();
-  expect(await enter("Token", "secret")).toContain("Choose a book");
-  expect(await enter("Book", "shop")).toContain("Net income 5.00 USD");
+  expect(await enter("Token", "secret")).toContain("Net income 5.00 USD");
   expect(await follow("sale")).toContain("owner Verified");
   expect(await follow("Transfers")).toContain("Your token may not read this");
   await follow("Entries");

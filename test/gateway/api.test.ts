@@ -81,7 +81,7 @@ test("an entry is created, repeated, refused or malformed", async () => {
     expect(await put(`b?${query}`, topUp)).toBe("400 malformed");
   }
   expect((await api.get(`${book}/entries/b`)).outcome).toBe("404 entry_not_found");
-  expect((await api.send("DELETE", `${book}/entries/a`)).headers.allow).toBe("GET, PUT");
+  expect((await api.send("DELETE", `${book}/entries/a`)).headers.allow).toBe("GET, HEAD, PUT");
 });
 
 test("keys and names keep every character", async () => {

@@ -146,16 +146,21 @@ test("streams are bounded, leave room for other tokens and calls, and free their
   expect((await small.as("second").get(`${book}/chart`)).status).toBe(200);
 });
 
-test("a reader that does not read holds up its own pages, and not a stop", async () => {
+test("a reader that does not read holds up its own pages, and neither a stop nor a needed place", async () => {
   const { as, owner, gateway } = await start();
   const long = (name: string) => `wallets:${name.repeat(190)}`;
   const lines = Array(1000).fill(line("bank", long("a"), 1));
   // Each of these is half a megabyte of JSON, so one page is more than the sockets hold.
   for (let key = 0; key < 60; key += 1) await owner.put(`${book}/entries/large-${key}`, { lines });
-  const reads = vi.spyOn(gateway.admission.callers.get("owner")!, "withClient");
+  const reads = vi.spyOn(gateway.admission.bearers.get("owner")!, "withClient");
   (await owner.open("GET", `${book}/events`)).on("error", () => {});
   const next = await listen(as("second"), `${book}/events`);
   while ((await next())!.data.data.key !== "large-59");
   expect(reads).toHaveBeenCalledTimes(1);
   await gateway.stop(600_000);
+
+  const small = await start({ sessionsMax: 2 });
+  (await small.owner.open("GET", `${book}/events`)).on("error", () => {});
+  const other = await listen(small.as("second"), fromNow);
+  expect(await other()).toMatchObject({ event: "position" });
 });

@@ -20,7 +20,7 @@ function isDocumented(method: string, path: string, status: number, type: string
   const route = routes.find((one, at) => one.method === method && patterns[at]!.test(path));
   if (route === undefined) return status < 400 || type === "application/problem+json";
   const response = paths[route.path][method.toLowerCase()].responses[status];
-  if (status === 204) return response !== undefined && body === "";
+  if (status === 204 || status === 304) return response !== undefined && body === "";
   const schema = response?.content[type]?.schema;
   if (schema === undefined) return false;
   const name = JSON.stringify(schema);

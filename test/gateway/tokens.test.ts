@@ -1,5 +1,7 @@
 /** The cluster judges each caller's token. The gateway's certificate is an administrator's here, and must not count. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { listBooks } from "../../src/books/list-books.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
 import { limits } from "../../src/gateway/limits.ts";
 import type { Route } from "../../src/gateway/route.ts";
@@ -77,7 +79,7 @@ test("every route, with no token, a read-only one, one for another book and a re
   await expectAll(as("neighbour"), ({ id }) =>
     id === "getStatus" || id === "listBooks" ? 200 : 403,
   );
-  expect((await as("neighbour").get("/v1/books")).body).toEqual({ items: [], complete: false });
+  expect((await as("neighbour").get("/v1/books")).body).toEqual({ items: [], complete: true });
   expect((await as("one").get("/v1/books")).body.items).toEqual([{ name: "main" }]);
   await grant(identity("leaver", { admin: "all" }));
   await expectAll(as("leaver"), ({ method, id }) =>
@@ -89,6 +91,33 @@ test("every route, with no token, a read-only one, one for another book and a re
   });
   await grant();
   await expectAll(as("leaver"), () => 401);
+});
+
+test("a token lists exactly its books, and cannot take them for all", async () => {
+  const { as, gateway } = await start();
+  const names = ["hidden", "eu", "x".repeat(64), "us"];
+  for (const name of names) await as("owner").put(`/v1/books/${name}/chart`, chart);
+  await grant(identity("tenant", { books: { us: "read", eu: "post", absent: "admin" } }));
+  expect((await as("tenant").get("/v1/books")).body).toEqual({
+    items: [{ name: "eu" }, { name: "us" }],
+    complete: true,
+  });
+  expect((await as("reader").get("/v1/books")).body.items).toEqual(
+    ["main", ...names].map((name) => ({ name })),
+  );
+  const all = gateway.admission.bearers
+    .get("tenant")!
+    .withClient((client) => listBooks(senderOf(client)!));
+  await expect(all).rejects.toMatchObject({ code: "ERR_FORBIDDEN" });
+});
+
+test("a new token is served among more wrong ones than are checked at once", async () => {
+  const { as } = await start();
+  const wrong = Array.from({ length: 3 * limits.strangers }, (_, at) =>
+    as(`wrong-${at}`).get(`${book}/chart`),
+  );
+  expect((await as("one").put(`${book}/entries/among`, entry)).status).toBe(201);
+  for (const { status } of await Promise.all(wrong)) expect(status).toBe(401);
 });
 
 test("an entry that may not force gets its own 403, also in a bulk", async () => {
@@ -146,7 +175,7 @@ test("sessions are bounded, and a wrong token displaces none", async () => {
     () => gateway.admission.workBytes === 0,
     () => "an idle gateway",
   );
-  expect([...gateway.admission.callers.keys()]).toEqual(["reader", "one"]);
+  expect([...gateway.admission.bearers.keys()]).toEqual(["reader", "one"]);
   server.signal("SIGSTOP");
   onTestFinished(() => server.signal("SIGCONT"));
   const busy = ["reader", "one"].map((token) => as(token).get(`${book}/chart`));

@@ -11,7 +11,7 @@ import { dashboardQueries, operatingPath, operatingText, rules } from "./files.t
 const registries = [
   new ServerMetrics("none.pacioli").registry,
   createFeedRegistry(new FeedStatus()),
-  createGatewayRegistry({ tallies: new Map(), admission: { workBytes: 0, callers: new Map() } }),
+  createGatewayRegistry({ tallies: new Map(), admission: { workBytes: 0, bearers: new Map() } }),
   createBackupRegistry(() => ({
     restorableSeconds: 0,
     isHealthy: true,

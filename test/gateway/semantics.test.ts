@@ -1,0 +1,253 @@
+/** What HTTP clients of other languages send and expect: their spellings, and RFC 9110. */
+import { once } from "node:events";
+import { expect, test } from "vitest";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
+import type { GatewayOptions } from "../../src/gateway/gateway.ts";
+import { ada, bob, chart, line, openShop } from "../books/shop.ts";
+import { until } from "../process/cluster.ts";
+import { putHead, startGateway } from "./http.ts";
+
+const book = "/v1/books/main";
+const account = `${book}/accounts/${ada}`;
+const lines = [line(ada, bob, 1)];
+const nulls = (fields: string) => Object.fromEntries(fields.split(" ").map((name) => [name, null]));
+const eventually = (holds: () => boolean) => until(holds, () => String(holds));
+
+async function shop(options: Partial<GatewayOptions> = {}) {
+  const { ledger, books } = await openShop();
+  const started = await startGateway(0, { ledger, ...options });
+  const put = async (key: string, entry: object) =>
+    (await started.api.put(`${book}/entries/${key}`, entry)).outcome;
+  return { ...started, ledger, books, put };
+}
+
+test("an entry is the same with null for its unset fields, and with more zeros", async () => {
+  const { api, books, put } = await shop();
+  const unset = nulls("key lines date memo tags data hold settles action reverses expect force");
+  const spelt = [{ ...line(ada, bob, "1.0000 USD"), ...nulls("upTo floor memo") }];
+  await books.post("cart", { lines, hold: {} });
+  expect(
+    await put("cart", { ...unset, lines: spelt, hold: { seconds: null }, tags: { a: null } }),
+  ).toBe("200");
+  expect(await put("end", { settles: "cart", lines: [], expect: [], force: [] })).toBe(
+    "400 malformed",
+  );
+  expect(await put("end", { ...unset, settles: "cart" })).toBe("201");
+  expect((await books.entry("cart"))!.state).toBe("settled");
+  await books.post("old", { lines, data: null });
+  const entries = [
+    { ...unset, key: "end", settles: "cart" },
+    { key: "old", lines, data: null },
+  ];
+  expect((await api.send("POST", `${book}/entries`, { entries })).body.results).toMatchObject([
+    { status: 200 },
+    { status: 200 },
+  ]);
+  expect(
+    await put("yen", { lines: [line("bank", ada, "100.00 JPY"), line("bank", ada, "10 JPY")] }),
+  ).toBe("201");
+  expect((await books.balance(ada, "JPY")).posted).toBe("110 JPY");
+  for (const entry of [
+    { lines: [line(ada, bob, "1.0010 USD")] },
+    { lines, note: null },
+    { lines: [null] },
+    { key: "bad" },
+    unset,
+  ])
+    expect(await put("bad", entry)).toBe("400 malformed");
+});
+
+test("null removes a limit, unless the encoder writes it for all that is unset", async () => {
+  const { api, books } = await shop();
+  const own = { title: "Ada", min: { USD: "-5.00" }, max: "500" };
+  await api.send("PATCH", account, { ...own, min: { USD: "-5.0000" } });
+  for (const type of ["application/json", "application/merge-patch+json"]) {
+    const body = { ...nulls("name type title tags frozenBelow min max"), frozen: true };
+    expect((await api.with({ "content-type": type }).send("PATCH", account, body)).status).toBe(
+      204,
+    );
+    expect(await books.account(ada)).toMatchObject({ ...own, frozen: true });
+  }
+  await api.send("PATCH", account, nulls("min frozen"));
+  expect(await books.account(ada)).toMatchObject({ min: "0", frozen: true });
+  const accounts = { "wallets:*": { type: "liability", ...nulls("min max") } };
+  expect((await api.put(`${book}/chart`, { zone: null, accounts })).status).toBe(204);
+  expect(await books.chart()).toEqual(chart);
+  await api.put(`${book}/chart`, { accounts: { ...accounts, bank: { max: { JPY: "900.00" } } } });
+  expect(await books.account(bob)).not.toHaveProperty("min");
+  expect((await books.account("bank"))!.max).toEqual({ JPY: "900" });
+  expect((await api.put(`${book}/chart`, { accounts: { bank: null } })).status).toBe(400);
+});
+
+test("a merge patch keeps the tags and limits that it does not name", async () => {
+  const { api, books } = await shop();
+  const merging = api.with({ "content-type": "application/merge-patch+json; charset=utf-8" });
+  await books.update(ada, { tags: { a: "1", b: "2" }, max: "500", frozen: true });
+  const patches = [
+    { tags: { a: null } },
+    { tags: { c: "3" } },
+    { max: { USD: "900" }, frozen: null },
+  ];
+  await Promise.all(patches.map((patch) => merging.send("PATCH", account, patch)));
+  const { tags, max, frozen } = (await books.account(ada))!;
+  expect([tags, max, frozen]).toEqual([{ b: "2", c: "3" }, { USD: "900", JPY: "500" }, false]);
+  expect((await merging.put(`${book}/entries/a`, { lines })).status).toBe(415);
+  const other = await api.with({ "content-type": "text/plain" }).send("PATCH", account, {});
+  expect(other.headers["accept-patch"]).toContain("merge-patch");
+});
+
+test("a query takes True, a bare plus in a time, and any tag name", async () => {
+  const { api, books, put } = await shop();
+  expect([await put("a?dryRun=True", { lines }), await put("a?dryRun=False", { lines })]).toEqual([
+    "200",
+    "201",
+  ]);
+  const inAnHour = new Date(Date.now() + 3_600_000).toISOString().slice(0, -1);
+  const status = async (time: string) =>
+    (await api.get(`${book}/entries/a?knownAt=${time}`)).status;
+  expect(await status(`${inAnHour}+00:00`)).toBe(200);
+  expect(await status(`${inAnHour.replace("T", "+")}+02`)).toBe(404);
+  for (const [at, tags] of [
+    { "a=b": "c" },
+    { a: "b=c" },
+    { "=": "" },
+    JSON.parse('{"__proto__":"x"}'),
+  ].entries()) {
+    await books.post(`t${at}`, { lines, tags });
+    await books.update(`wallets:${at}`, { tags });
+    const search = async (list: string) =>
+      (await api.get(`${book}/${list}?tags=${encodeURIComponent(JSON.stringify(tags))}`)).body
+        .items;
+    expect(await search("entries")).toMatchObject([{ key: `t${at}` }]);
+    expect(await search("accounts")).toMatchObject([{ name: `wallets:${at}` }]);
+  }
+  expect((await api.get(`${book}/entries?tags=null`)).status).toBe(400);
+});
+
+test.each([
+  ["PUT", `${book}/chart`, (at: number) => ({ currencies: { [`C${at}`]: 2 } })],
+  ["PATCH", account, (at: number) => ({ title: `${at}` })],
+])(
+  "of many that %s %s with one ETag, on two gateways, exactly one succeeds",
+  async (method, path, change) => {
+    const { api, ledger } = await shop();
+    const apis = [api, (await startGateway(0, { ledger })).api];
+    const etag = (await api.get(path)).headers.etag!;
+    const cached = api.with({ "if-none-match": `"a,b", W/${etag}` });
+    expect(await cached.get(path)).toMatchObject({ status: 304, headers: { etag } });
+    for (const headers of [
+      { "if-match": `W/${etag}` },
+      { "if-match": etag.slice(1, -1) },
+      { "if-none-match": "*" },
+    ])
+      expect((await api.with(headers).send(method, path, change(9))).status).toBe(412);
+    const answers = await Promise.all(
+      [0, 1, 2, 3].map((at) =>
+        apis[at % 2]!.with({ "if-match": `"other", ${etag}` }).send(method, path, change(at)),
+      ),
+    );
+    expect(answers.map(({ status }) => status).sort()).toEqual([204, 412, 412, 412]);
+    expect((await cached.get(path)).body).toMatchObject(
+      change(answers.findIndex(({ status }) => status === 204)),
+    );
+  },
+);
+
+test("no route ignores a condition", async () => {
+  const { api } = await shop();
+  const [ifNew, ifThere] = [api.with({ "if-none-match": "*" }), api.with({ "if-match": "*" })];
+  for (const [path, body, statuses] of [
+    ["/v1/books/new/chart", chart, [412, 204, 412, 204]],
+    [`${book}/entries/new`, { lines }, [412, 201, 412, 200]],
+  ] as const) {
+    for (const [at, caller] of [ifThere, ifNew, ifNew, ifThere].entries())
+      expect((await caller.put(path, body)).status).toBe(statuses[at]);
+  }
+  expect((await ifNew.put(`${book}/entries/top-up`, { lines })).status).toBe(412);
+  const stale = api.with({ "if-match": '"stale"' });
+  expect((await stale.put(`${book}/lock`, { through: "2024-01-01" })).status).toBe(412);
+  expect((await api.get(`${book}/lock`)).body).toEqual({});
+  for (const path of ["entries", "entries?format=csv", "events"])
+    expect((await stale.get(`${book}/${path}`)).status).toBe(412);
+  expect((await stale.get(`${book}/entries/none`)).status).toBe(404);
+});
+
+test("HEAD has the status and headers of GET, and ends even for a stream", async () => {
+  const { api, gateway, logged } = await shop();
+  for (const path of [
+    "chart",
+    "entries/top-up",
+    "entries/none",
+    "entries?format=csv",
+    "events",
+    "reports/income?currency=USD",
+  ]) {
+    const { status, headers } = await api.get(`${book}/${path}`);
+    const head = (await api.open("HEAD", `${book}/${path}`)).resume();
+    expect(head.statusCode).toBe(status);
+    for (const name of ["content-type", "content-length", "etag"])
+      expect(head.headers[name], path).toBe(headers[name]);
+  }
+  await eventually(() => gateway.admission.workBytes === 0);
+  expect(logged).toEqual([]);
+});
+
+test("Accept chooses by weight, and a compressed body is refused as such", async () => {
+  const { api } = await shop();
+  for (const [accept, type] of Object.entries({
+    "text/csv;q=0.1, application/json": "json",
+    "application/json;q=0.5, TEXT/CSV": "csv",
+    "text/csv; charset=UTF-8": "csv",
+    "text/csv;q=0, */*": "json",
+    "text/*": "csv",
+    "*/*": "json",
+    "image/png": "json",
+  })) {
+    const { headers } = await api.with({ accept }).get(`${book}/entries`);
+    expect(headers, accept).toMatchObject({
+      "content-type": expect.stringContaining(type),
+      vary: "accept",
+    });
+  }
+  const answer = await api
+    .with({ "content-encoding": "gzip" })
+    .put(`${book}/chart`, Buffer.of(0x1f, 0x8b));
+  expect(answer).toMatchObject({ status: 415, headers: { "accept-encoding": "identity" } });
+});
+
+test("a read sends nothing more once its caller has hung up", async () => {
+  const { ledger, books } = await openShop();
+  await books.postMany(
+    Array.from({ length: 300 }, (_, at) => ({ key: `${at}`, entry: { lines: [] } })),
+  );
+  const send = senderOf(ledger)!;
+  let before = async (): Promise<void> => {};
+  const watched: SendRequest = (request, onQueued) => before().then(() => send(request, onQueued));
+  const { api, gateway } = await startGateway(0, {
+    ledger: withSender(Object.assign(watched, send), ledger),
+  });
+  const path = `${book}/entries?limit=1000`;
+  expect((await api.get(path)).body.items).toHaveLength(301);
+  let requests = 0;
+  const { socket, answer } = api.raw(`GET ${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`);
+  before = () => {
+    requests += 1;
+    socket.destroy();
+    return eventually(() => [...gateway.admission.visits].every(({ ended }) => ended));
+  };
+  await answer;
+  await eventually(() => gateway.admission.workBytes === 0);
+  expect(requests).toBe(1);
+});
+
+test("silent connections make way for a caller, and one with a request stays", async () => {
+  const { api, gateway } = await shop({ connectionsMax: 2 });
+  const busy = api.raw(putHead(`${book}/chart`, 2, "connection: close\r\n"));
+  await eventually(() => gateway.admission.workBytes > 0);
+  const silent = api.raw("");
+  await once(silent.socket, "connect");
+  expect((await api.get(account)).status).toBe(200);
+  expect(await silent.answer).toBe("");
+  busy.socket.write("{}");
+  expect(await busy.answer).toContain("204");
+});
