@@ -1,6 +1,9 @@
 /**
  * Changes settings and locks. Settings are merged into the newest version, and merged again if another caller was faster.
  * A change that would change nothing sends no write.
+ *
+ * The protocol has no dry run of a change. So a dry run sends an item that can never apply, for which the server still
+ * checks the caller's right, and the ledger its format level.
  */
 
 import {
@@ -27,6 +30,17 @@ import { contentOf } from "./lane.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
 import { futureDate, levelTooLow, unknownAccount } from "./refusals.ts";
 import type { Books, NamedAccount } from "./types.ts";
+
+/** No settings ever have this version, and no lock this day. */
+const noVersion = 0xffff_ffff;
+const noDay = 0;
+
+type ChangeOptions = Parameters<Books["lock"]>[1];
+
+function isDryRun(options: ChangeOptions = {}): boolean {
+  checkFields("the options", options, ["dryRun"]);
+  return flagOf("dryRun", options.dryRun);
+}
 
 /** Returns the status. */
 export async function send(
@@ -84,9 +98,14 @@ function settingsIn(
   return settings;
 }
 
-export async function update(channel: Channel, account: string, settings: Settings): Promise<void> {
+export async function update(
+  channel: Channel,
+  account: string,
+  settings: Settings,
+  options?: ChangeOptions,
+): Promise<void> {
   const written: Settings = JSON.parse(jsonOf(settings));
-  return updateWith(channel, account, () => written);
+  return updateWith(channel, account, () => written, isDryRun(options));
 }
 
 /** @param change - Gives the settings to replace, or throws. It is called again if another caller was faster. */
@@ -94,6 +113,7 @@ export async function updateWith(
   channel: Channel,
   account: string,
   change: (name: string, own: Settings, rules: Rules) => Settings,
+  dryRun = false,
 ): Promise<void> {
   const name = nameOf("the account", account);
   for (;;) {
@@ -111,22 +131,37 @@ export async function updateWith(
     const json = jsonOf(Object.fromEntries(merged));
     if (version > 0 && json === jsonOf(known)) return;
     const status = await send(channel, ItemKind.settings, (writer) =>
-      writeSettings(writer, version, name, json),
+      writeSettings(writer, dryRun ? noVersion : version, name, json),
     );
     if (status === BookStatus.unknownAccount) throw unknownAccount(name);
     if (status === BookStatus.malformed && given.frozenBelow !== undefined)
       throw levelTooLow("frozenBelow needs");
+    if (dryRun) return checkReply(status === BookStatus.outdated);
     if (status !== BookStatus.outdated) return checkReply(status === BookStatus.ok);
   }
 }
 
-export async function lock(channel: Channel, period: Parameters<Books["lock"]>[0]): Promise<void> {
+export async function lock(
+  channel: Channel,
+  period: Parameters<Books["lock"]>[0],
+  options?: ChangeOptions,
+): Promise<void> {
+  const dryRun = isDryRun(options);
   checkFields("the period", period, ["through", "reopen"]);
   const day = dayOf("through", period.through);
   const reopens = flagOf("reopen", period.reopen);
   const turn = channel.inTurn(channel.chart ?? channel.readChart());
   if (turn instanceof Promise) await turn;
-  const status = await send(channel, ItemKind.lock, (writer) => writeLock(writer, day, reopens));
+  const status = await send(channel, ItemKind.lock, (writer) =>
+    writeLock(writer, dryRun ? noDay : day, reopens),
+  );
+  if (dryRun) {
+    checkReply(status === BookStatus.malformed);
+    const chart = await channel.readChart();
+    if (day > Math.max(chart.lockedThrough, channel.headFor(true).today!))
+      throw futureDate(day, chart);
+    return;
+  }
   if (status === BookStatus.futureDate) throw futureDate(day, channel.chart!);
   checkReply(status === BookStatus.ok);
 }

@@ -220,9 +220,16 @@ export interface Books {
    * Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. It also takes what
    * `account` returned, whose limits from the chart stay the chart's.
    */
-  update(account: string, settings: Settings | NamedAccount): Promise<void>;
+  update(
+    account: string,
+    settings: Settings | NamedAccount,
+    options?: { dryRun?: boolean | undefined },
+  ): Promise<void>;
   /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
-  lock(period: { through: Day; reopen?: boolean | undefined }): Promise<void>;
+  lock(
+    period: { through: Day; reopen?: boolean | undefined },
+    options?: { dryRun?: boolean | undefined },
+  ): Promise<void>;
   entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
   /** By date, then as recorded. */
   entries(filter?: EntryFilter): List<Entry>;

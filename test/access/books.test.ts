@@ -293,3 +293,14 @@ test("a new cluster waits for its level, and verifies a certificate's name throu
     expect(await books.entry(`${port}`)).toMatchObject({ by: "app", verified: true });
   }
 });
+
+test("the dry run of a lock or an update needs the right of the real call", async () => {
+  const dry = { dryRun: true };
+  const [shop, keeper] = [await booksOf("shop"), await booksOf("keeper")];
+  await expect(shop.lock({ through: "2020-01-31" }, dry)).rejects.toMatchObject(forbidden);
+  await expect(shop.update(ada, { title: "Dry" }, dry)).rejects.toMatchObject(forbidden);
+  const records = await all(keeper.records());
+  await keeper.lock({ through: "2020-01-31", reopen: true }, dry);
+  await keeper.update(ada, { title: "Dry" }, dry);
+  expect(await all(keeper.records())).toEqual(records);
+});

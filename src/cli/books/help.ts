@@ -12,10 +12,59 @@ interface Details {
   readonly options?: Partial<Record<keyof BooksValues, string>>;
 }
 
+const ofNewEntry = {
+  currency: "The currency of amounts that name none, if the book has several",
+  tag: "A tag of the new entry; may be repeated",
+};
+
 const details: Partial<Record<Action, Details>> = {
   define: {
     text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value.',
     examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
+  },
+  post: {
+    text:
+      "KEY names the entry for ever, so repeating the command books nothing more. Each --amount " +
+      "is a line. An account that all lines share may be given once. For holds, guards and " +
+      "force, give a JSON file with the entry as the library takes it.",
+    examples: [
+      "fee-2026-03 --debit=expenses:fees --credit=bank --amount=12.50 --date=2026-03-31",
+      "sale-7 --debit=bank --credit=sales --amount=100 --credit=vat --amount=19",
+      "chargeback-7 entry.json --dry-run",
+    ],
+    options: { ...ofNewEntry, encoding: "Of the JSON file, such as windows-1252" },
+  },
+  reverse: {
+    text:
+      "Books the opposite of all that is left of the entry KEY, under the key reversal:KEY. To " +
+      "correct an earlier month, give a --date in it. For a part, give --key and its lines, with " +
+      "debit and credit exchanged. Repeating the command books nothing more.",
+    examples: [
+      "sale-7 --date=2026-03-31 --memo='Booked twice'",
+      "sale-7 --key=refund-7 --debit=sales --credit=bank --amount=20",
+    ],
+    options: ofNewEntry,
+  },
+  settle: {
+    text:
+      "--action is required. capture posts all that the hold KEY has left, or the lines that you " +
+      "give, and release frees it. Both end the hold, under the key settlement:KEY. The other " +
+      "actions keep it open, and need --key and lines. Repeating the command books nothing more.",
+    examples: [
+      "cart-7 --action=release",
+      "cart-7 --action=capture-part --key=parcel-1 --debit=wallets:ada --credit=sales --amount=20",
+    ],
+    options: ofNewEntry,
+  },
+  lock: {
+    text: "--through is required. An earlier day than before changes nothing, unless you give --reopen.",
+    examples: ["--through=2026-03-31", "--through=2026-02-28 --reopen"],
+    options: { through: "The last locked day" },
+  },
+  update: {
+    text: "What you do not name keeps its value, also the other tags and the limits in other currencies.",
+    examples: ["bank --title='Operating account'", "wallets:ada --min='-20.00 USD' --frozen=off"],
+    options: { tag: "Set this tag; may be repeated" },
   },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
   balance: { examples: ["wallets:ada --currency=USD"] },
@@ -44,6 +93,27 @@ const details: Partial<Record<Action, Details>> = {
   "general-ledger": {
     examples: ["--from=2026-01-01 --through=2026-12-31 --format=csv"],
     options: { format: "How to print. It is too wide for a table, so that is CSV too" },
+  },
+  reconcile: {
+    text:
+      "Matches rows and entries by reference, then by amount and a nearby date. It lists the rest, " +
+      "and explains the difference of the balances. It stores nothing, and exits with 0 only if " +
+      "everything agrees. A positive amount raises the account. Debit and credit columns are read " +
+      "as a bank writes them; for those of your old ledger, give --invert.",
+    examples: [
+      "bank march.csv --from=2026-03-01 --through=2026-03-31",
+      "bank march.csv --columns=date=Booked,amount=Sum --closing-balance=1250.00",
+    ],
+    options: {
+      from: "The first day, if not that of the file's first payment",
+      through: "The last day, if not that of the file's last payment",
+      currency: "Of amounts that name none. Rows in other currencies are left out",
+      columns:
+        "Roles: date, amount, debit, credit, side, fee, balance, currency, reference, id, memo, skip",
+      "date-order": "How to read dates such as 01/02/2026",
+      "decimal-mark": "How to read amounts such as 1,234",
+      encoding: "Of the statement, such as windows-1252",
+    },
   },
   export: { examples: ["books.journal"] },
   import: importHelp,

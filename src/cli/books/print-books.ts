@@ -1,31 +1,25 @@
 /** The actions of `pacioli books` that only read. Dates and times without a zone are in the book's. */
-import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
+import type { Books } from "../../books/index.ts";
 import { hledgerText } from "../../import-export/export/hledger.ts";
 import { writeOutput } from "../../import-export/export/output-file.ts";
 import { generalLedgerSheet, tagListsOf } from "../../import-export/export/report-sheets.ts";
 import * as sheets from "../../import-export/export/sheets.ts";
 import { csvText, inChunks, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
-import { formatTimestamp, readDay, TimeError } from "../../import-export/timestamps.ts";
-import { readZone } from "../../import-export/zones.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
-import { timeOf } from "../time-options.ts";
 import { accountSheet, withProgress } from "./find.ts";
+import { type BookRun, periodOf, tagsOf } from "./option-values.ts";
 import { postedIn, reportsIn, reportsText, statementText } from "./print-reports.ts";
-import type { Action, BooksValues } from "./syntax.ts";
+import type { Action } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 
-interface Run {
-  readonly books: Books;
-  readonly chart: Chart;
-  readonly values: BooksValues;
-  readonly terminal: Terminal;
-}
-
 export async function printBooks(
-  run: Run,
-  action: Exclude<Action, "define" | "import">,
+  run: BookRun,
+  action: Exclude<
+    Action,
+    "define" | "import" | "post" | "reverse" | "settle" | "lock" | "update" | "reconcile"
+  >,
   name: string | undefined,
 ): Promise<void> {
   const { books, chart, values, terminal } = run;
@@ -69,7 +63,9 @@ export async function printBooks(
       );
     }
     case "find": {
-      const { amount, account } = values;
+      const { account } = values;
+      const [amount, second] = values.amount;
+      if (second !== undefined) throw new CommandError("--amount is given twice; give it once.");
       const search = { ...period, text: name, amount, account, tags: tagsOf(values.tag) };
       return print(sheets.entrySheet, withProgress(books.findEntries(search), "entries", terminal));
     }
@@ -108,35 +104,6 @@ async function write(terminal: Terminal, pieces: AsyncIterable<string>, path = "
     for await (const chunk of inChunks(pieces)) await file.append(Buffer.from(chunk));
   });
   terminal.out(`wrote ${oneLine(path)}\n`);
-}
-
-function periodOf({ chart, values }: Run): Period {
-  const zone = readZone(chart.zone);
-  const day = (option: "from" | "through"): Day | undefined => {
-    try {
-      return values[option] && readDay(values[option], { zone });
-    } catch (error) {
-      if (!(error instanceof TimeError)) throw error;
-      throw new CommandError(
-        `--${option} must be a date such as 2026-11-30, not '${values[option]}'.`,
-      );
-    }
-  };
-  const time = values["known-at"];
-  const knownAt = time && formatTimestamp(timeOf("known-at", time, { zone, isEnd: true }));
-  return { from: day("from"), through: day("through"), knownAt };
-}
-
-function tagsOf(written: readonly string[]): Tags {
-  const tags = new Map<string, string>();
-  for (const tag of written) {
-    const end = tag.indexOf("=");
-    if (end < 1 || tags.has(tag.slice(0, end))) {
-      throw new CommandError(`--tag must be NAME=VALUE, once for each name, not '${tag}'.`);
-    }
-    tags.set(tag.slice(0, end), tag.slice(end + 1));
-  }
-  return Object.fromEntries(tags);
 }
 
 async function onlyCurrency(

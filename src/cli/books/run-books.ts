@@ -3,15 +3,18 @@
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
+import { lockPeriod, updateAccount } from "./change-book.ts";
 import { defineChart, readChart } from "./define-chart.ts";
 import { importBooks } from "./import-books.ts";
+import { postEntry, reverseEntry, settleHold } from "./post-entry.ts";
 import { printBooks } from "./print-books.ts";
+import { reconcileAccount } from "./reconcile-account.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 import { withBooks } from "./with-books.ts";
 
 export async function runBooks(
   action: Action,
-  [argument]: readonly string[],
+  [argument, file]: readonly string[],
   values: BooksValues,
   terminal: Terminal,
 ): Promise<void> {
@@ -27,6 +30,13 @@ export async function runBooks(
         `the ledger has no book '${values.book}'; check --book, or create it with 'pacioli books define'.`,
       );
     }
-    return printBooks({ books, chart, values, terminal }, action, argument);
+    const run = { books, chart, values, terminal };
+    if (action === "post") return postEntry(run, argument!, file);
+    if (action === "reverse") return reverseEntry(run, argument!);
+    if (action === "settle") return settleHold(run, argument!);
+    if (action === "reconcile") return reconcileAccount(run, argument!, file!);
+    if (action === "lock") return lockPeriod(run);
+    if (action === "update") return updateAccount(run, argument!);
+    return printBooks(run, action, argument);
   });
 }

@@ -4,6 +4,7 @@ import { clusterOptions } from "../cluster-options.ts";
 import { CommandError } from "../command-error.ts";
 import { choice, flag, integer, type OptionValues, text, texts } from "../options.ts";
 import { fileOption, refuseWithFile } from "../with-file.ts";
+import { changeOptions } from "./change-options.ts";
 import { importOptions } from "./import-options.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
@@ -24,7 +25,6 @@ export const booksOptions = {
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
   exact: flag("Only this account, without those below it"),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
-  amount: text({ help: "An amount, such as 1250.50", valueName: "AMOUNT" }),
   group: flag("The statement of this name and all below it"),
   per: choice(["month", "quarter", "year"], {
     help: "Divide the period into columns. Without --from, it begins with the fiscal year",
@@ -37,7 +37,7 @@ export const booksOptions = {
   zeros: flag("Show rows of zeros in a table too"),
   titles: flag("Look up titles even for more than 10,000 rows"),
   held: flag("Only open holds"),
-  "dry-run": flag("Only show what define would change, or what an import would book and refuse"),
+  "dry-run": flag("Only show what would be changed or refused"),
   "date-order": choice(["dmy", "mdy"], { help: "How to import dates such as 01/02/2026" }),
   "decimal-mark": choice(["point", "comma"], { help: "How to import amounts such as 1,234" }),
   encoding: text({
@@ -50,6 +50,18 @@ export const booksOptions = {
     valueName: "ROLE=NAME",
   }),
   ...importOptions,
+  days: integer({
+    help: "How far apart the dates of equal amounts may be",
+    min: 0,
+    max: 90,
+    initial: 5,
+  }),
+  invert: flag("Read the statement's signs, or its debits and credits, the other way round"),
+  "closing-balance": text({
+    help: "The statement's balance at the end of the period",
+    valueName: "AMOUNT",
+  }),
+  ...changeOptions,
   ...connectionOptions,
 } as const;
 
@@ -73,12 +85,37 @@ const reporting = [
   "zeros",
   "titles",
 ] as const;
+const changing = ["by", "dry-run", "json"] as const;
+const posting = [
+  "debit",
+  "credit",
+  "amount",
+  "currency",
+  "date",
+  "memo",
+  "tag",
+  ...changing,
+] as const;
 
 export const actions = {
   define: action("CHART", "create the book from a JSON file, or add to its chart", [
     "json",
     "dry-run",
     "encoding",
+  ]),
+  post: action("KEY [JSON]", "book one entry", [...posting, "encoding"]),
+  reverse: action("KEY", "take back an entry, or a part of it", ["key", ...posting]),
+  settle: action("KEY", "capture, release or change a hold", ["action", "key", ...posting]),
+  lock: action("", "refuse entries dated up to a day", ["through", "reopen", ...changing]),
+  update: action("NAME", "change an account's title, tags, limits or freeze", [
+    "title",
+    "tag",
+    "min",
+    "max",
+    "frozen",
+    "frozen-below",
+    "unset",
+    ...changing,
   ]),
   balances: action("[NAME]", "the posted balance of each account", [
     ...printing,
@@ -114,6 +151,18 @@ export const actions = {
     "currency",
     "from",
   ]),
+  reconcile: action("NAME CSV", "compare an account with a bank's statement", [
+    "from",
+    ...printing,
+    "currency",
+    "closing-balance",
+    "days",
+    "invert",
+    "columns",
+    "date-order",
+    "decimal-mark",
+    "encoding",
+  ]),
   export: action("[JOURNAL]", "write the posted entries for hledger", ["through", "known-at"]),
   import: action("CSV", "book a journal that another program has exported, once", [
     "json",
@@ -131,6 +180,9 @@ export const actions = {
 };
 
 export type Action = keyof typeof actions;
+
+/** Exactly the actions that can write have a dry run. */
+export const canWrite = (name: Action): boolean => actions[name].options.includes("dry-run");
 
 /** @throws {CommandError} unless the arguments and options suit the action. */
 export function actionOf(

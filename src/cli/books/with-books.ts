@@ -6,7 +6,7 @@ import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
 import { userPath } from "../paths.ts";
 import { withFile } from "../with-file.ts";
-import type { Action, BooksValues } from "./syntax.ts";
+import { type Action, type BooksValues, canWrite } from "./syntax.ts";
 
 /** The library's advice names its own method. */
 export const forCommand = (message: string): string =>
@@ -17,11 +17,11 @@ export async function withBooks(
   values: BooksValues,
   use: (books: Books) => Promise<void>,
 ): Promise<void> {
-  const writes = action === "define" || action === "import";
+  const writes = canWrite(action) && !values["dry-run"];
   const consequence = writes ? "It is safe to repeat the command." : "Nothing was changed.";
   const over = async (ledger: object): Promise<void> => {
     try {
-      await use(await openBooks(ledger, { book: values.book }));
+      await use(await openBooks(ledger, { book: values.book, by: values.by }));
     } catch (error) {
       throw error instanceof Refused ? new CommandError(`${forCommand(error.message)}.`) : error;
     }

@@ -5,7 +5,7 @@ import { defineCommand } from "../command.ts";
 
 export const booksCommand = defineCommand({
   name: "books",
-  summary: "Print balances and reports of named accounts; import and export entries",
+  summary: "Post, import and reconcile entries; print balances and reports",
   description: [
     "Works on one book of a running cluster, or of a data file that no program has open. " +
       "NAME is an account, or the first parts of several. " +

@@ -1,0 +1,115 @@
+/**
+ * `pacioli books lock` and `update`. Both set a state, so repeating them changes nothing more. What the command line
+ * does not name keeps its value, also within an account's tags and limits.
+ */
+import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
+import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
+import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
+import { Rules } from "../../protocol/books/rules.ts";
+import { CommandError } from "../command-error.ts";
+import { type BookRun, dayOption, tagsOf } from "./option-values.ts";
+
+export async function lockPeriod(run: BookRun): Promise<void> {
+  const { books, chart, values, terminal } = run;
+  const { reopen, "dry-run": dryRun } = values;
+  const through = dayOption(run, "through");
+  if (through === undefined)
+    throw new CommandError("books lock needs the last day to lock, such as --through=2026-03-31.");
+  const before = chart.lockedThrough ?? null;
+  const isLater = before === null || through > before;
+  if (reopen && isLater)
+    throw new CommandError(
+      `${through} is not locked, so --reopen would lock more; give an earlier day, or leave it out.`,
+    );
+  await books.lock({ through, reopen }, { dryRun });
+  const lockedThrough = isLater || reopen ? through : before;
+  if (values.json) return terminal.out(`${jsonLine({ before, lockedThrough, dryRun })}\n`);
+  const book = `the book ${values.book}`;
+  if (lockedThrough === before) {
+    const advice = through === before ? "" : ", and only --reopen moves that back";
+    terminal.out(`changed nothing; ${book} is locked through ${before}${advice}\n`);
+  } else if (reopen) {
+    terminal.out(`${dryRun ? "would reopen" : "reopened"} ${book} after ${through}\n`);
+  } else {
+    terminal.out(`${dryRun ? "would lock" : "locked"} ${book} through ${through}\n`);
+  }
+}
+
+export async function updateAccount(run: BookRun, account: string): Promise<void> {
+  const { books, values, terminal } = run;
+  const dryRun = values["dry-run"];
+  // Undefined for a name that only groups accounts. It can still have `frozenBelow`.
+  const before = await books.account(account);
+  const settings = settingsOf(run, before);
+  const fields = Object.keys(settings) as (keyof Settings)[];
+  if (fields.length === 0)
+    throw new CommandError("books update needs a setting, such as --title, --min or --frozen=on.");
+  // With the name, the limits that were filled in from the chart stay the chart's.
+  const hasFilledIn = [...values.min, ...values.max].some((limit) => limit.includes(" "));
+  await books.update(account, { ...settings, ...(hasFilledIn && { name: account }) }, { dryRun });
+  if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
+  for (const field of fields) {
+    const from = before === undefined ? "" : `${JSON.stringify(before[field]) ?? "none"} -> `;
+    const unset = field === "title" ? "none" : "as in the chart";
+    const to = settings[field] === null ? unset : JSON.stringify(settings[field]);
+    terminal.out(`${oneLine(`${field}: ${from}${to}`)}\n`);
+  }
+  terminal.out(`${dryRun ? "would update" : "updated"} ${oneLine(account)}\n`);
+}
+
+function settingsOf(run: BookRun, before: NamedAccount | undefined): Settings {
+  const { title, frozen, "frozen-below": frozenBelow, tag, unset } = run.values;
+  const tags = tagsOf(tag.map((each) => each.normalize()));
+  const settings: Settings = {
+    ...(title !== undefined && { title }),
+    ...(tag.length > 0 && { tags: { ...before?.tags, ...tags } }),
+    ...(frozen !== undefined && { frozen: frozen === "on" }),
+    ...(frozenBelow !== undefined && { frozenBelow: frozenBelow === "on" }),
+  };
+  for (const side of ["min", "max"] as const)
+    if (run.values[side].length > 0) settings[side] = limitOf(run, side, before);
+  for (const field of new Set(unset)) {
+    const name = field.slice("tag:".length).normalize();
+    if ((field === "title" || field === "min" || field === "max") && !(field in settings)) {
+      settings[field] = null;
+    } else if (field.startsWith("tag:") && !Object.hasOwn(tags, name)) {
+      settings.tags ??= { ...before?.tags };
+      delete settings.tags[name];
+    } else {
+      throw new CommandError(
+        `--unset must be title, min, max or tag:NAME, and nothing that another option sets, not '${field}'.`,
+      );
+    }
+  }
+  return settings;
+}
+
+/** The library replaces a whole limit, so the currencies that are not named are filled in. */
+function limitOf(
+  { chart, values }: BookRun,
+  side: "min" | "max",
+  account: NamedAccount | undefined,
+): Limit {
+  const written = values[side];
+  if (written.length === 1 && limitPattern.test(written[0]!)) return written[0]!;
+  const limits = new Map<string, string>();
+  for (const limit of written) {
+    const [figure, code, stray] = limit.split(" ");
+    if (!limitPattern.test(figure!) || !code || stray !== undefined || limits.has(code)) {
+      throw new CommandError(
+        `--${side} must be one number for all currencies, or like '-20.00 USD' once for each, not '${limit}'.`,
+      );
+    }
+    limits.set(code, figure!);
+  }
+  const before = account?.[side];
+  const ofChart = account && new Rules(chart).of(account.name)?.[side];
+  for (const code of Object.keys(chart.currencies)) {
+    const kept = limitIn(before, code);
+    if (kept === null || limits.has(code)) continue;
+    // The account's own "500.00" for all currencies has too many decimals as a limit in JPY alone.
+    const isOwnForAll = typeof before === "string" && before !== ofChart;
+    limits.set(code, isOwnForAll ? kept.replace(/\.0+$/, "") : kept);
+  }
+  return Object.fromEntries(limits);
+}

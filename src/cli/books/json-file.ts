@@ -1,0 +1,39 @@
+/** Reads a chart or an entry from a file. The library checks the content. */
+import { oneLine } from "../../import-export/export/text-forms.ts";
+import { openText } from "../../import-export/import/open-table.ts";
+import { parseStrictly } from "../../import-export/strict-json.ts";
+import { bookLimits, jsonDepthMax } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { CommandError } from "../command-error.ts";
+
+/** With room for indentation. Characters. */
+const fileSizeMax = 8 * Math.max(bookLimits.chartBytes, bookLimits.entryBytes);
+
+/** @param advice - For a file that is no JSON. */
+export async function readJson(
+  path: string,
+  encoding: string | undefined,
+  what: string,
+  advice: string,
+): Promise<unknown> {
+  let text = "";
+  for await (const chunk of openText(path, undefined, encoding).chunks()) {
+    text += chunk.text;
+    if (text.length > fileSizeMax)
+      throw new CommandError(`'${path}' is larger than ${what} can be; check the path.`);
+  }
+  // A name can never be corrected, so none is stored with the mark of an unreadable byte.
+  const unreadable = text.indexOf("\ufffd");
+  if (unreadable !== -1) {
+    const line = text.slice(0, unreadable).split("\n").length;
+    throw new CommandError(
+      `'${path}', line ${line}, has an unreadable character; save the file as UTF-8, or name its encoding, such as --encoding=windows-1252.`,
+    );
+  }
+  try {
+    return parseStrictly(`'${path}'`, text, jsonDepthMax);
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    throw new CommandError(`${oneLine(error.message)}; ${advice}.`);
+  }
+}

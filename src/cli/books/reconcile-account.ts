@@ -1,0 +1,167 @@
+/** `pacioli books reconcile`: prints the findings and the way from one balance to the other. It fails unless all agrees. */
+import { currencyOf, figureOf, type Sheet, unitsOf } from "../../import-export/export/sheets.ts";
+import {
+  csvText,
+  inChunks,
+  jsonLine,
+  jsonText,
+  oneLine,
+} from "../../import-export/export/text-forms.ts";
+import {
+  type Finding,
+  type Reconciliation,
+  reconcile,
+} from "../../import-export/reconcile/reconcile.ts";
+import { CommandError } from "../command-error.ts";
+import { formatCount, formatTable } from "../output.ts";
+import { userPath } from "../paths.ts";
+import { type BookRun, periodOf } from "./option-values.ts";
+
+const titles: Record<keyof Reconciliation["explanation"], string> = {
+  earlier: "Difference from before the period",
+  only_in_statement: "Only in the statement",
+  only_in_books: "Only in the books",
+  amount_differs: "Same reference, other amount",
+  ambiguous: "Ambiguous",
+  other_period: "Matched outside the period",
+};
+
+/** Of each kind, on the screen. */
+const rowsShownMax = 200;
+
+/** The rows of one finding share its number. */
+const findingSheet: Sheet<[number, Finding]> = {
+  columns: [
+    "finding",
+    "kind",
+    "date",
+    "statement",
+    "books",
+    "currency",
+    "line",
+    "reference",
+    "key",
+    "memo",
+  ],
+  figures: ["statement", "books"],
+  *rowsOf([index, { kind, rows, entries }]) {
+    const first = [String(index + 1), kind];
+    for (const { date, amount, line, reference, memo } of rows)
+      yield [
+        ...first,
+        date,
+        figureOf(amount),
+        "",
+        currencyOf(amount),
+        String(line),
+        reference,
+        "",
+        memo,
+      ];
+    for (const { date, amount, key, memo } of entries)
+      yield [...first, date, "", figureOf(amount), currencyOf(amount), "", "", key, memo];
+  },
+};
+
+export async function reconcileAccount(run: BookRun, account: string, file: string): Promise<void> {
+  const { books, chart, values, terminal } = run;
+  const { currency, columns, encoding, days, invert } = values;
+  const result = await reconcile(books, chart, account, userPath(file), {
+    ...periodOf(run),
+    currency,
+    columns,
+    encoding,
+    days,
+    invert,
+    dateOrder: values["date-order"],
+    decimalMark: values["decimal-mark"],
+    closingBalance: values["closing-balance"],
+  });
+  const format = values.json ? "json" : values.format;
+  const pieces =
+    format === "csv"
+      ? csvText(findingSheet, result.findings.entries())
+      : (format === "json" ? asJson : asText)(result);
+  for await (const chunk of inChunks(pieces)) terminal.out(chunk);
+  if (!result.agrees)
+    throw new CommandError(
+      `the statement and the books do not agree; ${adviceOf(result, invert)}.`,
+    );
+}
+
+function adviceOf(
+  { looksInverted, findings, explanation, compared }: Reconciliation,
+  invert: boolean,
+): string {
+  if (looksInverted)
+    return `its signs seem to be the other way round, so try ${invert ? "without " : ""}--invert`;
+  if (findings.some(({ kind }) => kind !== "other_period")) return "check what is listed";
+  if (unitsOf(explanation.earlier) !== 0n)
+    return `they differed by ${explanation.earlier} before this period, so reconcile the one before`;
+  return `check the dates of what was matched outside the period${compared === "changes" ? ", or give --closing-balance" : ""}`;
+}
+
+/** The findings may be too many for one string. */
+async function* asJson({ findings, ...summary }: Reconciliation): AsyncGenerator<string> {
+  yield `${jsonLine(summary).slice(0, -1)},"findings":`;
+  yield* jsonText(findings);
+  yield "}\n";
+}
+
+async function* asText(result: Reconciliation): AsyncGenerator<string> {
+  const { account, from, through, rows, reversals, columns, findings, compared } = result;
+  yield `Reconciliation of ${oneLine(account)}, ${from} through ${through}\n`;
+  const used = columns
+    .filter(({ role }) => role !== null)
+    .map(({ name, role }) => `${role}=${name}`);
+  const unused = columns
+    .filter(({ name, role }) => role === null && name !== "")
+    .map(({ name }) => name);
+  yield `Columns: ${oneLine(used.join(", "))}\n`;
+  if (unused.length > 0) yield `Columns not used: ${oneLine(unused.join(", "))}\n`;
+  yield `Rows: ${formatCount(rows.compared)}, of which ${formatCount(rows.byReference)} matched by reference and ${formatCount(rows.byAmount)} by amount and date\n`;
+  if (rows.leftOut > 0)
+    yield `Rows of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
+  if (reversals > 0) yield `Reversals netted with their originals: ${formatCount(reversals)}\n`;
+  const steps: string[][] = [];
+  for (const kind of Object.keys(titles) as (keyof typeof titles)[]) {
+    const own = findings.filter((finding) => finding.kind === kind);
+    const amount = result.explanation[kind];
+    if (own.length > 0) yield `\n${titles[kind]}\n${findingsText(own)}`;
+    if (own.length > 0 || unitsOf(amount) !== 0n) steps.push([`  ${titles[kind]}`, amount]);
+  }
+  const figure = compared === "balances" ? "Balance" : "Change";
+  steps.push([`${figure} in the statement`, result.statement]);
+  yield `\n${formatTable([`${figure} in the books`, result.books], steps, [false, true])}\n`;
+  if (compared === "changes")
+    yield "The file has no balance. To compare that too, give --closing-balance.\n";
+  if (result.agrees)
+    yield compared === "balances" ? "Everything agrees.\n" : "All payments agree.\n";
+  yield `known at ${result.knownAt}\n`;
+}
+
+function findingsText(findings: readonly Finding[]): string {
+  const count = findings.reduce((sum, { rows, entries }) => sum + rows.length + entries.length, 0);
+  const shown = findings
+    .slice(0, rowsShownMax)
+    .flatMap(({ rows, entries }) => [
+      ...rows.map(({ date, amount, line, reference, memo }) => [
+        date,
+        figureOf(amount),
+        "",
+        `line ${line}`,
+        `${reference} ${memo}`.trim(),
+      ]),
+      ...entries.map(({ date, amount, key, memo }) => [date, "", figureOf(amount), key, memo]),
+    ])
+    .slice(0, rowsShownMax)
+    .map((cells) => cells.map(oneLine));
+  const table = formatTable(["date", "statement", "books", "line or key", "memo"], shown, [
+    false,
+    true,
+    true,
+  ]);
+  return count === shown.length
+    ? table
+    : `${table}and ${formatCount(count - shown.length)} more; --format=csv lists all\n`;
+}

@@ -1,0 +1,102 @@
+/** What both sides of a reconciliation consist of: the rows of a statement, and the entries of an account. */
+import { dayMs } from "../../protocol/books/texts.ts";
+import type { Day } from "../../protocol/books/values.ts";
+
+export interface Item {
+  /** Since 1970. */
+  readonly day: number;
+  /** What it adds to the account's balance, in the currency's smallest unit. */
+  units: bigint;
+  readonly memo: string;
+  /** Texts that identify it, as `referenceKey` gives them: reference columns, or a key and the values of tags. */
+  readonly references: readonly string[];
+  /** Parts of its memo that may be a reference of the other side. */
+  readonly mentions: readonly string[];
+}
+
+export interface StatementItem extends Item {
+  readonly line: number;
+  /** As it is written. */
+  readonly reference: string;
+}
+
+export interface BookItem extends Item {
+  readonly key: string;
+  readonly reverses: string | undefined;
+}
+
+/** Each side is in the order of its days. */
+export interface Group {
+  readonly rows: StatementItem[];
+  readonly entries: BookItem[];
+}
+
+/** Both ends are included. */
+export interface Span {
+  readonly from: number;
+  readonly through: number;
+}
+
+/** Of one side. Both are held in memory. */
+export const itemsMax = 1_000_000;
+/** Characters of a memo that are shown and searched, and of a reference. */
+const textMax = 256;
+const mentionsMax = 8;
+/** Saves an array for each item. */
+export const none: readonly string[] = [];
+
+export const dayNumber = (date: Day): number => Date.parse(date) / dayMs;
+export const dateOf = (day: number): Day => new Date(day * dayMs).toISOString().slice(0, 10);
+export const isWithin = ({ day }: Pick<Item, "day">, span: Span): boolean =>
+  day >= span.from && day <= span.through;
+export const byDay = (a: Item, b: Item): number => a.day - b.day;
+export const sumOf = (items: readonly Item[]): bigint =>
+  items.reduce((sum, { units }) => sum + units, 0n);
+/** What the statement has more than the books. */
+export const excessOf = ({ rows, entries }: Group): bigint => sumOf(rows) - sumOf(entries);
+
+/** A copy, because a slice would keep the whole text in memory. */
+export const shortened = (text: string): string =>
+  text.length <= textMax ? text : Buffer.from(`${text.slice(0, textMax)}…`).toString();
+
+/** Banks change the case, and spreadsheets drop leading zeros. */
+export const referenceKey = (text: string): string =>
+  text.toLowerCase().replace(/^#?0*(?=\d+$)/, "");
+
+/** Words with a digit. Short ones are more likely a day or a quantity. */
+export function mentionsIn(memo: string): readonly string[] {
+  if (!/\d/.test(memo)) return none;
+  const words = memo.match(/[\p{L}\p{N}]+(?:[-_/.][\p{L}\p{N}]+)*/gu) ?? [];
+  return words
+    .filter((word) => word.length >= 3 && /\d/.test(word))
+    .slice(0, mentionsMax)
+    .map(referenceKey);
+}
+
+/** One group for each key that a row has. An item is in a group once, even if it repeats the key. */
+export function groupsBy(
+  { rows, entries }: Group,
+  keysOfRow: (row: Item) => readonly string[],
+  keysOfEntry = keysOfRow,
+): Iterable<Group> {
+  const groups = new Map<string, Group>();
+  for (const row of rows) {
+    for (const key of keysOfRow(row)) {
+      const group = groups.get(key);
+      if (group === undefined) groups.set(key, { rows: [row], entries: [] });
+      else if (group.rows.at(-1) !== row) group.rows.push(row);
+    }
+  }
+  if (groups.size === 0) return [];
+  for (const entry of entries) {
+    for (const key of keysOfEntry(entry)) {
+      const group = groups.get(key);
+      if (group !== undefined && group.entries.at(-1) !== entry) group.entries.push(entry);
+    }
+  }
+  return groups.values();
+}
+
+export function filtered({ rows, entries }: Group, keeps: (item: Item) => boolean): Group {
+  return { rows: rows.filter(keeps), entries: entries.filter(keeps) };
+}

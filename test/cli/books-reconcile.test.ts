@@ -1,0 +1,242 @@
+/** `pacioli books reconcile`, with statements as banks, providers and ledgers write them. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
+import type { Reconciliation } from "../../src/import-export/reconcile/reconcile.ts";
+import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+
+const path = join(temporaryFolder(), "statement.csv");
+const march = ["--from=2024-03-01", "--through=2024-03-31"];
+const usual = "Date,Amount,Reference,Memo\n2024-03-05,1200.50\n2024-03-20,-30\n";
+let client: ReturnType<typeof createClient>;
+let books: Books;
+let port = 0;
+let book = 0;
+
+function pay(key: string, day: string, amount: number, more: NewEntry = {}) {
+  const lines = [amount > 0 ? line("bank", fees, amount) : line(fees, "bank", -amount)];
+  return books.post(key, { date: `2024-${day}`, lines, ...more });
+}
+
+beforeAll(async () => {
+  ({ port } = (await startFresh({ development: true })).server);
+  client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+});
+beforeEach(async () => {
+  book += 1;
+  books = await openBooks(client, { book: `b${book}` });
+  await books.define(chart);
+  await pay("opening", "01-01", 100);
+  await pay("sale", "03-04", 1200.5);
+  await pay("rent", "03-20", -30);
+});
+afterAll(() => {
+  client.destroy();
+  return cleanUp();
+});
+
+const command = (...args: string[]) =>
+  pacioliHere(["books", ...args, `--addresses=${port}`, `--book=b${book}`]);
+
+function printed(text: string | Buffer, options: string[] = [], account = "bank") {
+  writeFileSync(path, text);
+  return command("reconcile", account, path, ...options);
+}
+
+async function reconciled(text: string | Buffer, options = march, account = "bank") {
+  const { status, stdout, stderr } = await printed(text, [...options, "--json"], account);
+  expect(stdout, stderr).not.toBe("");
+  const result: Reconciliation = JSON.parse(stdout);
+  expect(status).toBe(result.agrees ? 0 : 1);
+  const found = result.findings.map(({ kind, rows, entries }) =>
+    [kind, ...rows.map((row) => row.line), ...entries.map(({ key }) => key)].join(" "),
+  );
+  return { ...result, found, stderr };
+}
+
+test("the layouts of banks, providers and ledgers all agree with the books", async () => {
+  const records = await all(books.records());
+  for (const [text, ...options] of [
+    [usual, "--closing-balance=1,270.50"],
+    [
+      'Our bank\n\nPosting Date,Amount,Balance\n03/20/2024,($30.00),"$1,270.50"\n03/05/2024,"$1,200.50","$1,300.50"\nTotal,1170.50,\nThank you',
+    ],
+    [
+      Buffer.from(
+        "Buchungstag;Umsatz;S/H;Währung;Saldo\r\n05.03.2024;1.200,50;H;USD;\r\n20.03.2024;30,00;S;USD;1.270,50",
+        "latin1",
+      ),
+      "--encoding=windows-1252",
+    ],
+    [
+      Buffer.from(
+        "\ufeffDate\tPaid out\tPaid in\tBalance\n5 Mar 2024\t\t1200.50\t1300.50 CR\n20 Mar 2024\t-30\t\t1270.50 CR",
+        "utf16le",
+      ),
+    ],
+    [
+      "Date,Memo,Debit,Credit,Balance\n,Opening balance,,,100\n2024-03-04,,1200.50,,\n2024-03-20,Total Oil,,30,1270.50",
+      "--invert",
+    ],
+    [
+      "Date,Memo,Amount\n2024-03-01,Opening balance,100\n2024-03-04,,1200.50\n2024-03-20,,-30\n,Closing balance,1270.50",
+    ],
+    [
+      "Created (UTC),Amount,Fee,Net,Currency\n2024-03-04 10:00,1210.50,10,1200.50,usd\n2024-03-20 10:00,-30,0,-30,usd\n2024-03-20 10:00,9,0,9,eur",
+      "--currency=USD",
+      "--closing-balance=1270.50",
+    ],
+    [
+      "When,Sum,Fee,Balance\n2024-03-04,1210.50,10,1300.50\n2024-03-20,-29,1,1270.50",
+      "--columns=date=When,amount=Sum,fee=Fee",
+    ],
+    [(await command("statement", "bank", "--format=csv")).stdout],
+  ] as [string | Buffer, ...string[]][]) {
+    expect(await reconciled(text, [...march, ...options]), String(text)).toMatchObject({
+      agrees: true,
+      compared: "balances",
+      statement: "1270.50 USD",
+      rows: { compared: 2 },
+    });
+  }
+  expect(await all(books.records())).toEqual(records);
+});
+
+test("each kind of finding explains its part of the difference", async () => {
+  await pay("cheque", "03-28", -7);
+  await pay("typo", "03-10", 54, { tags: { invoice: "INV-1" } });
+  await pay("once", "03-12", 11);
+  await pay("twice", "03-12", 11);
+  await pay("late", "04-02", 500);
+  const text = `${usual}2024-03-10,45,inv-1\n2024-03-13,11\n2024-03-30,-2,,=1+1\u001b[2J\n2024-03-31,500`;
+  expect(await reconciled(text, [...march, "--closing-balance=1825.50"])).toMatchObject({
+    agrees: false,
+    found: [
+      "only_in_statement 6",
+      "only_in_books cheque",
+      "amount_differs 4 typo",
+      "ambiguous 5 once twice",
+      "other_period 7 late",
+    ],
+    difference: "486.00 USD",
+    explanation: {
+      earlier: "1.00 USD",
+      only_in_statement: "-2.00 USD",
+      only_in_books: "7.00 USD",
+      amount_differs: "-9.00 USD",
+      ambiguous: "-11.00 USD",
+      other_period: "500.00 USD",
+    },
+  });
+  expect((await printed(text, ["--format=csv"])).stdout).toContain(
+    "1,only_in_statement,2024-03-30,-2.00,,USD,6,,,'=1+1\ufffd",
+  );
+  expect((await printed(text)).stdout).toContain("=1+1\ufffd[2J");
+});
+
+test("equal totals are not enough, and neither are equal payments", async () => {
+  expect(await reconciled(`${usual}2024-03-10,5\n2024-03-11,-5`)).toMatchObject({
+    agrees: false,
+    difference: "0.00 USD",
+  });
+  expect(await reconciled(usual, ["--closing-balance=1270.51"])).toMatchObject({
+    agrees: false,
+    explanation: { earlier: "0.01 USD" },
+  });
+  expect((await reconciled(usual, [...march, "--days=0"])).agrees).toBe(false);
+  expect((await reconciled(usual, ["--invert"])).stderr).toContain("without --invert");
+});
+
+test("a reference outranks the date, and joins several entries into one payout", async () => {
+  await pay("a", "03-01", -9, { memo: "Cheque #1042." });
+  await pay("b", "03-25", -9);
+  await pay("order-17", "03-02", 8);
+  await pay("c", "03-10", 3, { tags: { payout: "po_1" } });
+  await pay("d", "03-11", 4, { tags: { payout: "po_1" } });
+  expect(
+    await reconciled(
+      `${usual}2024-03-25,-9,001042\n2024-03-26,8,,Paid ORDER-17\n2024-03-27,7,po_1`,
+    ),
+  ).toMatchObject({ found: ["only_in_books b"], rows: { byReference: 3 } });
+});
+
+test("corrected mistakes disappear, but a refund that the bank shows is matched", async () => {
+  await pay("undo", "03-31", 30, { reverses: "rent" });
+  expect((await reconciled(usual)).found).toEqual(["only_in_statement 3"]);
+  expect(await reconciled(`${usual}2024-03-31,30`)).toMatchObject({ agrees: true, reversals: 0 });
+  await pay("too much", "03-20", -35);
+  await pay("less", "03-31", 5, { reverses: "too much" });
+  await pay("unrelated", "03-30", 30);
+  expect(await reconciled(`${usual}2024-03-31,30`)).toMatchObject({ agrees: true, reversals: 2 });
+});
+
+test("a match may cross an end of the period, unless the figures then differ at a chosen end", async () => {
+  const early = usual.replace("03-20", "03-19");
+  expect((await reconciled(early, [])).agrees).toBe(true);
+  expect((await reconciled(early, ["--through=2024-03-19"])).agrees).toBe(false);
+  expect((await reconciled(early, ["--from=2024-03-05"])).agrees).toBe(false);
+  expect((await reconciled(early, ["--from=2024-03-05", "--closing-balance=1270.50"])).agrees).toBe(
+    true,
+  );
+});
+
+test("an old cheque is matched only if the opening balances show that it was outstanding", async () => {
+  await pay("cheque-7", "01-20", -50);
+  const closing = (balance: number) =>
+    reconciled(`${usual}2024-03-15,-50,cheque-7`, [...march, `--closing-balance=${balance}`]);
+  expect(await closing(1220.5)).toMatchObject({ agrees: true, found: ["other_period 4 cheque-7"] });
+  for (const balance of [1170.5, 1171.5])
+    expect((await closing(balance)).found).toEqual(["only_in_statement 4"]);
+});
+
+test("a group of liabilities counts only what was posted to it, in one currency and at one moment", async () => {
+  const post = (key: string, entry: NewEntry) => books.post(key, { date: "2024-03-10", ...entry });
+  await post("in", { lines: [line("bank", ada, 50), line("bank", ada, "7 JPY")] });
+  await post("within", { lines: [line(ada, bob, 5)] });
+  for (const key of ["open", "freed", "taken"])
+    await post(key, { hold: {}, lines: [line(ada, "bank", 10)] });
+  await post("more", { settles: "taken", action: "increase", lines: [line(ada, "bank", 2)] });
+  await post("release", { settles: "freed", action: "release" });
+  const { recorded } = await post("capture", { settles: "taken" });
+  await post("later", { lines: [line("bank", ada, 1)] });
+  for (const text of [
+    "Date,Amount,Balance\n2024-03-10,$50,$50\n2024-03-10,-$12,$38",
+    "Date,Debit,Credit,Balance\n2024-03-10,$50,,-$50\n2024-03-10,,$12,-$38",
+  ])
+    expect(await reconciled(text, [`--known-at=${recorded}`], "wallets")).toMatchObject({
+      agrees: true,
+      books: "38.00 USD",
+    });
+});
+
+test("a file that cannot be read for certain is refused with the cause", async () => {
+  for (const [text, words, ...options] of [
+    ["Date,Amount\n", "no payments"],
+    ["Date,Amount\n03/04/2024,5", "--date-order"],
+    ['Date,Amount\n2024-03-04,"1,200"', "--decimal-mark"],
+    ["Date,Memo,Reference,Sum\n2024-03-04,,,5", "--columns=amount="],
+    ["Date,Debit,Plus\n2024-03-04,,5", "--columns=credit="],
+    ["Date,Amount,Fee\n2024-03-04,5,1", "--columns=fee=#3"],
+    ["Date,Amount,D/C\n2024-03-04,5,X", "neither debit nor credit"],
+    ["Date,Amount,Balance\n2024-03-04,5,5\n2024-03-05,1,6\n2024-03-06,1,9", "line 4: the balance"],
+    ["Date,Amount,Balance\n2024-03-04,5,5", "file's own, 5.00 USD", "--closing-balance=6"],
+    [`${usual},5`, "line 4"],
+    [`${usual}2024-03-21,,x`, "no amount"],
+    [`${usual}2024-03-21,5 JPY`, "one currency at a time"],
+    [usual, "is empty", "--from=2024-04-01"],
+    [usual, "no currency 'EUR'", "--currency=EUR"],
+    [usual, "--closing-balance:", "--closing-balance=much"],
+    [`Date,Amount\n${"1,1\n".repeat(1_000_001)}`, "more than 1,000,000 rows"],
+  ]) {
+    expect(await printed(text!, options), words).toEqual({
+      status: 1,
+      stdout: "",
+      stderr: expect.stringContaining(words!),
+    });
+  }
+  expect((await printed(usual, [], "bnak")).stderr).toContain("no account bnak");
+}, 120_000);
