@@ -50,7 +50,7 @@ export function findEntries(channel: Channel, given: EntrySearch = {}): Scan<Ent
       source: await entrySource(channel, filter),
       terms: [text, amount ?? ""],
       matches: ({ key, memo, lines, tags = {} }) =>
-        hasWords([key, memo, ...lines.map((line) => line.memo), ...Object.values(tags)]) &&
+        hasWords([memo, ...lines.map((line) => line.memo)], [key, ...Object.values(tags)]) &&
         hasAmount(lines),
     };
   });

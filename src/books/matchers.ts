@@ -12,15 +12,28 @@ function folded(text: string): string {
     .toUpperCase();
 }
 
-/** Each word must be a part of one of the texts. No character has a special meaning. */
+/** Runs of letters and digits, with one space before and after each. */
+const spaced = (text: string): string => ` ${text} `.replace(/[^\p{L}\p{N}]+/gu, " ");
+
+/**
+ * Each word must be a part of one of the texts, or a whole word in one of the ids. Many ids are random digits and letters,
+ * among which "fee" or "1042" would occur by chance. No character is a wildcard.
+ */
 export function wordMatcher(
   wanted: string,
-): (texts: readonly (string | null | undefined)[]) => boolean {
+): (texts: readonly (string | null | undefined)[], ids?: readonly string[]) => boolean {
   const words = folded(wanted).match(/\S+/g);
   if (words === null) return () => true;
-  return (texts) => {
-    const all = folded(texts.join(" "));
-    return words.every((word) => all.includes(word));
+  return (texts, ids = []) => {
+    const text = folded(texts.join(" "));
+    const id = folded(ids.join(" "));
+    let idWords: string | undefined;
+    return words.every((word) => {
+      if (text.includes(word)) return true;
+      if (!id.includes(word)) return false;
+      idWords ??= spaced(id);
+      return idWords.includes(spaced(word));
+    });
   };
 }
 

@@ -27,7 +27,7 @@ async function openBusyShop(count: number, memoOf: (at: number) => string) {
   return books;
 }
 
-test("words match parts of memos, keys and tags, in any order, case and accent", async () => {
+test("words match parts of memos, and words of keys and tags, in any order, case and accent", async () => {
   const { books } = await openShop();
   await books.post("a", {
     date: "2024-02-01",
@@ -44,6 +44,7 @@ test("words match parts of memos, keys and tags, in any order, case and accent",
     [{ text: "inv/7" }, "b"],
     [{ text: "top" }, "top-up"],
     [{ text: "müller inv" }, ""],
+    [{ text: "op-up" }, ""],
     [{ text: "c.f" }, ""],
     [{ text: "undefined" }, ""],
     [{ text: "cafe", from: "2024-02-02" }, "b"],
