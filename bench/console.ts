@@ -1,8 +1,7 @@
 /**
  * Measures the console's pages in Chromium, over the load of books/orders.ts.
  * Each page is loaded several times with the whole console, and then reached once from another page.
- * "First content" is the time from the navigation to the frame after the first data from the API. In a report, those are
- * the names; its figures count for "complete".
+ * "First content" is the time from the navigation to the frame after the first data from the API.
  *
  * Usage: node scripts/bench.mjs console [OPTIONS]
  *   --accounts=N   default 1000000

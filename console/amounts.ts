@@ -27,3 +27,23 @@ export function totalsOf(
   }
   return [...totals.values()];
 }
+
+/** As the console prints numbers, and otherwise with a decimal comma. */
+const numberForms = [
+  /^(\d+|[1-9]\d{0,2}(?:[,'\s]\d{3})+)(?:\.(\d+))?$/,
+  /^(\d+|[1-9]\d{0,2}(?:[.'\s]\d{3})+)(?:,(\d+))?$/,
+];
+
+/** An amount as people type or paste it, in the form of the API and without its sign. Undefined if it is none. */
+export function typedAmount(text: string, currencies: readonly string[]): string | undefined {
+  if (text.length > 40) return undefined;
+  const words = text.replace(/^[-−+(\p{Sc}\s]+|[-)\p{Sc}\s]+$/gu, "").split(/\s+/);
+  const codeOf = (word: string) =>
+    currencies.find((code) => code.toLowerCase() === word.toLowerCase());
+  const code = words.map(codeOf).find(Boolean);
+  const number = words.filter((word) => !codeOf(word)).join(" ");
+  const [, whole, fraction] = numberForms.map((form) => form.exec(number)).find(Boolean) ?? [];
+  return (
+    whole && whole.replace(/\D/g, "") + (fraction ? `.${fraction}` : "") + (code ? ` ${code}` : "")
+  );
+}

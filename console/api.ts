@@ -7,7 +7,9 @@ export type { AccountType } from "../src/protocol/books/account-types.ts";
 export type { Chart } from "../src/protocol/books/chart.ts";
 export type * from "../src/protocol/books/values.ts";
 
-export type Query = Readonly<Record<string, string | number | undefined>>;
+export type Query = Readonly<
+  Record<string, string | number | boolean | readonly string[] | undefined>
+>;
 export type Get = <T>(path: string, query?: Query) => Promise<T>;
 
 export interface Page<T> {
@@ -37,6 +39,7 @@ export const session = {
 
 export function withQuery(path: string, query: Query): string {
   const fields = Object.entries(query)
+    .flatMap(([name, values]) => [values].flat().map((value) => [name, value] as const))
     .filter(([, value]) => value !== undefined && value !== "")
     .map(([name, value]) => `${name}=${encodeURIComponent(value!).replaceAll("%3A", ":")}`);
   return fields.length === 0 ? path : `${path}?${fields.join("&")}`;

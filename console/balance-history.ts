@@ -2,7 +2,7 @@
 import { unitsOf } from "./amounts.ts";
 import type { Balance, Day, Get, Moment, Page, StatementRow } from "./api.ts";
 import type { Book } from "./book.ts";
-import { addDays, dayMs, today } from "./days.ts";
+import { addDays, dayMs } from "./days.ts";
 import { period } from "./place.ts";
 
 const statementPages = 3;
@@ -21,8 +21,7 @@ export async function balanceHistory(
   const [first] = (await book.entries(get, { ...dates, account: name, order: "oldest", limit: 1 }))
     .items;
   if (first === undefined) return null;
-  const now = today(book.chart.zone);
-  const end = dates.through && dates.through < now ? dates.through : now;
+  const end = book.activePeriod().through;
   const balances = new Map<Day, bigint>();
   const sample = async (through: Day) => {
     const { posted } = await get<Balance>(book.path("accounts", name, "balance"), {

@@ -1,4 +1,5 @@
 /** Days are ISO text. They are computed in UTC, so the browser's zone never shifts one. */
+import { partsOf } from "../src/books/reports/fiscal-year.ts";
 import type { Period } from "../src/books/types.ts";
 import type { Day, Moment } from "../src/protocol/books/values.ts";
 
@@ -14,6 +15,8 @@ export function monthStart(day: Day, later = 0): Day {
   return dayAt(date.setUTCMonth(date.getUTCMonth() + later, 1));
 }
 
+export const monthEnd = (day: Day): Day => addDays(monthStart(day, 1), -1);
+
 export function today(timeZone: string): Day {
   // The first use of a time zone takes a browser tens of milliseconds.
   if (timeZone === "UTC") return dayAt(Date.now());
@@ -23,7 +26,7 @@ export function today(timeZone: string): Day {
   return `${part("year")}-${part("month")}-${part("day")}`;
 }
 
-export const monthName = (day: Day): string => months[Number(day.slice(5, 7)) - 1] ?? "";
+const monthName = (day: Day): string => months[Number(day.slice(5, 7)) - 1] ?? "";
 export const dayText = (day: Day): string =>
   `${Number(day.slice(8, 10))} ${monthName(day)} ${day.slice(0, 4)}`;
 
@@ -38,12 +41,32 @@ export function periodText({ from, through }: Period): string {
   return through ? `Through ${dayText(through)}` : "All time";
 }
 
-export function usualPeriods(now: Day): [name: string, from: Day, through: Day][] {
-  const month = Number(now.slice(5, 7)) - 1;
-  return Object.entries({ month: 1, quarter: 3, year: 12 }).flatMap(([unit, length]) =>
-    ["This", "Last"].map((word, back): [string, Day, Day] => {
-      const from = monthStart(now, -(month % length) - back * length);
-      return [`${word} ${unit}`, from, addDays(monthStart(from, length), -1)];
-    }),
-  );
+/** The shortest exact name of a period: "2024", "Jan – Mar 2024", "Feb 2024" or "1 – 15 Feb 2024". */
+export function spanText(from: Day, through: Day): string {
+  const year = from.slice(0, 4);
+  if (from === `${year}-01-01` && through === `${year}-12-31`) return year;
+  const wholeMonths = from === monthStart(from) && through === monthEnd(through);
+  const wordsOf = (day: Day) =>
+    dayText(day)
+      .split(" ")
+      .slice(wholeMonths ? 1 : 0);
+  const [first, last] = [wordsOf(from), wordsOf(through)];
+  while (first.length > 0 && first.at(-1) === last[first.length - 1]) first.pop();
+  return [first.join(" "), last.join(" ")].filter(Boolean).join(" – ");
+}
+
+type NamedPeriod = [name: string, from: Day, through: Day];
+
+/** @param last - The date of the last entry. Books that ended over a year ago offer their own last periods. */
+export function usualPeriods(now: Day, last = now, fiscalYearStart?: string): NamedPeriod[] {
+  const isOld = last < monthStart(now, -12);
+  const day = isOld ? last : now;
+  const around = { from: monthStart(day, -24), through: monthStart(day, 13) };
+  return (["month", "quarter", "year"] as const).flatMap((unit) => {
+    const begun = [...partsOf(around, unit, fiscalYearStart)].filter(({ from }) => from <= day);
+    return ["This", "Last"].map((word, back): NamedPeriod => {
+      const { from, through } = begun.at(-1 - back)!;
+      return [isOld ? spanText(from, through) : `${word} ${unit}`, from, through];
+    });
+  });
 }

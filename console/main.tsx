@@ -1,8 +1,7 @@
 /**
  * The console: a read-only view of the books through the HTTP API. This file signs in, and picks the book and the page.
  *
- * Invariants: no page waits for a sum over all accounts before it shows content. Users' text enters the page only as
- * text, and links only as encoded fields of place.ts.
+ * Invariant: users' text enters the page only as text, and links only as encoded fields of place.ts.
  */
 import { type FunctionComponent, render } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";

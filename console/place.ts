@@ -26,9 +26,13 @@ export function period() {
   return { from, through, knownAt } satisfies Period;
 }
 
+/** The tags of the entries that an income statement leaves out, from `closing=2023, closing=2024`. */
+export const excludedTags = (): string[] | undefined =>
+  here().fields["without"]?.split(/, *(?=[^,=]+=)/);
+
 export function link(page: string, fields: Query = {}): string {
-  const { book, currency } = here().fields;
-  return withQuery(`#/${page}`, { book, currency, ...period(), ...fields });
+  const { book, currency, without } = here().fields;
+  return withQuery(`#/${page}`, { book, currency, without, ...period(), ...fields });
 }
 
 /** This page with other fields. A cursor does not survive that. */

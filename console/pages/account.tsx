@@ -1,9 +1,9 @@
 /** One name: an account with its statement, a group of accounts, or both. */
 import { unitsOf } from "../amounts.ts";
-import type { Balance, Get, NamedAccount, Page, StatementRow } from "../api.ts";
+import type { Balance, Get, NamedAccount, Page, StatementRow, StatementSummary } from "../api.ts";
 import { balanceHistory } from "../balance-history.ts";
 import type { Book } from "../book.ts";
-import { periodText } from "../days.ts";
+import { dayText, periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
 import {
   accountLink,
@@ -22,16 +22,44 @@ import {
 import { entryColumns } from "../parts/entry-table.tsx";
 import { Plot } from "../parts/plot.tsx";
 import { Pager, pageRows, Table } from "../parts/table.tsx";
+import { TitledAccount } from "../parts/titled-account.tsx";
 import { Tree } from "../parts/tree.tsx";
 import { here, link, period } from "../place.ts";
 import { balancesOf } from "./reports.tsx";
 
-function Statement({ book, name }: { book: Book; name: string }) {
+/** A voucher may have hundreds. */
+const namesShown = 3;
+
+const nameList = (book: Book, names: readonly string[] = []) => (
+  <>
+    {names.slice(0, namesShown).map((name) => (
+      <div key={name}>
+        <TitledAccount book={book} name={name} />
+      </div>
+    ))}
+    {names.length > namesShown && <small>and {names.length - namesShown} more</small>}
+  </>
+);
+
+const summaryTitles = [
+  ["opening", "Opening balance"],
+  ["debits", "Debits"],
+  ["credits", "Credits"],
+  ["closing", "Closing balance"],
+] as const;
+
+/** @param exact - Otherwise it covers the accounts below the name, as the balance does. */
+function Statement({ book, name, exact }: { book: Book; name: string; exact: boolean }) {
   const path = book.path("accounts", name, "statement");
-  const query = { ...period(), currency: book.currency };
+  const query = { ...period(), currency: book.currency, exact, counterAccounts: true };
   const { after } = here().fields;
   const page = useLoad((get) =>
-    get<Page<StatementRow>>(path, { ...query, after, order: "newest", limit: pageRows }),
+    get<Page<StatementRow> & { summary?: StatementSummary }>(path, {
+      ...query,
+      after,
+      order: "newest",
+      limit: pageRows,
+    }),
   );
   const signed = (units: bigint) =>
     units > 0n ? <span class="rise">+{book.figure(units)}</span> : book.figure(units);
@@ -41,12 +69,30 @@ function Statement({ book, name }: { book: Book; name: string }) {
       aside={<Download name={`${name}-${book.currency}`} path={path} query={query} />}
     >
       <Loaded load={page}>
-        {({ items, next }) => (
+        {({ items, next, summary }) => (
           <>
+            {summary && (
+              <dl class="summary">
+                {summaryTitles.map(([part, title]) => (
+                  <div key={part}>
+                    <dt>{title}</dt>
+                    <dd>{book.figure(unitsOf(summary[part]))}</dd>
+                  </div>
+                ))}
+              </dl>
+            )}
             <Table<StatementRow>
               rows={items}
               columns={[
-                ...entryColumns,
+                ...entryColumns.slice(0, 2),
+                exact
+                  ? entryColumns[2]
+                  : ["Account", ({ accounts }) => nameList(book, accounts), "wide"],
+                [
+                  "Counter-account",
+                  ({ counterAccounts }) => nameList(book, counterAccounts),
+                  "wide",
+                ],
                 ["Change", ({ change }) => signed(unitsOf(change)), "number"],
                 ["Balance", ({ balance }) => book.figure(unitsOf(balance)), "number"],
               ]}
@@ -93,7 +139,7 @@ export function Account({ book }: { book: Book }) {
   const rule = book.rules.of(name);
   const about = useLoad(async (get) => {
     const [names, account, frozenBy] = await Promise.all([
-      book.names(get, name),
+      get<Page<NamedAccount>>(book.path("accounts"), { under: name, limit: 2 }),
       rule && get<NamedAccount>(book.path("accounts", name)),
       frozenAbove(get, book, name),
     ]);
@@ -147,6 +193,9 @@ export function Account({ book }: { book: Book }) {
           </>
         }
       >
+        <a class="button" href={link("search", { account: name })}>
+          Find a payment
+        </a>
         <a class="button" href={link("entries", { account: name })}>
           Entries
         </a>
@@ -181,7 +230,7 @@ export function Account({ book }: { book: Book }) {
                     points && (
                       <Plot
                         book={book}
-                        unit="day"
+                        labels={points.days.map(dayText)}
                         days={points.days}
                         series={[{ label: "Posted", units: points.units }]}
                       />
@@ -191,12 +240,12 @@ export function Account({ book }: { book: Book }) {
               </div>
             </Card>
           )}
-          {(rule === null || single === false) && (
+          {single === false && !after && (
             <Card title="Accounts below">
               <Tree sheet={balancesOf(book)} under={name} />
             </Card>
           )}
-          {rule && <Statement book={book} name={name} />}
+          {single !== undefined && <Statement book={book} name={name} exact={single} />}
           {account && <Settings book={book} account={account} />}
         </>
       )}

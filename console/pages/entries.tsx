@@ -18,6 +18,7 @@ import {
 } from "../parts/basics.tsx";
 import { EntryTable, lineTotals, stateBadge } from "../parts/entry-table.tsx";
 import { type Column, Pager, pageRows, Table } from "../parts/table.tsx";
+import { TitledAccount } from "../parts/titled-account.tsx";
 import { changed, here, link, period } from "../place.ts";
 
 /** An entry's page loads so many of its followers, and links to the others. */
@@ -25,6 +26,16 @@ const followersMax = 10;
 
 const expiryOf = ({ hold, recorded }: Entry): string =>
   hold?.seconds ? momentText(Date.parse(recorded) + hold.seconds * 1000) : "Never";
+
+/** Of the chosen period, in all currencies. */
+export const GeneralLedger = ({ book, account }: { book: Book; account?: string | undefined }) => (
+  <Download
+    label="Download general ledger"
+    name={`${book.name}-general-ledger`}
+    path={book.path("general-ledger")}
+    query={{ ...period(), account }}
+  />
+);
 
 function Journal({
   book,
@@ -52,6 +63,7 @@ function Journal({
             Clear filter
           </a>
         )}
+        {!filter && !tag && <GeneralLedger book={book} account={account} />}
         <Download name={`${book.name}-${here().page}`} path={book.path("entries")} query={query} />
       </Heading>
       <Card>
@@ -121,7 +133,10 @@ function linesTitle({ hold, action }: Entry): string {
   return hold ? "Held lines" : "Lines";
 }
 
-function Lines({ lines }: { lines: readonly Line[] }) {
+function Lines({ book, lines }: { book: Book; lines: readonly Line[] }) {
+  const side = (which: "debit" | "credit") => (line: Line) => (
+    <TitledAccount book={book} name={line[which]} scope={{ currency: currencyOf(line.amount) }} />
+  );
   const memos: Column<Line>[] = lines.some(({ memo }) => memo)
     ? [["Memo", ({ memo }) => <bdi>{memo}</bdi>]]
     : [];
@@ -129,8 +144,8 @@ function Lines({ lines }: { lines: readonly Line[] }) {
     <Table<Line>
       rows={lines}
       columns={[
-        ["Debit", ({ debit, amount }) => accountLink(debit, { currency: currencyOf(amount) })],
-        ["Credit", ({ credit, amount }) => accountLink(credit, { currency: currencyOf(amount) })],
+        ["Debit", side("debit")],
+        ["Credit", side("credit")],
         ...memos,
         ["Amount", (line) => lineTotals([line]), "number"],
       ]}
@@ -152,11 +167,11 @@ function Details({ book, entry }: { book: Book; entry: Entry }) {
   return (
     <>
       <Card title={linesTitle(entry)} aside={stateBadge(entry)}>
-        <Lines lines={entry.lines} />
+        <Lines book={book} lines={entry.lines} />
       </Card>
       {remaining && entry.followers.length > 0 && (
         <Card title="Still held">
-          <Lines lines={remaining} />
+          <Lines book={book} lines={remaining} />
         </Card>
       )}
       <Card title="Details">

@@ -1,65 +1,85 @@
 /** Totals, activity and the cluster's health. */
 import { unitsOf } from "../amounts.ts";
-import type { AccountType, Get, Report } from "../api.ts";
-import type { Book } from "../book.ts";
-import { addDays, dayText, monthStart, periodText, today } from "../days.ts";
+import type { AccountType, Money, Report } from "../api.ts";
+import { type Book, typeTitles } from "../book.ts";
+import { dayText, monthStart, periodText, spanText } from "../days.ts";
 import { useLoad } from "../load.ts";
-import { Card, Empty, Heading, Loaded, Stat } from "../parts/basics.tsx";
+import { Card, Empty, Failure, Heading, Loaded, Stat } from "../parts/basics.tsx";
 import { EntryTable } from "../parts/entry-table.tsx";
 import { Plot } from "../parts/plot.tsx";
-import { link, period } from "../place.ts";
+import { OtherCurrencies } from "../parts/tree.tsx";
+import { excludedTags, here, link, period } from "../place.ts";
 import { Replicas } from "./cluster.tsx";
 
-const totalOf = (report: Report, type: AccountType) =>
-  report.totals.find((total) => total.type === type)!;
-const changeOf = (report: Report, type: AccountType): bigint =>
-  unitsOf(totalOf(report, type).closing) - unitsOf(totalOf(report, type).opening);
+const totalOf = (type: AccountType) => (report: Report) =>
+  report.totals.find((total) => total.type === type)!.amount;
 
-/** The last twelve months of the period. */
-async function activity(get: Get, book: Book, whole: Report) {
-  const now = today(book.chart.zone);
-  const { from = "", through = now } = period();
-  const end = through < now ? through : now;
-  const days: string[] = [];
-  const months: Report[] = [];
-  for (let back = 11; back >= 0; back -= 1) {
-    const first = monthStart(end, -back);
-    const last = back === 0 ? end : addDays(monthStart(first, 1), -1);
-    if (last < from) continue;
-    const query = {
-      from: first < from ? from : first,
-      through: last,
-      knownAt: whole.knownAt,
-      depth: 1,
-      limit: 1,
+const barsMax = 36;
+const totalsOnly = { depth: 1, limit: 1, titles: false };
+
+/** The months of the period that have entries. Many months are drawn as quarters or years. */
+function Activity({ book }: { book: Book }) {
+  const { from, through } = book.activePeriod();
+  const earliest = (months: number) => monthStart(through, 1 - barsMax * months);
+  const columns = from >= earliest(1) ? "month" : from >= earliest(3) ? "quarter" : "year";
+  const load = useLoad(async (get) => {
+    const dates = { ...period(), from: from < earliest(12) ? earliest(12) : from, through };
+    const report = await book.report(get, "income", {
+      ...dates,
+      ...totalsOnly,
+      columns,
+      excludeTag: excludedTags(),
+      otherCurrencies: false,
+    });
+    return {
+      labels: report.columns!.map((column) => spanText(column.from, column.through)),
+      series: report.totals.map(({ type, amounts }) => ({
+        label: typeTitles[type],
+        units: amounts!.map(unitsOf),
+      })),
     };
-    days.push(first);
-    months.push(await book.report(get, "income", query));
-  }
-  const of = (type: AccountType) => months.map((report) => changeOf(report, type));
-  return {
-    days,
-    series: [
-      { label: "Income", units: of("income") },
-      { label: "Expenses", units: of("expense") },
-    ],
-  };
+  });
+  return (
+    <Card title={`Income and expenses by ${columns}`}>
+      <div class="chart">
+        <Loaded load={load}>
+          {(bars) =>
+            bars.series.some(({ units }) => units.some(Boolean)) ? (
+              <Plot book={book} {...bars} />
+            ) : (
+              <Empty title={`No income or expenses in ${book.currency} in this period`} />
+            )
+          }
+        </Loaded>
+      </div>
+    </Card>
+  );
 }
 
 export function Overview({ book }: { book: Book }) {
   const latest = useLoad((get) => book.entries(get, { ...period(), limit: 8 }));
-  const totals = useLoad((get) =>
-    book.report(get, "trial-balance", { ...period(), depth: 1, limit: 1 }),
-  );
-  const report = totals.value;
-  const months = useLoad(report && ((get) => activity(get, book, report)));
+  const totals = useLoad(async (get) => {
+    const query = { ...period(), ...totalsOnly };
+    const all = await book.report(get, "trial-balance", query);
+    const income = await book.report(get, "income", {
+      ...query,
+      knownAt: all.knownAt,
+      excludeTag: excludedTags(),
+      otherCurrencies: false,
+    });
+    return { "balance-sheet": all, income };
+  });
+  const report = totals.value?.["balance-sheet"];
   const { lockedThrough } = book.chart;
-  const stat = (label: string, page: string, of: (report: Report) => bigint) => (
+  const { without } = here().fields;
+  const stat = (label: string, page: "balance-sheet" | "income", of: (report: Report) => Money) => (
     <Stat
       label={label}
       href={link(page)}
       unit={book.currency}
-      figure={"error" in totals ? "–" : report && book.figure(of(report))}
+      figure={
+        "error" in totals ? "–" : totals.value && book.figure(unitsOf(of(totals.value[page])))
+      }
     />
   );
   return (
@@ -68,30 +88,24 @@ export function Overview({ book }: { book: Book }) {
         title="Overview"
         about={
           periodText(period()) +
-          (lockedThrough ? ` · Locked through ${dayText(lockedThrough)}` : "")
+          (lockedThrough ? ` · Locked through ${dayText(lockedThrough)}` : "") +
+          (without ? ` · Income and expenses without ${without}` : "")
         }
       />
       <div class="stats">
-        {stat("Assets", "balance-sheet", (all) => unitsOf(totalOf(all, "asset").closing))}
-        {stat("Liabilities", "balance-sheet", (all) => unitsOf(totalOf(all, "liability").closing))}
-        {stat("Income", "income", (all) => changeOf(all, "income"))}
-        {stat("Net income", "income", (all) => unitsOf(all.netIncome))}
+        {stat("Assets", "balance-sheet", totalOf("asset"))}
+        {stat("Liabilities", "balance-sheet", totalOf("liability"))}
+        {stat("Income", "income", totalOf("income"))}
+        {stat("Net income", "income", ({ netIncome }) => netIncome)}
       </div>
-      <Card title="Income and expenses by month">
-        <div class="chart">
-          <Loaded load={"error" in totals ? { error: totals.error, retry: totals.retry } : months}>
-            {({ days, series }) =>
-              series.some(({ units }) => units.some(Boolean)) ? (
-                <Plot book={book} unit="month" days={days} series={series} />
-              ) : (
-                <Empty title="No income or expenses">
-                  The chart covers the last twelve months of the period.
-                </Empty>
-              )
-            }
-          </Loaded>
-        </div>
-      </Card>
+      {report && <OtherCurrencies report={report} />}
+      {"error" in totals ? (
+        <Card>
+          <Failure {...totals} />
+        </Card>
+      ) : (
+        <Activity book={book} />
+      )}
       <Card title="Latest entries" aside={<a href={link("entries")}>All entries</a>}>
         <Loaded load={latest}>
           {({ items }) => (

@@ -5,14 +5,15 @@
  * Invariant: the shares on all pages add up to the figure. The first of the `types` gives a balance its sign.
  */
 import { currencyOf, sum, unitsOf } from "../amounts.ts";
-import type { AccountType, Entry, Get, Period } from "../api.ts";
-import { type Book, isUnder, typeTitles } from "../book.ts";
+import type { AccountType, Entry, Get, Period, Total } from "../api.ts";
+import { type Book, depthOf, isUnder, typeTitles } from "../book.ts";
 import { addDays, periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
-import { accountLink, Card, Empty, Heading, Loaded } from "../parts/basics.tsx";
+import { Card, Empty, Failure, Heading, Loaded, Stat } from "../parts/basics.tsx";
 import { entryColumns } from "../parts/entry-table.tsx";
 import { Pager, pageRows, Table } from "../parts/table.tsx";
-import { here, period } from "../place.ts";
+import { TitledAccount } from "../parts/titled-account.tsx";
+import { excludedTags, here, period } from "../place.ts";
 
 const requestsMax = 8;
 const partTitles = new Map([
@@ -31,24 +32,45 @@ function datesOf(part: string): Period | null {
 }
 
 export function Postings({ book }: { book: Book }) {
-  const { account = "", part = "change", after } = here().fields;
+  const { account = "", part = "change", exact, without, after } = here().fields;
   const types = (here().fields["types"] ?? "").split(",") as AccountType[];
   const dates = datesOf(part);
+  const excludeTag = excludedTags();
   const counts = (name: string) =>
-    isUnder(name, account) && types.some((type) => type === book.rules.of(name)?.type);
+    (exact ? name === account : isUnder(name, account)) &&
+    types.some((type) => type === book.rules.of(name)?.type);
 
-  function shareOf({ lines, hold, state }: Entry): bigint {
+  function partOf(debits: bigint, credits: bigint): bigint {
+    if (part === "debits") return debits;
+    if (part === "credits") return credits;
+    return types[0] === "asset" || types[0] === "expense" ? debits - credits : credits - debits;
+  }
+
+  /** The ledger computes it again, because a link could claim any figure. */
+  async function readFigure(get: Get): Promise<bigint> {
+    if (dates === null) return 0n;
+    const depth = Math.max(1, depthOf(account) + (exact ? 1 : 0));
+    // A name's own row sorts before those below it.
+    const query = { ...dates, under: account, depth, limit: 1, excludeTag, otherCurrencies: false };
+    const isIncome = types.every((type) => type === "income" || type === "expense");
+    const { rows, totals } = await book.report(get, isIncome ? "income" : "trial-balance", query);
+    const parts: Total[] = exact ? rows.filter((row) => row.account === account) : totals;
+    return sum(
+      parts
+        .filter(({ type }) => types.includes(type))
+        .map(({ debits, credits }) => partOf(unitsOf(debits), unitsOf(credits))),
+    );
+  }
+
+  function shareOf({ lines, hold, state, tags = {} }: Entry): bigint {
+    if (Object.entries(tags).some((tag) => excludeTag?.includes(tag.join("=")))) return 0n;
     const posted =
       hold || state === "adjusted"
         ? []
         : lines.filter(({ amount }) => currencyOf(amount) === book.currency);
     const side = (which: "debit" | "credit") =>
       sum(posted.filter((line) => counts(line[which])).map(({ amount }) => unitsOf(amount)));
-    if (part === "debits") return side("debit");
-    if (part === "credits") return side("credit");
-    return (
-      (side("debit") - side("credit")) * (types[0] === "asset" || types[0] === "expense" ? 1n : -1n)
-    );
+    return partOf(side("debit"), side("credit"));
   }
 
   async function read(get: Get) {
@@ -67,17 +89,35 @@ export function Postings({ book }: { book: Book }) {
     return { rows, next };
   }
 
-  const subject = account ? accountLink(account) : types.map((type) => typeTitles[type]).join(", ");
+  const whole = useLoad(readFigure);
+  const subject = account ? (
+    <TitledAccount book={book} name={account} />
+  ) : (
+    types.map((type) => typeTitles[type]).join(", ")
+  );
   return (
     <>
       <Heading
         title="Entries behind the figure"
         about={
           <>
-            {subject} · {partTitles.get(part) ?? "Change"} · {periodText(dates ?? {})}
+            {subject}
+            {exact && ", posted directly"} · {periodText(dates ?? {})}
+            {without && ` · Without ${without}`}
           </>
         }
       />
+      {"error" in whole ? (
+        <Card>
+          <Failure {...whole} />
+        </Card>
+      ) : (
+        <Stat
+          label={partTitles.get(part) ?? "Amount"}
+          unit={book.currency}
+          figure={whole.value === undefined ? undefined : book.figure(whole.value)}
+        />
+      )}
       <Card>
         <Loaded load={useLoad(read)}>
           {({ rows, next }) => (

@@ -1,73 +1,115 @@
 /** The three reports and the list of accounts, which are the same tree with other columns. */
+import type { ComponentChildren as Children } from "preact";
+import { yearStartOf } from "../../src/books/reports/fiscal-year.ts";
 import { sum, unitsOf } from "../amounts.ts";
-import type { AccountType, Report } from "../api.ts";
+import type { Period, Query, Report } from "../api.ts";
 import { type Book, typeTitles } from "../book.ts";
-import { dayText, periodText } from "../days.ts";
+import { dayText, periodText, spanText } from "../days.ts";
 import { Card, Download, Heading } from "../parts/basics.tsx";
-import { Figures, measure, type Sheet, Tree } from "../parts/tree.tsx";
-import { period } from "../place.ts";
+import { submitted } from "../parts/toolbar.tsx";
+import { type FootRow, type Measure, type Sheet, Tree } from "../parts/tree.tsx";
+import { changed, excludedTags, go, here, period } from "../place.ts";
+import { GeneralLedger } from "./entries.tsx";
 
-const allTypes = Object.keys(typeTitles) as AccountType[];
-const result: AccountType[] = ["income", "expense"];
+const earningTypes = "income,expense";
 
-type Total = [title: string, types: AccountType[], sums: (bigint | null)[]];
-
-function SheetPage({
-  title,
-  sheet,
-  totals,
-}: {
+function SheetPage(props: {
   title: string;
   sheet: Sheet;
-  totals?: (report: Report) => Total[];
+  actions?: Children;
+  children?: Children;
 }) {
-  const { book, kind, query } = sheet;
-  const { through } = period();
-  const day = through ? `At the end of ${dayText(through)}` : "Latest balances";
+  const { book, kind, query } = props.sheet;
+  const dates = query as Period;
+  const day = dates.through ? `At the end of ${dayText(dates.through)}` : "Latest balances";
+  const without = query["excludeTag"] && `Without ${here().fields["without"]}`;
   return (
     <>
       <Heading
-        title={title}
-        about={`${"from" in query ? periodText(period()) : day} · ${book.currency}`}
+        title={props.title}
+        about={[
+          kind !== "balance-sheet" && "from" in dates ? periodText(dates) : day,
+          book.currency,
+          without,
+        ]
+          .filter(Boolean)
+          .join(" · ")}
       >
         <button type="button" class="wide" onClick={() => print()}>
           Print
         </button>
+        {props.actions}
         <Download
           name={`${book.name}-${kind}-${book.currency}`}
           path={book.path("reports", kind)}
           query={{ ...query, currency: book.currency }}
         />
       </Heading>
+      {props.children}
       <Card>
-        <Tree
-          sheet={sheet}
-          foot={(report) =>
-            totals?.(report).map(([name, types, sums]) => (
-              <tr key={name}>
-                <th scope="row">{name}</th>
-                <Figures
-                  sheet={sheet}
-                  sums={sums}
-                  filter={{ types: types.join(), at: report.knownAt }}
-                />
-              </tr>
-            ))
-          }
-        />
+        <Tree sheet={props.sheet} />
       </Card>
     </>
   );
 }
+
+function Layout({ children }: { children?: Children }) {
+  const { columns, previousYear } = here().fields;
+  const choice = (title: string, chosen: boolean, fields: Query) => (
+    <a key={title} class="button" aria-current={chosen} href={changed(fields)}>
+      {title}
+    </a>
+  );
+  return (
+    <div class="layout">
+      <nav class="choices" aria-label="Columns">
+        {choice("Total", !columns, { columns: undefined })}
+        {["month", "quarter", "year"].map((unit) =>
+          choice(`By ${unit}`, columns === unit, { columns: unit }),
+        )}
+      </nav>
+      {choice("Beside the year before", Boolean(previousYear), {
+        previousYear: previousYear ? undefined : true,
+      })}
+      {children}
+    </div>
+  );
+}
+
+/** Columns need a period with both ends. An open one gets those of the entries, so that old books show figures too. */
+function columnQuery(book: Book): Query | undefined {
+  const { columns, previousYear, from, knownAt } = here().fields;
+  if (!columns && !previousYear) return undefined;
+  const active = book.activePeriod();
+  const { through = active.through } = period();
+  const start = yearStartOf(columns === "year" ? active.from : through, book.chart.fiscalYearStart);
+  return { from: from ?? start, through, knownAt, columns, previousYear };
+}
+
+type Part = "opening" | "debits" | "credits" | "closing" | "change";
+
+const measure = (report: Report, title: string, part: Part): Measure => ({
+  title,
+  of: (row) => unitsOf(row[part === "change" ? "amount" : part]),
+  filter: { part, ...(report.columns && { from: report.from, through: report.through }) },
+});
+
+const columnsOf = ({ columns }: Report, part: Part): Measure[] | undefined =>
+  columns?.map((column, index) => ({
+    title: part === "closing" ? dayText(column.through) : spanText(column.from, column.through),
+    of: ({ amounts }) => unitsOf(amounts![index]!),
+    column,
+    filter: { part, from: column.from, through: column.through },
+    classes: column.previousYear ? "muted" : "",
+  }));
 
 export function balancesOf(book: Book): Sheet {
   const { through, knownAt } = period();
   return {
     book,
     kind: "trial-balance",
-    types: allTypes,
-    measures: [measure("Balance", "closing")],
     query: { through, knownAt },
+    measuresOf: (report) => columnsOf(report, "closing") ?? [measure(report, "Balance", "closing")],
     withIdle: true,
   };
 }
@@ -76,58 +118,108 @@ export const Accounts = ({ book }: { book: Book }) => (
   <SheetPage title="Accounts" sheet={balancesOf(book)} />
 );
 
-export const BalanceSheet = ({ book }: { book: Book }) => (
-  <SheetPage
-    title="Balance sheet"
-    sheet={{
-      ...balancesOf(book),
-      kind: "balance-sheet",
-      types: ["asset", "liability", "equity"],
-      withIdle: false,
-    }}
-    totals={({ totals, netIncome }) => {
-      const claims = totals.filter(({ type }) => type !== "asset").map(({ closing }) => closing);
-      return [
-        ["Net income to date", result, [unitsOf(netIncome)]],
-        [
-          "Liabilities, equity and net income",
-          ["liability", "equity", ...result],
-          [sum([...claims, netIncome].map(unitsOf))],
-        ],
-      ];
-    }}
-  />
-);
+function earningsAndTotal(report: Report): FootRow[] {
+  const claims = report.totals.filter(({ type }) => type !== "asset");
+  const part =
+    (field: "retainedEarnings" | "currentEarnings", part: Part): FootRow[1] =>
+    ({ column = report }) => [
+      unitsOf(column[field]!),
+      { types: earningTypes, part, from: column.yearFrom },
+    ];
+  return [
+    ["Retained earnings", part("retainedEarnings", "opening")],
+    ["Current year earnings", part("currentEarnings", "change")],
+    [
+      "Liabilities, equity and earnings",
+      ({ of, column = report }) => [
+        sum(claims.map(of)) + unitsOf(column.netIncome),
+        { types: `liability,equity,${earningTypes}` },
+      ],
+    ],
+  ];
+}
 
-export const Income = ({ book }: { book: Book }) => (
-  <SheetPage
-    title="Income statement"
-    sheet={{
-      book,
-      kind: "income",
-      types: result,
-      measures: [measure("Amount", "change")],
-      query: period(),
-    }}
-    totals={({ netIncome }) => [["Net income", result, [unitsOf(netIncome)]]]}
-  />
-);
-
-export function TrialBalance({ book }: { book: Book }) {
-  const sides = [measure("Debits", "debits"), measure("Credits", "credits")];
-  const opening = period().from ? [measure("Opening", "opening")] : [];
-  const measures = [...opening, ...sides, measure("Closing", "closing")];
+export function BalanceSheet({ book }: { book: Book }) {
+  const { query, measuresOf } = balancesOf(book);
   return (
     <SheetPage
-      title="Trial balance"
-      sheet={{ book, kind: "trial-balance", types: allTypes, measures, query: period() }}
-      totals={({ totals }) => [
-        [
-          "Total",
-          allTypes,
-          [...opening.map(() => null), ...sides.map(({ of }) => sum(totals.map(of))), null],
-        ],
-      ]}
-    />
+      title="Balance sheet"
+      sheet={{
+        book,
+        kind: "balance-sheet",
+        query: columnQuery(book) ?? query,
+        measuresOf,
+        footOf: earningsAndTotal,
+      }}
+    >
+      <Layout />
+    </SheetPage>
   );
+}
+
+/** The last columns of an income statement by month, quarter or year. */
+function totalsOf(report: Report): Measure[] {
+  const total = { ...measure(report, "Total", "change"), classes: "total" };
+  const before = columnsOf(report, "change")!.filter((_, at) => report.columns![at]!.previousYear);
+  if (before.length === 0) return [total];
+  return [
+    total,
+    {
+      title: "Year before",
+      of: (row) => sum(before.map(({ of }) => of(row))),
+      filter: { ...before.at(-1)!.filter, from: before[0]!.filter["from"] },
+      classes: "total muted",
+    },
+  ];
+}
+
+export function Income({ book }: { book: Book }) {
+  const { columns, without } = here().fields;
+  const sheet: Sheet = {
+    book,
+    kind: "income",
+    query: { ...(columnQuery(book) ?? period()), excludeTag: excludedTags() },
+    measuresOf: (report) => [
+      ...(columnsOf(report, "change") ?? [measure(report, "Amount", "change")]),
+      ...(columns ? totalsOf(report) : []),
+    ],
+    footOf: ({ totals: [income, expenses] }) => [
+      ["Net income", ({ of }) => [of(income!) - of(expenses!), { types: earningTypes }]],
+    ],
+  };
+  return (
+    <SheetPage title="Income statement" sheet={sheet}>
+      <Layout>
+        <form onSubmit={submitted((fields) => go(changed(fields)))}>
+          <label>
+            Leave out entries tagged{" "}
+            <input name="without" defaultValue={without} placeholder="name=value" />
+          </label>
+        </form>
+      </Layout>
+    </SheetPage>
+  );
+}
+
+export function TrialBalance({ book }: { book: Book }) {
+  const types = Object.keys(typeTitles).join();
+  const sheet: Sheet = {
+    book,
+    kind: "trial-balance",
+    query: period(),
+    measuresOf: (report) => [
+      ...(report.from ? [measure(report, "Opening", "opening")] : []),
+      measure(report, "Debits", "debits"),
+      measure(report, "Credits", "credits"),
+      measure(report, "Closing", "closing"),
+    ],
+    footOf: ({ totals }) => [
+      [
+        "Total",
+        ({ of, filter: { part } }) =>
+          part === "debits" || part === "credits" ? [sum(totals.map(of)), { types }] : null,
+      ],
+    ],
+  };
+  return <SheetPage title="Trial balance" sheet={sheet} actions={<GeneralLedger book={book} />} />;
 }

@@ -1,15 +1,20 @@
 /**
- * One text is tried as a key, a name, a tag and an id. Every try uses an index: a bare word is put in for the `*` of the
- * chart's patterns, and taken as the value of the tags that the latest entries have.
+ * One text is tried as a key, a name, a tag and an id, by index: a bare word is put in for the `*` of the chart's
+ * patterns, and taken as the value of the tags that the latest entries have. Scans then look for it in memos, amounts,
+ * names and titles. With an amount or an account beside the text, only entries are searched.
  */
-import { type Get, type NamedAccount, type Page, Problem } from "../api.ts";
+import { wordMatcher } from "../../src/books/matchers.ts";
+import { typedAmount } from "../amounts.ts";
+import { type Entry, type Get, type NamedAccount, type Page, Problem, type Query } from "../api.ts";
 import type { Book } from "../book.ts";
 import { periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
 import { Card, Empty, Heading, Loaded } from "../parts/basics.tsx";
 import { EntryTable } from "../parts/entry-table.tsx";
-import { Table } from "../parts/table.tsx";
-import { here, link, period } from "../place.ts";
+import { Scan } from "../parts/scan.tsx";
+import { pageRows, Table } from "../parts/table.tsx";
+import { submitted } from "../parts/toolbar.tsx";
+import { changed, go, here, link, period } from "../place.ts";
 import { NameTable } from "./account.tsx";
 import { accountColumns, type PlainAccount, type Transfer, transferColumns } from "./plain.tsx";
 
@@ -21,12 +26,12 @@ function miss(error: unknown): undefined {
   if (!(error instanceof Problem && [400, 403, 404, 422].includes(error.status))) throw error;
 }
 
+/** A whole name is found at once among millions. The chart also has names that were never used. */
 async function findNames(get: Get, book: Book, text: string) {
   const patterns = Object.keys(book.chart.accounts).filter((pattern) => pattern.includes("*"));
   const guesses = new Set([text, ...patterns.map((pattern) => pattern.split("*")[0] + text)]);
-  const [first, ...exact] = await Promise.all([
-    book.names(get),
-    ...[...guesses]
+  const exact = await Promise.all(
+    [...guesses]
       .filter((name) => book.rules.hasBranch(name))
       .slice(0, guessesMax)
       .map(async (name) => {
@@ -40,13 +45,12 @@ async function findNames(get: Get, book: Book, text: string) {
           ) ?? []
         );
       }),
-  ]);
-  const similar = first.items.filter(({ name, title }) =>
-    `${name} ${title ?? ""}`.toLowerCase().includes(text.toLowerCase()),
   );
-  return [
-    ...new Map([...exact.flat(), ...similar].map((account) => [account.name, account])).values(),
-  ];
+  const hasWords = wordMatcher(text);
+  const listed = Object.entries(book.chart.accounts)
+    .filter(([name]) => !name.includes("*") && hasWords([name]))
+    .map(([name, { type }]) => ({ name, type }));
+  return [...exact.flat(), ...listed.slice(0, limit)];
 }
 
 async function findTags(get: Get, book: Book, text: string) {
@@ -71,9 +75,8 @@ async function findTags(get: Get, book: Book, text: string) {
 async function find(get: Get, book: Book | undefined, text: string) {
   const byId = <T,>(kind: string) =>
     /^\d{1,39}$/.test(text) ? get<T>(`v1/${kind}/${text}`).catch(miss) : undefined;
-  const [entry, names = [], tags = [], account, transfer] = await Promise.all([
+  const [entry, tags = [], account, transfer] = await Promise.all([
     book?.entry(get, text).catch(miss),
-    book && findNames(get, book, text),
     book && findTags(get, book, text),
     byId<PlainAccount>("accounts"),
     byId<Transfer>("transfers"),
@@ -83,11 +86,6 @@ async function find(get: Get, book: Book | undefined, text: string) {
     entry && (
       <Card title="Entry with this key">
         <EntryTable entries={[entry]} />
-      </Card>
-    ),
-    names.length > 0 && (
-      <Card title="Accounts">
-        <NameTable accounts={names} />
       </Card>
     ),
     ...tags.flatMap(({ tag, entries, accounts }) => [
@@ -115,25 +113,99 @@ async function find(get: Get, book: Book | undefined, text: string) {
   ].filter(Boolean);
 }
 
-export function Search({ book }: { book?: Book }) {
-  const { q = "" } = here().fields;
+function AccountScan({ book, text }: { book: Book; text: string }) {
+  return (
+    <Loaded load={useLoad((get) => findNames(get, book, text))}>
+      {(known) => (
+        <Scan<NamedAccount>
+          title="Accounts"
+          what="accounts"
+          path={book.path("search", "accounts")}
+          query={{ text }}
+          rows={limit}
+        >
+          {(found, noMatch) => {
+            const byName = new Map([...known, ...found].map((account) => [account.name, account]));
+            return byName.size === 0 ? noMatch : <NameTable accounts={[...byName.values()]} />;
+          }}
+        </Scan>
+      )}
+    </Loaded>
+  );
+}
+
+function EntryScan({ book, search }: { book: Book; search: Query }) {
+  const { text, amount } = search;
+  return (
+    <Scan<Entry>
+      title={["Entries", amount && `with the amount ${amount}`, text && `that mention “${text}”`]
+        .filter(Boolean)
+        .join(" ")}
+      what="entries"
+      path={book.path("search", "entries")}
+      query={{ ...period(), ...search, order: "newest" }}
+      rows={pageRows}
+    >
+      {(entries, noMatch) => <EntryTable entries={entries} empty={noMatch} />}
+    </Scan>
+  );
+}
+
+function Conditions() {
+  const { q, amount, account } = here().fields;
+  return (
+    <form class="card conditions" onSubmit={submitted((fields) => go(changed(fields)))}>
+      <label>
+        Words <input name="q" defaultValue={q} placeholder="From the memo" />
+      </label>
+      <label>
+        Amount <input name="amount" defaultValue={amount} placeholder="Any" />
+      </label>
+      <label>
+        In account <input name="account" defaultValue={account} placeholder="Any" />
+      </label>
+      <button type="submit" class="primary">
+        Find
+      </button>
+    </form>
+  );
+}
+
+function Scans({ book }: { book: Book }) {
+  const { q: text, amount, account } = here().fields;
+  const typed = typedAmount(amount ?? text ?? "", book.rules.currencies);
+  if (amount) return <EntryScan book={book} search={{ text, account, amount: typed ?? amount }} />;
+  if (!text) return null;
   return (
     <>
-      <Heading title="Search" about={`“${q}” · ${periodText(period())}`} />
-      <Loaded load={useLoad(async (get) => (q === "" ? [] : find(get, book, q)))}>
+      {!account && <AccountScan book={book} text={text} />}
+      {typed && <EntryScan book={book} search={{ account, amount: typed }} />}
+      <EntryScan book={book} search={{ account, text }} />
+    </>
+  );
+}
+
+export function Search({ book }: { book?: Book }) {
+  const { q, amount, account } = here().fields;
+  const exact = useLoad(async (get) => (!q || amount || account ? [] : find(get, book, q)));
+  // A tag that the index knows needs no scan.
+  const isTag = q?.includes("=") && exact.value?.length !== 0;
+  return (
+    <>
+      <Heading title="Search" about={periodText(period())} />
+      {book && <Conditions />}
+      <Loaded load={exact}>
         {(cards) =>
-          cards.length > 0 ? (
+          book || cards.length > 0 ? (
             cards
           ) : (
             <Card>
-              <Empty title="Nothing found">
-                Enter a whole account name, entry key or id, or a tag as name=value. Memos cannot be
-                searched.
-              </Empty>
+              <Empty title="Nothing found">Enter the id of an account or a transfer.</Empty>
             </Card>
           )
         }
       </Loaded>
+      {book && !isTag && <Scans book={book} />}
     </>
   );
 }

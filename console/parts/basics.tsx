@@ -147,7 +147,8 @@ export const accountLink = (name: string, scope?: Query) => (
 
 export const entryLink = (key: string) => <a href={link("entry", { key })}>{key}</a>;
 
-export function Download({ name, path, query }: { name: string; path: string; query: Query }) {
+export function Download(props: { name: string; path: string; query: Query; label?: string }) {
+  const { name, path, query, label = "Download CSV" } = props;
   const [state, setState] = useState<"idle" | "busy" | Error>("idle");
   const start = () => {
     setState("busy");
@@ -161,7 +162,7 @@ export function Download({ name, path, query }: { name: string; path: string; qu
         </span>
       )}
       <button type="button" disabled={state === "busy"} onClick={start}>
-        {state === "busy" ? "Downloading…" : "Download CSV"}
+        {state === "busy" ? "Downloading…" : label}
       </button>
     </span>
   );

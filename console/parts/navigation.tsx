@@ -19,7 +19,8 @@ export const Brand = () => (
 );
 
 function BookChoice({ books, name }: { books: BookList; name: string | undefined }) {
-  const open = (book?: string) => go(link("overview", { book, currency: undefined }));
+  const open = (book?: string) =>
+    go(link("overview", { book, currency: undefined, without: undefined }));
   if (!books.complete) {
     return (
       <form onSubmit={submitted(({ book }) => open(book))}>

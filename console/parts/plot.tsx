@@ -3,13 +3,14 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import type { Day } from "../api.ts";
 import type { Book } from "../book.ts";
-import { dayAt, dayMs, dayText, monthName, monthStart } from "../days.ts";
+import { dayAt, dayMs, dayText, monthStart } from "../days.ts";
 
 interface Props {
   book: Book;
-  /** Two series of bars for months, or one line for days. */
-  unit: "month" | "day";
-  days: readonly Day[];
+  /** One for each point. */
+  labels: readonly string[];
+  /** With them, it draws one series as a line. Otherwise it draws two as bars. */
+  days?: readonly Day[];
   series: readonly { label: string; units: readonly bigint[] }[];
 }
 
@@ -30,7 +31,7 @@ function ticksOf(min: number, max: number, step: number): number[] {
   return ticks;
 }
 
-function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Options {
+function optionsOf({ labels, days, series }: Props, host: HTMLElement): uPlot.Options {
   const style = getComputedStyle(host);
   const colour = (name: string) => () => style.getPropertyValue(`--${name}`);
   const axis = {
@@ -39,12 +40,12 @@ function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Opti
     ticks: { show: false },
   };
   const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
-  const bars = unit === "month";
-  const tick = (x: number) => (bars ? monthName(days[x] ?? "") : dayText(dayAt(x * dayMs)));
+  const bars = days === undefined;
+  const tick = (x: number) => (bars ? (labels[x] ?? "") : dayText(dayAt(x * dayMs)));
   return {
     width: host.clientWidth,
     height,
-    padding: [10, bars ? 4 : 36, 0, 0],
+    padding: [10, 36, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, ...(bars && { points: { show: false } }) },
     scales: {
@@ -55,9 +56,14 @@ function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Opti
       {
         ...axis,
         size: 28,
-        space: bars ? 32 : 100,
-        incrs: [1, 2, 3, 7, 14, 30, 61, 91, 183, 365, 730, 1826, 3652, 36_525, 365_250],
-        splits: (_plot, _axis, min, max, step) => ticksOf(Math.ceil(min), max, step),
+        space: bars ? 7 * Math.max(...labels.map(({ length }) => length)) + 8 : 100,
+        incrs: bars
+          ? [1, 2, 3, 4, 6, 12, 24, 48]
+          : [1, 2, 3, 7, 14, 30, 61, 91, 183, 365, 730, 1826, 3652, 36_525, 365_250],
+        splits: (_plot, _axis, min, max, step) =>
+          bars
+            ? [...labels.keys()].filter((x) => x % step === 0)
+            : ticksOf(Math.ceil(min), max, step),
         grid: { show: false },
         values: (_, ticks) => ticks.map(tick),
       },
@@ -86,7 +92,7 @@ function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Opti
 }
 
 export function Plot(props: Props) {
-  const { book, unit, days, series } = props;
+  const { book, labels, days, series } = props;
   const host = useRef<HTMLDivElement>(null);
   const [pointed, setPointed] = useState<number | null>(null);
   useEffect(() => {
@@ -97,7 +103,7 @@ export function Plot(props: Props) {
         hooks: { setCursor: [({ cursor }) => setPointed(cursor.idx ?? null)] },
       },
       [
-        days.map((day, index) => (unit === "month" ? index : Date.parse(day) / dayMs)),
+        days?.map((day) => Date.parse(day) / dayMs) ?? [...labels.keys()],
         ...series.map(({ units }) => units.map((each) => Number(each) / 10 ** book.decimals)),
       ],
       element,
@@ -112,13 +118,12 @@ export function Plot(props: Props) {
       dark.removeEventListener("change", redraw);
       plot.destroy();
     };
-  }, [days]);
-  const at = pointed ?? days.length - 1;
-  const day = days[at]!;
+  }, [days ?? labels]);
+  const at = pointed ?? labels.length - 1;
   return (
     <figure>
       <figcaption>
-        <span>{unit === "month" ? `${monthName(day)} ${day.slice(0, 4)}` : dayText(day)}</span>
+        <span>{labels[at]}</span>
         {series.map(({ label, units }, index) => (
           <span key={label} class={`series series-${index}`}>
             {label} <b>{book.figure(units[at]!)}</b>
@@ -129,7 +134,7 @@ export function Plot(props: Props) {
         class="plot"
         ref={host}
         role="img"
-        aria-label={`A chart by ${unit}, in ${book.currency}`}
+        aria-label={`A chart from ${labels[0]} to ${labels.at(-1)}, in ${book.currency}`}
       />
     </figure>
   );

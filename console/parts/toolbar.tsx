@@ -51,8 +51,12 @@ function Menu({
   );
 }
 
-function periodForm(zone: string) {
-  const periods = [...usualPeriods(today(zone)), ["All time", "", ""]];
+function periodForm(book: Book | undefined) {
+  const now = today(book?.chart.zone ?? "UTC");
+  const periods = [
+    ...usualPeriods(now, book?.days?.[1], book?.chart.fiscalYearStart),
+    ["All time", "", ""],
+  ];
   return (
     <form onSubmit={submitted((dates) => go(changed(dates)))}>
       <div class="pairs">
@@ -130,14 +134,14 @@ export function Toolbar({ book }: { book: Book | undefined }) {
             autocomplete="off"
             aria-label="Search"
             aria-keyshortcuts="/"
-            placeholder="Search by name, key, tag or id"
+            placeholder="Search memos, amounts, accounts, tags"
             defaultValue={q}
           />
           <kbd class="wide">/</kbd>
         </form>
       </search>
       <Menu key={`period${hash}`} label="Period" value={periodText(period())}>
-        {() => periodForm(book?.chart.zone ?? "UTC")}
+        {() => periodForm(book)}
       </Menu>
       <Menu
         key={`moment${hash}`}

@@ -1,5 +1,9 @@
 /** One Chromium drives the built console against real servers. Any error of a script or of the CSP fails its test. */
+
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
 import axe from "axe-core";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
@@ -12,6 +16,8 @@ import { serveHttp } from "../gateway/command.ts";
 import { bearer, startGateway } from "../gateway/http.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { launchChromium, settled } from "./chromium.ts";
+import { fillOldBooks, numbers } from "./old-books.ts";
+import { barsOf, captionAt, lineAt } from "./plots.ts";
 
 const html = `<img src=x onerror="document.title='run'"><script>alert(1)</script>`;
 const oddName = "wallets:<i>a/b?c#d&e=%41";
@@ -35,12 +41,15 @@ let page: Page;
 let url: string;
 let client: ReturnType<typeof connect>;
 let odd: Books;
+let old: Books;
 const faults: string[] = [];
 
 async function fill(): Promise<void> {
   const server = await ServerProcess.start(freshDataFile());
   client = connect(server);
   await fillDemo(await openBooks(client));
+  old = await openBooks(client, { book: "old" });
+  await fillOldBooks(old);
   odd = await openBooks(client, { book: "odd", by: "<i>till" });
   await odd.define(chart);
   await odd.update(oddName, { title: html, frozen: false });
@@ -125,9 +134,25 @@ async function search(text: string): Promise<string> {
   return shown();
 }
 
-async function download(): Promise<string> {
-  const [file] = await Promise.all([page.waitForEvent("download"), press("Download CSV")]);
+async function download(button = "Download CSV"): Promise<string> {
+  const [file] = await Promise.all([page.waitForEvent("download"), press(button)]);
   return readFileSync(await file.path(), "utf8");
+}
+
+const printed = (money: string) =>
+  Number.parseFloat(money).toLocaleString("en-US", { minimumFractionDigits: 2 }).replace("-", "−");
+
+const figureLinks = (within: string) =>
+  page.evaluate<[place: string, figure: string][]>(
+    `[...document.querySelectorAll("${within} td.number a")].map((a) => [a.hash.slice(2), a.text])`,
+  );
+
+/** The page repeats the figure, and its entries add up to it. */
+async function expectBehind(place: string, figure: string): Promise<void> {
+  expect(/(\S+) USD Date .*Total (.*)/.exec(await open(place))?.slice(1), place).toEqual([
+    figure,
+    figure,
+  ]);
 }
 
 async function expectAccessible(): Promise<void> {
@@ -160,11 +185,12 @@ const pages = Object.entries({
   "entry?book=odd&key=..": /fees 9.00 USD.*Reversals/,
   "entry?key=preorder": /Diver.*1,200.00.*Still held.*Diver's watch 900.00.*Changed by.*Adjusted/,
   holds: /Still held.*Card authorized/,
-  "balance-sheet": /Assets ([\d,.]+) .*Liabilities, equity and net income \1/,
+  "balance-sheet": /Assets ([\d,.]+) .*Liabilities, equity and earnings \1/,
   income: /payroll [\d,]+\.00/,
+  "income?columns=month&previousYear=true": /Total Year before Income.*Net income/,
   "trial-balance": /Total ([\d,.]+) \1/,
   "postings?types=equity&account=equity": /Total 60,000.00/,
-  "search?q=coffee": /liabilities:shops:coffee.*Entries with shop=coffee/,
+  "search?q=coffee": /Entries with shop=coffee.*liabilities:shops:coffee.*mention “coffee”/,
   "plain-accounts": /Debits posted/,
   transfers: /Pending/,
   cluster: /Healthy/,
@@ -203,7 +229,9 @@ test("users' text stays text, in pages, links and CSV, and amounts stay exact", 
   expect(await follow("=1+1")).toMatch(/Partly reversed.*Ends the hold cart.*Reversals.*0.05 USD/);
   expect(await follow("cart")).toMatch(/Held lines Settled.*Never.*Ended by/);
   for (const text of [oddKey, oddName, "note=<i>"]) await expectText(await search(text));
-  expect(await search("*=")).toContain("Nothing found");
+  expect(await search("*=")).toMatch(
+    /No match Searched all \d+ accounts.*No match Searched all \d+ entries/,
+  );
 });
 
 test("parts of holds, force and frozen branches show", async () => {
@@ -225,15 +253,175 @@ test("each figure of the reports leads to entries that add up to it", async () =
   const figures = new Map<string, string>();
   for (const report of ["trial-balance", "balance-sheet", "income"]) {
     await open(`${report}?book=odd&from=2024-02-01&through=2024-02-29`);
-    const found = await page.evaluate<[string, string][]>(
-      `[...document.querySelectorAll("td.number a")].map((a) => [a.hash.slice(2), a.text])`,
-    );
-    for (const [place, figure] of found) if (figure !== "0.00") figures.set(place, figure);
+    for (const [place, figure] of await figureLinks("table"))
+      if (figure !== "0.00") figures.set(place, figure);
   }
   expect([...figures.values()]).toContain("−11.05");
   await odd.post("meanwhile", { date: "2024-02-05", lines: lines("costs", "fees", "7.00 USD") });
-  for (const [place, figure] of figures)
-    expect((await open(place)).split("Total ")[1], place).toBe(figure);
+  for (const [place, figure] of figures) await expectBehind(place, figure);
+});
+
+test("a flat chart of 240 accounts has whole reports, with titles", async () => {
+  const { rows } = await old.report("trial-balance", "USD");
+  expect(rows.map(({ account }) => account)).toEqual(numbers);
+  const texts = (await open("balance-sheet?book=old")) + (await open("income?book=old"));
+  for (const { account, title, closing } of rows)
+    expect(texts).toContain(`${account} ${title} ${printed(closing)} `);
+  expect(await follow("EUR")).toContain("Net income 5.00");
+  // The figure covers all pages of its entries.
+  expect(await open("postings?book=old&account=1000&types=asset&part=closing")).toMatch(
+    new RegExp(`Balance ${printed(rows[0]!.closing)} USD.*Total of this page`),
+  );
+});
+
+test("columns, the year before and excluded tags agree with the library, and with their entries", async () => {
+  await open("income?book=old");
+  await follow("By quarter");
+  await follow("Beside the year before");
+  await page.getByLabel("Leave out").fill("batch=132, batch=120");
+  await page.keyboard.press("Enter");
+  const text = await shown();
+  const { columns, netIncome } = await old.report("income", "USD", {
+    through: "2017-03-31",
+    columns: "quarter",
+    previousYear: true,
+    excludeTags: { batch: ["132", "120"] },
+  });
+  const figures = [...columns!.map((column) => column.netIncome), netIncome].map(printed);
+  expect(text).toContain("Account Apr – Jun 2016 Apr – Jun 2015 Jul – Sep 2016");
+  expect(text).toContain(`Net income ${figures.join(" ")}`);
+  expect(text).toContain("left out by tag: 2");
+  expect(await download()).toContain(columns![1]!.netIncome.split(" ")[0]);
+  const links = await figureLinks("tfoot");
+  for (const [place, figure] of links.slice(0, 2)) await expectBehind(place, figure);
+  const [yearBefore, total] = links.at(-1)!;
+  expect(await open(yearBefore)).toContain(`Amount ${total} USD`);
+  expect(await follow("Overview")).toContain(`Net income ${total} USD`);
+
+  const sheet = await old.report("balance-sheet", "USD", { through: "2016-05-31" });
+  await open("balance-sheet?book=old&through=2016-05-31&previousYear=true");
+  const [retained, , current, before] = await figureLinks("tfoot");
+  await expectBehind(current![0], printed(sheet.currentEarnings!));
+  await expectBehind(...before!);
+  expect(retained![1]).toBe(printed(sheet.retainedEarnings!));
+  expect(await open(retained![0])).toContain(`${retained![1]} USD`);
+});
+
+test("a group has a statement, and shows what was posted to its own name", async () => {
+  const books = await openBooks(client, { book: "groups" });
+  await books.define(chart);
+  await books.post("own", { date: "2024-01-01", lines: lines("bank", "wallets:a", "5.00 USD") });
+  await books.post("sub", { date: "2024-02-01", lines: lines("bank", "wallets:a:b", "2.00 USD") });
+  expect(await open("account?book=groups&name=wallets:a&from=2024-02-01")).toMatch(
+    /Posted directly 5.00 b 2.00.*Opening balance 5.00 .* Closing balance 7.00.*sub wallets:a:b bank \+2.00 7.00/,
+  );
+  await expectBehind((await figureLinks("tbody"))[1]![0], "5.00");
+  await follow("Trial balance");
+  expect(await download("Download general ledger")).toMatch(/^.*recorded.*\n.*sub.*\n.*sub.*\n$/);
+});
+
+test("old books get their charts, whose marks and captions are the ledger's amounts", async () => {
+  const day = (month: number, date: number) =>
+    new Date(Date.UTC(2015, 3 + month, date)).toISOString().slice(0, 10);
+  const months = Array.from({ length: 24 }, (_, month) => month);
+  const expectToScale = (marks: { height: number }[], amounts: string[]) => {
+    const [heights, values] = [marks.map(({ height }) => height), amounts.map(Number.parseFloat)];
+    const [base, least] = [Math.min(...heights), Math.min(...values)];
+    const span = Math.max(...heights) - base;
+    expect(span).toBeGreaterThan(100);
+    expect(heights).toHaveLength(values.length);
+    for (const [at, value] of values.entries()) {
+      const wanted = base + (span * (value - least)) / (Math.max(...values) - least);
+      expect(Math.abs(heights[at]! - wanted), amounts[at]).toBeLessThanOrEqual(2);
+    }
+  };
+  await look(1280, "light");
+  await open("overview?book=old");
+  const reports = await Promise.all(
+    months.map((month) =>
+      old.report("income", "USD", { from: day(month, 1), through: day(month + 1, 0) }),
+    ),
+  );
+  const amounts = [0, 1].flatMap((type) => reports.map(({ totals }) => totals[type]!.amount));
+  const bars = [...(await barsOf(page, 0)), ...(await barsOf(page, 1))];
+  expectToScale([{ height: 0 }, ...bars], ["0", ...amounts]);
+  for (const [at, name] of [
+    [0, "Apr 2015"],
+    [10, "Feb 2016"],
+    [23, "Mar 2017"],
+  ] as const)
+    expect(await captionAt(page, bars[at]!.x)).toBe(
+      `${name} Income ${printed(amounts[at]!)} Expenses ${printed(amounts[24 + at]!)}`,
+    );
+
+  await open("account?book=old&name=1000");
+  const days = months.map((month) => day(month, 17));
+  const since = (date: string) => Date.parse(date) - Date.parse("2015-04-10");
+  const points = await lineAt(
+    page,
+    days.map((date) => since(date) / since("2017-03-31")),
+  );
+  const balances = await Promise.all(
+    days.map(async (through) => (await old.balance("1000", "USD", { through })).posted),
+  );
+  expectToScale(points, balances);
+  expect(await captionAt(page, points[10]!.x)).toBe(`10 Feb 2016 Posted ${printed(balances[10]!)}`);
+});
+
+test("a payment is found by amount or words, within a period and an account", async () => {
+  await open("overview?book=old");
+  expect(await search("$1,148.25")).toMatch(/amount 1148.25 .*Voucher for 1050/);
+  expect(await search("EXPENSE 239")).toContain("6975 Title of expense 239");
+  await follow("6975");
+  await page.getByRole("cell", { name: "1000 Title of asset 0" }).waitFor();
+  await follow("Find a payment");
+  await page.getByLabel("Words").fill("vouch");
+  await press("Find");
+  expect(await shown()).toMatch(
+    /Total 10 Mar 2017 Voucher for 6975 v239 Posted \S+ USD Searched all/,
+  );
+  await press("Period");
+  expect(await follow("Feb 2017")).toContain("No match");
+  expect(await open("search?book=old&amount=much")).toContain("Amount must be");
+});
+
+test("a search shows how far it got, and continues after a stop or a failure", async () => {
+  expect(await open("search?book=old&q=voucher&account=1000")).toContain(
+    "50 entries so far, back to 10 Oct 2016",
+  );
+  await page.route("**/search/**", () => {}, { times: 1 });
+  await Promise.all([page.waitForRequest("**/search/**"), press("Search further")]);
+  await Promise.all([page.waitForEvent("requestfailed"), press("Stop")]);
+  await page.unrouteAll();
+  await page.route("**/search/**", (route) => route.abort(), { times: 1 });
+  await press("Search further");
+  expect(await shown()).toMatch(/does not answer.*50 entries so far/);
+  await press("Try again");
+  await shown();
+  const keys = await page.locator("td code").allTextContents();
+  const { items } = await old.findEntries({ text: "voucher", order: "newest" }).page();
+  expect(keys).toEqual(items.map(({ key }) => key));
+});
+
+test("under a proxy's sub-path, no request or link leaves it", async () => {
+  const proxy = createServer(({ url: path = "", headers }, response) => {
+    if (!path.startsWith("/ledger/")) faults.push(path);
+    request(url + path.replace(/^\/ledger/, ""), { headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+    )
+      .on("error", () => response.destroy())
+      .end();
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => proxy.close().closeAllConnections());
+  const root = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/ledger`;
+  await open("overview?book=odd", root);
+  await search(oddName);
+  expect(await follow(oddName)).toContain("Closing balance");
+  expect(await download()).toContain("refund");
+  expect(await follow("API reference")).toContain("Post an entry");
+  const links = await page.evaluate<string[]>("[...document.links].map((link) => link.href)");
+  expect(links.filter((link) => !link.startsWith(`${root}/`))).toEqual([]);
 });
 
 test("period, moment and currency stay across pages and a reload", async () => {
@@ -270,7 +458,7 @@ test("a wrong address says so, and the next one works", async () => {
   await page.getByText("Net income").waitFor();
 });
 
-test("a large branch shows names before sums, and only a page of its children", async () => {
+test("beside thousands of wallets a report is whole, and they come in pages", async () => {
   const books = await openBooks(client, { book: "large" });
   await books.define(chart);
   await Promise.all(
@@ -278,21 +466,20 @@ test("a large branch shows names before sums, and only a page of its children", 
       books.post(`k${at}`, { lines: lines("bank", `wallets:w${at}`, "1.00 USD") }),
     ),
   );
-  await page.route(
-    "**/reports/**",
-    async (route) => {
-      await page.getByRole("link", { name: "wallets" }).waitFor();
-      await route.continue();
-    },
-    { times: 1 },
+  await books.define({ accounts: { "office:*": { type: "expense" } } });
+  await books.post("ink", { lines: lines("office:supplies:ink", "fees", "2.00 USD") });
+  expect(await open("accounts?book=large")).toMatch(
+    /wallets 3,100.00 Income.*office 2.00 supplies 2.00 ink 2.00/,
   );
-  expect(await open("accounts?book=large")).toContain("wallets 3,100.00");
   await press("Accounts below wallets");
   expect(await shown()).toContain("3,000 more rows");
   expect(await page.locator("tr").count()).toBeLessThan(120);
+  await press("Show more");
+  expect(await shown()).toContain("2,000 more rows");
+  expect(await page.locator("tr", { hasText: /^w\d/ }).count()).toBe(1100);
   expect(await follow("Browse all")).toContain("wallets:w49 ");
   expect(await follow("Next page")).toMatch(/Type wallets:w50 /);
-  expect(await search("w3099")).toContain("wallets:w3099");
+  expect(await search("3099")).toContain("wallets:w3099");
   for (const name of ["bank", "wallets"])
     expect(await open(`account?book=large&name=${name}`)).toMatch(
       /Daily balance .* Posted 3,100.00/,
