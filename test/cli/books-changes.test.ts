@@ -179,12 +179,13 @@ test("a dry run is refused in the same words as the command, and neither changes
 });
 
 test("at level 4 a hold can be ended, and a dry run knows what needs level 5", async () => {
-  const path = join(folder, "old.pacioli");
-  const old = await openBooks(path, { levelMax: 4 });
-  await fill(old).finally(old.close);
-  const onFile = (text: string) => pacioliHere(["books", ...wordsOf(text), `--file=${path}`]);
-  expect((await onFile("settle cart --action=release")).status).toBe(0);
-  expect((await onFile("update wallets --frozen-below=on --dry-run")).stderr).toContain("level 5");
+  const { server } = await startFresh({ development: true, args: ["--level-max=4"] });
+  const old = createClient({ cluster_id: 0n, replica_addresses: [server.port] });
+  await fill(await openBooks(old)).finally(() => old.destroy());
+  const onOld = (text: string) =>
+    pacioliHere(["books", ...wordsOf(text), `--addresses=${server.port}`]);
+  expect((await onOld("settle cart --action=release")).status).toBe(0);
+  expect((await onOld("update wallets --frozen-below=on --dry-run")).stderr).toContain("level 5");
 });
 
 test("each action has a help page, with its own options and examples that it accepts", async () => {

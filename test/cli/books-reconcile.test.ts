@@ -224,7 +224,7 @@ test("a file that cannot be read for certain is refused with the cause", async (
     ["Date,Amount,D/C\n2024-03-04,5,X", "neither debit nor credit"],
     ["Date,Amount,Balance\n2024-03-04,5,5\n2024-03-05,1,6\n2024-03-06,1,9", "line 4: the balance"],
     ["Date,Amount,Balance\n2024-03-04,5,5", "file's own, 5.00 USD", "--closing-balance=6"],
-    [`${usual},5`, "line 4"],
+    [`${usual},5,,Total Oil`, "line 4"],
     [`${usual}2024-03-21,,x`, "no amount"],
     [`${usual}2024-03-21,5 JPY`, "one currency at a time"],
     [usual, "is empty", "--from=2024-04-01"],

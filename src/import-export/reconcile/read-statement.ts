@@ -58,7 +58,7 @@ const labels = {
   opening:
     /^((opening|beginning|starting|previous) balance|(balance )?brought forward|anfangssaldo)( as of .*|:)?$/i,
   closing: /^((closing|ending) balance|(balance )?carried forward|endsaldo)( as of .*|:)?$/i,
-  total: /^((sub|grand )?totals?|sum|summe|gesamt)\b/i,
+  total: /^((sub|grand )?totals?|sum|summe|gesamt)( (for|of) .*| debits| credits| amount)?:?$/i,
 };
 const debitWord = /^(d|dr|db|dbit|debit|s|soll|af|out)\.?$/i;
 const creditWord = /^(c|cr|crdt|credit|h|haben|bij|in)\.?$/i;
