@@ -204,6 +204,14 @@ export interface Syntax<Table extends OptionTable> {
   readonly positionals: readonly string[];
   /** The first is shown when a required argument is missing. */
   readonly examples: readonly string[];
+  /** A sentence after that example, for a user who may have meant another command. */
+  readonly otherwise?: string;
+}
+
+/** The values when no option is given. */
+export function initialValues<Table extends OptionTable>(table: Table): OptionValues<Table> {
+  const pairs = Object.entries(table).map(([name, { initial }]) => [name, initial]);
+  return Object.fromEntries(pairs);
 }
 
 /**
@@ -216,8 +224,7 @@ export function parseOptions<Table extends OptionTable>(
   args: readonly string[],
 ): Parsed<Table> {
   const { name: command, options: table } = syntax;
-  const values: Record<string, unknown> = {};
-  for (const [name, spec] of Object.entries(table)) values[name] = spec.initial;
+  const values: Record<string, unknown> = initialValues(table);
   const given = new Set<string>();
   const positionals: string[] = [];
   // Handle help before any validation: a user asking for help may not know the options.
@@ -288,7 +295,7 @@ export function parseOptions<Table extends OptionTable>(
 
 /** Reports all missing options and arguments at once. */
 function checkComplete<Table extends OptionTable>(
-  { name, options, positionals, examples }: Syntax<Table>,
+  { name, options, positionals, examples, otherwise }: Syntax<Table>,
   given: ReadonlySet<string>,
   written: readonly string[],
 ): void {
@@ -299,7 +306,8 @@ function checkComplete<Table extends OptionTable>(
   missing.push(...needed.slice(written.length));
   if (missing.length === 0) return;
   const example = examples[0] === undefined ? `pacioli ${name} --help` : examples[0];
-  throw new CommandError(`${name} needs ${missing.join(" and ")}; for example '${example}'.`);
+  const message = `${name} needs ${missing.join(" and ")}; for example '${example}'.`;
+  throw new CommandError(otherwise === undefined ? message : `${message} ${otherwise}`);
 }
 
 function optionName(written: string, table: OptionTable, command: string): string {

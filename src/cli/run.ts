@@ -28,7 +28,7 @@ import { inspectCommand } from "./commands/inspect.ts";
 import { moveCommand } from "./commands/move.ts";
 import { recoverCommand } from "./commands/recover.ts";
 import { replCommand } from "./commands/repl.ts";
-import { restoreCommand } from "./commands/restore.ts";
+import { resizeCommand, restoreCommand, undoCommand } from "./commands/restore.ts";
 import { resubmitCommand } from "./commands/resubmit.ts";
 import { retireCommand } from "./commands/retire.ts";
 import { simulateCommand } from "./commands/simulate.ts";
@@ -41,44 +41,37 @@ import { shortageText } from "./shortage.ts";
 import { translate } from "./tigerbeetle/arguments.ts";
 import { visible } from "./visible.ts";
 
-const commands: readonly Command[] = [
-  formatCommand,
-  startCommand,
-  developmentCommand,
-  recoverCommand,
-  backupCommand,
-  restoreCommand,
-  retireCommand,
-  statusCommand,
-  inspectCommand,
-  replCommand,
-  booksCommand,
-  exportCommand,
-  importCommand,
-  moveCommand,
-  resubmitCommand,
-  feedCommand,
-  amqpCommand,
-  gatewayCommand,
-  connectCommand,
-  certificatesCommand,
-  tokenCommand,
-  benchmarkCommand,
-  simulateCommand,
-  versionCommand,
-];
+const byTask: Readonly<Record<string, readonly Command[]>> = {
+  "Try it, and keep books": [developmentCommand, booksCommand, replCommand],
+  "Run a cluster": [
+    formatCommand,
+    startCommand,
+    statusCommand,
+    inspectCommand,
+    recoverCommand,
+    resizeCommand,
+    retireCommand,
+  ],
+  "Back up and restore": [backupCommand, restoreCommand, undoCommand, resubmitCommand],
+  "Move data in and out": [exportCommand, importCommand, moveCommand, feedCommand, amqpCommand],
+  "Give applications access": [gatewayCommand, connectCommand, certificatesCommand, tokenCommand],
+  "Examine Pacioli itself": [benchmarkCommand, simulateCommand, versionCommand],
+};
 
+const commands = Object.values(byTask).flat();
 const names = commands.map((command) => command.name);
 
 function overview(): string {
   const width = Math.max(...names.map((name) => name.length));
-  const rows = commands.map((command) => `  ${command.name.padEnd(width)}  ${command.summary}`);
+  const row = ({ name, summary }: Command): string => `  ${name.padEnd(width)}  ${summary}`;
+  const groups = Object.entries(byTask).map(([task, own]) =>
+    [`${task}:`, ...own.map(row)].join("\n"),
+  );
   return `Usage: pacioli COMMAND [OPTIONS]
 
 Pacioli is a double-entry ledger database. One data file is one replica.
 
-Commands:
-${rows.join("\n")}
+${groups.join("\n\n")}
 
 'pacioli tigerbeetle COMMAND' behaves as TigerBeetle's command does.
 'pacioli COMMAND --help' explains a command. From a clone of the project:

@@ -11,6 +11,8 @@ const names = [
   "start",
   "development",
   "restore",
+  "undo",
+  "resize",
   "retire",
   "status",
   "inspect",
@@ -56,6 +58,20 @@ describe("help", () => {
     expect(code).toBe(0);
     expect(error).toBe("");
     for (const name of names) expect(out).toMatch(new RegExp(`^  ${name} +[A-Z]`, "m"));
+  });
+
+  test("groups the commands by task, and points a journal to books", async () => {
+    expect((await pacioli("--help")).out).toMatch(
+      /\n\nBack up and restore:\n {2}backup .*\n {2}restore .*\n {2}undo /,
+    );
+    expect((await pacioli("import", "journal.csv")).error).toContain("'pacioli books import FILE'");
+  });
+
+  test("undo and resize never run as a plain restore", async () => {
+    expect((await pacioli("undo", "--from=a", "b")).error).toContain("undo needs --without");
+    expect((await pacioli("resize", "--from=a", "b")).error).toContain(
+      "resize needs --replica-count",
+    );
   });
 
   test("of the help is the list", async () => {
@@ -149,11 +165,11 @@ describe("mistakes", () => {
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["publish"],
-      "there is no command 'publish'; the commands are format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, move, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
+      "there is no command 'publish'; the commands are development, books, repl, format, start, status, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, move, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: development, books, repl, format, start, status, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],

@@ -155,3 +155,13 @@ test("only a standby of the right cluster is promoted, and it has no vote yet", 
     refusal("needs --cluster"),
   );
 });
+
+test("the command resize grows a ledger and shrinks it again", async () => {
+  const [path, last, pair] = [freshDataFile(), newPath(), [newPath(), newPath()]];
+  await use(path);
+  const grow = ["resize", `--from=${path}`, "--replica-count=2", ...pair];
+  expect(await pacioliHere(grow)).toMatchObject(success);
+  const shrink = ["resize", ...pair.map((file) => `--from=${file}`), "--replica-count=1", last];
+  expect(await pacioliHere(shrink)).toMatchObject(success);
+  expect(await use(last)).toBe(2);
+});

@@ -34,7 +34,7 @@ async function restore(from: string, ids: string, ...args: string[]) {
   const path = join(folder, "new");
   writeFileSync(join(home, "ids"), ids);
   const result = await pacioliHere([
-    "restore",
+    "undo",
     `--from=${from}`,
     `--without=${join(home, "ids")}`,
     ...args,

@@ -7,13 +7,17 @@ import { choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
 
+const otherwise = "For a journal with named accounts, use 'pacioli books import FILE'.";
+
 export const importCommand = defineCommand({
   name: "import",
   summary: "Read exported accounts and transfers into an empty cluster",
   description:
     "Reads two files of 'pacioli export', in any of its formats, and keeps all ids and " +
     "timestamps. It checks both files before it writes, and all balances afterwards. Nothing " +
-    "else may write to the cluster until it has finished. With --edited, holds do not expire.",
+    "else may write to the cluster until it has finished. With --edited, holds do not expire.\n\n" +
+    otherwise,
+  otherwise,
   options: {
     ...clusterOptions(),
     books: text({
@@ -39,7 +43,7 @@ export const importCommand = defineCommand({
   positionals: ["ACCOUNTS", "TRANSFERS"],
   examples: [
     "pacioli import --addresses=3001,3002,3003 accounts.csv transfers.csv",
-    "pacioli import --edited --zone=Europe/Berlin --dry-run chart.csv journal.csv",
+    "pacioli import --edited --zone=Europe/Berlin --dry-run accounts.csv transfers.csv",
   ],
   async run(values, [accounts, transfers], terminal, { given }) {
     const { runImport } = await import("../import/run-import.ts");

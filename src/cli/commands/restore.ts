@@ -1,4 +1,7 @@
-/** `pacioli restore`: brings a whole cluster back, from backup folders or from data files that have survived. */
+/**
+ * `pacioli restore`: brings a whole cluster back, from backup folders or from data files that have survived.
+ * `undo` and `resize` are names for two of its uses.
+ */
 import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
@@ -7,7 +10,7 @@ import type { Without } from "../backup/restore-run.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
-import { flag, integer, text, texts } from "../options.ts";
+import { flag, initialValues, integer, type OptionValues, text, texts } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
 import { visible } from "../visible.ts";
@@ -18,115 +21,170 @@ const backupOnly = ["until", "later-transfers", "without"];
 /** Every source is compared with every other. */
 const sourcesMax = 32;
 
+const options = {
+  from: texts({
+    help: "A folder of 'pacioli backup', or a stopped replica's file; repeat it for each source",
+    valueName: "PATH",
+    required: true,
+  }),
+  "backup-id": backupIdOption,
+  replica: integer({
+    help: "Create only this replica's file; restore the others from the same source to the same op",
+    min: 0,
+    max: replicasMax - 1,
+    defaultText: "all",
+  }),
+  "replica-count": integer({
+    help: "Resize to this many replicas, and retire the old data files",
+    min: 1,
+    max: replicasMax,
+    defaultText: "as before",
+  }),
+  "accept-loss": flag(
+    "Resize even if the sources may lack acknowledged ops, as a backup alone may",
+  ),
+  until: text({
+    help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
+    valueName: "TIME|OP",
+    defaultText: "the latest",
+  }),
+  zone: zoneOption,
+  "later-transfers": text({
+    help: "From a backup: write the transfers after --until to this .csv, .jsonl or .parquet file, or 'none'",
+    valueName: "FILE",
+    defaultText: "FILE.later-transfers.csv",
+  }),
+  without: text({
+    help: "From a backup: leave out the transfers and entries that this file names, and keep all later ones",
+    valueName: "IDS_FILE",
+  }),
+  book: text({
+    help: "With --without: the book of the keys for which the file names none",
+    valueName: "NAME",
+    defaultText: "the one that has the key",
+  }),
+  accept: text({
+    help: "With --without: accept the list of other changes that has this code, or 'all'",
+    valueName: "CODE",
+  }),
+  "dry-run": flag("Check everything that the restore would read, and create no FILE"),
+  damaged: flag("Last resort: restore what remains of a damaged data file"),
+};
+
 export const restoreCommand = defineCommand({
   name: "restore",
-  summary: "Restore or resize a whole cluster, from a backup or data files",
+  summary: "Restore a whole cluster, from a backup or data files",
   description:
     "Creates the data files of a cluster: name one FILE for each replica, in order. Of several " +
     "sources, it takes the one that reaches furthest. Stop all replicas, and start them on the " +
     "new files. To replace one lost file in a running cluster, use `pacioli recover`.",
-  options: {
-    from: texts({
-      help: "A folder of 'pacioli backup', or a stopped replica's file; repeat it for each source",
-      valueName: "PATH",
-      required: true,
-    }),
-    "backup-id": backupIdOption,
-    replica: integer({
-      help: "Create only this replica's file; restore the others from the same source to the same op",
-      min: 0,
-      max: replicasMax - 1,
-      defaultText: "all",
-    }),
-    "replica-count": integer({
-      help: "Resize to this many replicas, and retire the old data files",
-      min: 1,
-      max: replicasMax,
-      defaultText: "as before",
-    }),
-    "accept-loss": flag(
-      "Resize even if the sources may lack acknowledged ops, as a backup alone may",
-    ),
-    until: text({
-      help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
-      valueName: "TIME|OP",
-      defaultText: "the latest",
-    }),
-    zone: zoneOption,
-    "later-transfers": text({
-      help: "From a backup: write the transfers after --until to this .csv, .jsonl or .parquet file, or 'none'",
-      valueName: "FILE",
-      defaultText: "FILE.later-transfers.csv",
-    }),
-    without: text({
-      help: "From a backup: leave out the transfers and entries that this file names, and keep all later ones",
-      valueName: "IDS_FILE",
-    }),
-    book: text({
-      help: "With --without: the book of the keys for which the file names none",
-      valueName: "NAME",
-      defaultText: "the one that has the key",
-    }),
-    accept: text({
-      help: "With --without: accept the list of other changes that has this code, or 'all'",
-      valueName: "CODE",
-    }),
-    "dry-run": flag("Check everything that the restore would read, and create no FILE"),
-    damaged: flag("Last resort: restore what remains of a damaged data file"),
-  },
+  options,
   positionals: ["FILE..."],
   examples: [
     "pacioli restore --from=/backup/ledger --until=2026-12-01T14:30Z 0.pacioli 1.pacioli 2.pacioli",
     "pacioli restore --from=/backup/ledger --from=old/1.pacioli 0.pacioli 1.pacioli 2.pacioli",
-    "pacioli restore --from=/backup/ledger --without=ids.txt 0.pacioli 1.pacioli 2.pacioli",
-    "pacioli restore --from=ledger.pacioli --replica-count=3 0.pacioli 1.pacioli 2.pacioli",
   ],
-  async run(values, files, terminal, { given }) {
-    const paths = files.map((file) => userPath(file));
-    const from = values.from.map((source) => userPath(source));
-    const until = timeOrOpOf(values, terminal);
-    const { replica, damaged, "dry-run": dryRun, "backup-id": backupId } = values;
-    const { "replica-count": replicaCount, "accept-loss": acceptsLoss } = values;
-    if (acceptsLoss && replicaCount === undefined) {
-      throw new CommandError(
-        "--accept-loss is for a resize; give --replica-count, or leave it out.",
-      );
-    }
-    const laterName = values["later-transfers"] ?? `${paths[0]}.later-transfers.csv`;
-    const later = laterName === "none" ? null : userPath(laterName);
-    if (replica !== undefined && paths.length > 1) {
-      throw new CommandError(
-        "--replica is for a single FILE; leave it out to create the files of all replicas.",
-      );
-    }
-    const outputs = later === null ? paths : [...paths, later];
-    if (new Set(outputs.map((path) => resolve(path))).size < outputs.length) {
-      throw new CommandError("two of the new files have the same name; give each its own.");
-    }
-    // A dry run comes before the old files are moved away.
-    if (!dryRun) for (const path of paths) checkNewFile(path);
-    await checkSources(from, given);
-    const without = await withoutOf(values, terminal);
-    const { restore } = await import("../backup/restore-sources.ts");
-    await restore(
-      {
-        from,
-        backupId,
-        paths,
-        replica,
-        replicaCount,
-        acceptsLoss,
-        until,
-        later,
-        without,
-        damaged,
-        dryRun,
-      },
-      terminal,
-    );
-    return 0;
-  },
+  run,
 });
+
+/** `undo` and `resize` take only some of the options, and leave the others at these. */
+const defaults = initialValues(options);
+
+export const undoCommand = defineCommand({
+  name: "undo",
+  summary: "Rebuild a cluster from its backup, without some transfers or entries",
+  description:
+    "Creates new data files, one FILE for each replica, in which the mistakes never happened and " +
+    "everything later is kept. If that changes anything else, it lists the changes and stops. " +
+    "Stop all replicas, and start them on the new files. To take back an entry on the record " +
+    "and without downtime, use 'pacioli books reverse'.",
+  options: {
+    from: { ...options.from, help: "A folder of 'pacioli backup'; may be repeated" },
+    without: { ...options.without, required: true },
+    book: options.book,
+    accept: options.accept,
+    "backup-id": options["backup-id"],
+    replica: options.replica,
+    until: options.until,
+    zone: options.zone,
+    "later-transfers": options["later-transfers"],
+    "dry-run": options["dry-run"],
+  },
+  positionals: ["FILE..."],
+  examples: ["pacioli undo --from=/backup/ledger --without=ids.txt 0.pacioli 1.pacioli 2.pacioli"],
+  run: (values, ...rest) => run({ ...defaults, ...values }, ...rest),
+});
+
+export const resizeCommand = defineCommand({
+  name: "resize",
+  summary: "Change the number of replicas of a stopped cluster",
+  description:
+    "Creates new data files, one FILE for each replica in order, and retires the old ones. Stop " +
+    "all replicas first, and name each old file with --from.",
+  options: {
+    from: options.from,
+    "replica-count": { ...options["replica-count"], required: true, defaultText: "" },
+    "accept-loss": options["accept-loss"],
+    "backup-id": options["backup-id"],
+    replica: options.replica,
+    "dry-run": options["dry-run"],
+    damaged: options.damaged,
+  },
+  positionals: ["FILE..."],
+  examples: [
+    "pacioli resize --from=ledger.pacioli --replica-count=3 0.pacioli 1.pacioli 2.pacioli",
+  ],
+  run: (values, ...rest) => run({ ...defaults, ...values }, ...rest),
+});
+
+async function run(
+  values: OptionValues<typeof options>,
+  files: readonly string[],
+  terminal: Terminal,
+  { given }: { readonly given: ReadonlySet<string> },
+): Promise<number> {
+  const paths = files.map((file) => userPath(file));
+  const from = values.from.map((source) => userPath(source));
+  const until = timeOrOpOf(values, terminal);
+  const { replica, damaged, "dry-run": dryRun, "backup-id": backupId } = values;
+  const { "replica-count": replicaCount, "accept-loss": acceptsLoss } = values;
+  if (acceptsLoss && replicaCount === undefined) {
+    throw new CommandError("--accept-loss is for a resize; give --replica-count, or leave it out.");
+  }
+  const laterName = values["later-transfers"] ?? `${paths[0]}.later-transfers.csv`;
+  const later = laterName === "none" ? null : userPath(laterName);
+  if (replica !== undefined && paths.length > 1) {
+    throw new CommandError(
+      "--replica is for a single FILE; leave it out to create the files of all replicas.",
+    );
+  }
+  const outputs = later === null ? paths : [...paths, later];
+  if (new Set(outputs.map((path) => resolve(path))).size < outputs.length) {
+    throw new CommandError("two of the new files have the same name; give each its own.");
+  }
+  // A dry run comes before the old files are moved away.
+  if (!dryRun) for (const path of paths) checkNewFile(path);
+  await checkSources(from, given);
+  const without = await withoutOf(values, terminal);
+  const { restore } = await import("../backup/restore-sources.ts");
+  await restore(
+    {
+      from,
+      backupId,
+      paths,
+      replica,
+      replicaCount,
+      acceptsLoss,
+      until,
+      later,
+      without,
+      damaged,
+      dryRun,
+    },
+    terminal,
+  );
+  return 0;
+}
 
 async function withoutOf(
   { without: file, accept, book }: Record<"without" | "accept" | "book", string | undefined>,
