@@ -79,7 +79,6 @@ function hasRoom({ parts, roomBytes }: WindDownOptions, op: number): boolean {
   const gridBytes = storage.grid.freeSet.high * blockSize;
   const mergeBytes = Math.min(gridBytes, Math.max(0, op - replica.commitMin) * mergeBytesPerOp);
   // A checkpoint may relocate as many pages as have changed, and their blocks have directories.
-  const pageBytes =
-    3 * (storage.accounts.changedPages + storage.pendingStatus.changedPages) * pageSize;
+  const pageBytes = 3 * storage.changedPages * pageSize;
   return roomBytes(gridBytes) >= mergeBytes + pageBytes + spareBytes;
 }

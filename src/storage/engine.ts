@@ -255,6 +255,11 @@ export class StorageEngine {
     this.configure(this.settings);
   }
 
+  /** The pages of all tables that the next checkpoint must write. */
+  get changedPages(): number {
+    return this.early.changedPages;
+  }
+
   createQueryStore(): QueryReader {
     return this.queries.createReader();
   }

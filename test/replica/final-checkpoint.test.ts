@@ -75,6 +75,11 @@ class Served {
     return reply.body;
   }
 
+  send(operation: number, items: Item[]): void {
+    const head = { rows: rowsMax, chartVersion: 1, today: dayAt(this.time.now), book: "main" };
+    this.ask(this.client.request(operation, encodeBookRequest({ ...head, poster: "", items })));
+  }
+
   request(accounts: number): Uint8Array {
     const events = Array.from({ length: accounts }, () => makeAccount(++this.lastId));
     const body = encodeRequest(Operation.createAccounts, [encodeArray(accountCodec, events)]);
@@ -147,14 +152,10 @@ test("entries count by their work, so a far shorter log of them gets a checkpoin
 
 test("pulses cover the newest entries, and wait for a backup at a checkpoint on their way", () => {
   const served = new Served();
-  const { harness, client, time } = served;
-  const send = (operation: number, items: Item[]) => {
-    const head = { rows: rowsMax, chartVersion: 1, today: dayAt(time.now), book: "main" };
-    served.ask(client.request(operation, encodeBookRequest({ ...head, poster: "", items })));
-  };
-  send(BookOperation.change, [chartItem()]);
+  const { harness } = served;
+  served.send(BookOperation.change, [chartItem()]);
   while (harness.replica.op < interval - 2) served.ask(served.request(1));
-  send(
+  served.send(
     BookOperation.post,
     times(5, (key) => entryItem(`${key}`, [one])),
   );
@@ -191,9 +192,12 @@ test("the disk needs room for merges and for changed pages, besides the spare", 
   served.harness.stop();
   served.open();
   served.ask(served.request(100));
+  served.send(BookOperation.change, [chartItem()]);
+  served.send(BookOperation.post, [entryItem("first", [one])]);
   const { harness } = served;
-  const { accounts, pendingStatus } = harness.parts.storage;
-  const pageBytes = 3 * (accounts.changedPages + pendingStatus.changedPages) * pageSize;
+  const { accounts, pendingStatus, books } = harness.parts.storage;
+  const tables = [accounts, pendingStatus, books.accounts, books.members];
+  const pageBytes = 3 * tables.reduce((sum, table) => sum + table.changedPages, 0) * pageSize;
   // In a grid this small, merges may rewrite everything.
   const needed = (gridBytes: number) => gridBytes + pageBytes + 64 * 2 ** 20;
   expect(begin(harness, { roomBytes: (gridBytes) => needed(gridBytes) - 1 })).toBe(null);
