@@ -54,3 +54,14 @@ test("pulses that expire holds write no runs", () => {
   }
   expect(rig.harness.store.books.keys.cut).toBe(0);
 });
+
+test("a pulse that works on the totals of groups is not idle", () => {
+  const { rig, pulse, post } = openRig(4);
+  const padding = () => rig.harness.store.engine["group"].padding;
+  post(0, 10);
+  rig.raise(5);
+  pulse();
+  expect(padding()).toBe(0);
+  pulse();
+  expect(padding()).toBeGreaterThan(0);
+});

@@ -93,6 +93,59 @@ test("a guard sees the accounts that earlier entries of its list open", async ()
   ]);
 });
 
+test("a guard that waits for a failed request reads nothing, and holds up no other call", async () => {
+  const real = senderOf((await openShop()).ledger)!;
+  let sent: number[] | null = null;
+  const send: SendRequest = async (request, onQueued) => {
+    if (sent?.push(request.operation) === 1) throw new RequestError("ERR_UNREACHABLE", "none");
+    return real(request, onQueued);
+  };
+  const books = await openBooks(withSender(send, {}));
+  await books.post("first", deposit);
+  sent = [];
+  const failed = books.postMany([
+    { key: "opens", entry: { lines: [line("bank", `${bob}:bonus`, 1)] } },
+    { key: "guarded", entry: { ...deposit, expect: [{ account: bob, max: "9.00 USD" }] } },
+  ]);
+  await expect(failed).rejects.toMatchObject({ code: "ERR_UNREACHABLE", outcome: "none" });
+  expect(sent).toEqual([Operation.postEntries]);
+  expect(await books.post("other", deposit)).toMatchObject({ replayed: false });
+});
+
+test("guards on names below which the list opens nothing share requests", async () => {
+  const real = senderOf((await openShop()).ledger)!;
+  let requests = 0;
+  const send: SendRequest = (request, onQueued) => {
+    if (request.operation === Operation.postEntries) requests += 1;
+    return real(request, onQueued);
+  };
+  const books = await openBooks(withSender(send, {}));
+  const entry = { ...deposit, expect: [{ account: bob, max: "99.00 USD" }] };
+  const results = await books.postMany(deposits(20).map(({ key }) => ({ key, entry })));
+  expect(results.filter(({ status }) => status === "booked")).toHaveLength(20);
+  expect(requests).toBeLessThan(10);
+});
+
+test("callers that post again on their answer keep their order, and still share one request", async () => {
+  const real = senderOf((await openShop()).ledger)!;
+  let requests = 0;
+  const send: SendRequest = (request, onQueued) => {
+    requests += 1;
+    return real(request, onQueued);
+  };
+  const books = await openBooks(withSender(send, {}));
+  await books.post("first", deposit);
+  requests = 0;
+  const keys = deposits(300).map(({ key }) => key);
+  const answered: string[] = [];
+  const postTwice = async (key: string) => {
+    await books.post(`before ${key}`, deposit);
+    answered.push((await books.post(key, deposit)).key);
+  };
+  await Promise.all(keys.map(postTwice));
+  expect([answered, requests]).toEqual([keys, 2]);
+});
+
 test("a list that is too long or has a misshapen element books nothing", async () => {
   const { books } = await openShop();
   expect(await codeOf(books.postMany(deposits(10_001)))).toBe("too_large");

@@ -62,6 +62,20 @@ test("a large cache keeps the newest transfers, within its budget", () => {
   expect(sizes).toEqual([0, 0, 256 * mebibyte, 1024 * mebibyte]);
 });
 
+test("rows in memory that only begin and end like a scan come in the order asked for", () => {
+  const world = new World(load, machine(1, 160 * 2 ** 20));
+  const { engine } = world;
+  while (engine.transfers.count < 2 * rowsPerBlock) world.step();
+  const fetch = (rows: number[]): number[] => {
+    const words = new Uint32Array(rows.length * rowWords);
+    expect(engine.fetch(engine.transfers, rows, rows.length, words, null)).toBe(true);
+    return [...words];
+  };
+  const rows = Array.from({ length: 300 }, (_, index) => rowsPerBlock - 100 + index);
+  rows[50] = 7;
+  expect(fetch(rows)).toEqual(rows.flatMap((row) => fetch([row])));
+});
+
 describe("what is read", () => {
   test("is the part of a row, once the checksums of its block are known", () => {
     const world = opened(1);
