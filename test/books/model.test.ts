@@ -1,6 +1,12 @@
 /** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
 import { expect, test } from "vitest";
-import { type Books, type List, openBooks } from "../../src/books/index.ts";
+import {
+  type Books,
+  type List,
+  openBooks,
+  type Report,
+  type ReportKind,
+} from "../../src/books/index.ts";
 import { type SendRequest, withSender } from "../../src/client/raw-requests.ts";
 import { idAt, situations } from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
@@ -102,6 +108,29 @@ async function comparePages<T extends object>(
   return items.length > 0;
 }
 
+const dayNumber = (day: string): number => (Date.parse(day) - Date.UTC(1500, 0, 0)) / 86_400_000;
+
+/** Each column must be the model's report of its own period. */
+function compareColumns(
+  report: Report,
+  model: (kind: ReportKind, from: string, through: string) => ReturnType<Reports["report"]>,
+): void {
+  const linesOf = (rows: { account?: string; type: string; amount: string }[]) =>
+    rows.flatMap(({ account, type, amount }) =>
+      /^[0.]+ /.test(amount) ? [] : `${account} ${type} ${amount}`,
+    );
+  for (const [at, { from, through, yearFrom, ...column }] of report.columns!.entries()) {
+    const { rows, totals, netIncome } = model(report.kind, from, through);
+    const own = [...report.rows, ...report.totals].map((row) => ({
+      ...row,
+      amount: row.amounts![at]!,
+    }));
+    expect(linesOf(own)).toEqual(linesOf([...rows, ...totals]));
+    expect(column.netIncome).toBe(netIncome);
+    if (yearFrom) expect(column.currentEarnings).toBe(model("income", yearFrom, through).netIncome);
+  }
+}
+
 async function compareLibrary(rig: Rig, books: Books, round: number): Promise<boolean> {
   const { random, workload, model } = rig;
   const book = workload.use("main");
@@ -119,12 +148,13 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   });
   for (const name of model.level < 5 ? [] : ["bank", workload.branch()])
     expect(await books.balance(name, code), name).toEqual(present.balance(name));
-  const reports = new Reports(book, {
+  const view = {
     currency,
     moment: moment ?? model.moment,
     from: from ?? 0,
     through: through ?? lastDay,
-  });
+  };
+  const reports = new Reports(book, view);
   const at = {
     through: through ? dayText(through) : undefined,
     knownAt: moment || !through ? momentText(moment ?? model.moment) : undefined,
@@ -135,6 +165,15 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     expect(await books.report(kind, code, { ...period, under, depth })).toMatchObject(
       reports.report(kind, under, depth),
     );
+    if (random.chance(0.3)) {
+      const without = workload.tags();
+      const options = { ...at, under, depth, excludeTags: without, previousYear: true };
+      const report = await books.report(kind, code, { ...options, columns: "quarter" });
+      compareColumns(report, (ofKind, first, last) => {
+        const days = { from: dayNumber(first), through: dayNumber(last) };
+        return new Reports(book, { ...view, ...days, without }).report(ofKind, under, depth);
+      });
+    }
     const name = workload.branch();
     expect(await books.balance(name, code, at), name).toEqual(reports.balance(name));
     if (book.rule(name)) {
@@ -161,11 +200,18 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
       books.entries({ ...period, account, tags, state, order }),
       ordered(reports.entries(account, tags, state !== undefined)),
     );
-  const name = account && book.rule(account) ? account : "bank";
+  if (round % 15 === 3)
+    return comparePages(
+      rig,
+      books.generalLedger({ ...period, account, currency: code }),
+      reports.generalLedger(account),
+    );
+  const name = account ?? "bank";
+  const exact = maybe(Boolean(book.rule(name)) && random.chance(0.5));
   return comparePages(
     rig,
-    books.statement(name, code, { ...period, order }),
-    ordered(reports.statement(name)),
+    books.statement(name, code, { ...period, order, exact, counterAccounts: true }),
+    ordered(reports.statement(name, exact)),
   );
 }
 

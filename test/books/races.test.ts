@@ -45,6 +45,14 @@ const calls: Record<string, Call> = {
   "a past balance": (books) => books.balance(ada, "USD", { through: day }),
   "a statement from a day": (books) => all(books.statement(ada, "USD", { from: day })),
   "a statement, newest first": (books) => all(books.statement(ada, "USD", { order: "newest" })),
+  "a statement of a group": (books) => books.statement("wallets", "USD").page(),
+  "a balance sheet with columns": (books) =>
+    books.report("balance-sheet", "USD", {
+      from: day,
+      through: "2100-01-01",
+      previousYear: true,
+      titles: false,
+    }),
   "a report": (books) => books.report("trial-balance", "USD"),
   "a list of entries": (books) => all(books.entries({ account: ada })),
   "an entry with a refund of zero": (books) => books.entry("fee"),

@@ -79,7 +79,7 @@ async function importedLater(entries: Record<string, NewEntry>) {
   const ledger = await openLedger(":memory:", { now: () => startMs });
   onTestFinished(() => ledger.close());
   const old = await openBooks(ledger);
-  await old.define({ ...chart, revision: 7 });
+  await old.define({ ...chart, revision: 7, fiscalYearStart: "04-01" });
   await old.post("top-up", { lines: [line("bank", ada, 100)] });
   for (const [key, entry] of Object.entries(entries)) await old.post(key, entry);
   const checked = await checkFiles(await filesOf(ledger));
@@ -100,7 +100,7 @@ test("open holds keep their deadlines, and their retries still match", async () 
   expect(lateMs).toBeGreaterThanOrEqual(0);
   expect(lateMs).toBeLessThan(hourMs);
   expect(await books.entry("overdue")).toMatchObject({ state: "expired" });
-  expect(await books.chart()).toMatchObject({ revision: 7 });
+  expect(await books.chart()).toMatchObject({ revision: 7, fiscalYearStart: "04-01" });
   expect(await books.post("open", hold(24))).toMatchObject({ replayed: true, state: "held" });
   expect(await books.post("overdue", hold(3))).toMatchObject({ replayed: true });
   expect(await codeOf(books.post("open", { ...hold(24), lines: [line(ada, bob, 21)] }))).toBe(

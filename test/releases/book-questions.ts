@@ -5,7 +5,10 @@
  * Never change an entry or a question: the stored answers depend on them. They leave out what was wrong in 0.2.0 (`held`
  * and `available` with `through`, reversals of zero) and what may change its form (a report's `knownAt`, new cursors).
  */
-import type { Books, Chart, List, NewEntry } from "../../src/books/index.ts";
+import type { Books, Chart, List, NewEntry, Row } from "../../src/books/index.ts";
+
+/** A row or total without the fields that came later. */
+export const asReleased = ({ amount: _amount, title: _title, ...row }: Partial<Row>) => row;
 
 export const chart: Chart = {
   zone: "Europe/Berlin",
@@ -133,7 +136,11 @@ export async function askFigures(books: Books, knownAt?: string): Promise<Answer
           ...at,
           ...period,
         });
-        of[`${kind} ${currency}`] = { rows, totals, netIncome };
+        of[`${kind} ${currency}`] = {
+          rows: rows.map(asReleased),
+          totals: totals.map(asReleased),
+          netIncome,
+        };
       }
     }
     of["statement"] = await first(books.statement("wallets:w1", "USD", at));

@@ -2,6 +2,7 @@
  * The library, gateway and feed of 29dae8f3 (0.2.0) against a server at level 5. Each feature of that level has a book of
  * its own. An old program must show what today's library shows, or fail with `ERR_INVALID_REPLY`.
  */
+
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
@@ -11,6 +12,7 @@ import { Child } from "../feeds/services.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { untilLevel } from "../process/levels.ts";
 import { cleanUp, mainScript, startFresh } from "../process/server.ts";
+import { asReleased } from "./book-questions.ts";
 import { releasedLibrary } from "./modules.ts";
 import { releasedMain } from "./released.ts";
 
@@ -55,7 +57,7 @@ const figures: Record<string, (books: Books) => Promise<unknown>> = {
   "accounts/wallets:bob/balance?currency=USD": (books) => books.balance(bob, "USD"),
   "reports/trial-balance?currency=USD": async (books) => {
     const { rows, totals } = await books.report("trial-balance", "USD");
-    return { rows, totals };
+    return { rows: rows.map(asReleased), totals: totals.map(asReleased) };
   },
   "entries/top-up": (books) => books.entry("top-up"),
 };
@@ -120,6 +122,15 @@ test("they read and write entries without the new features", async () => {
   const records = await all(books.records());
   expect(await all(old.records())).toEqual(records);
   expect(await runFeed(oldMain, "--book=plain")).toMatchObject({ code: 0, records });
+});
+
+test("they read and post beside a fiscal year", async () => {
+  const { old, books } = await openBoth("fiscal");
+  await books.define({ fiscalYearStart: "04-01" });
+  await old.define(chart);
+  await old.post("new", { lines: [line(ada, bob, 1)] });
+  expect(await failuresOfReaders("fiscal", old, books)).toEqual([]);
+  expect(await books.chart()).toEqual({ ...(await old.chart()), fiscalYearStart: "04-01" });
 });
 
 const part = (action: NewEntry["action"]) => ({

@@ -191,7 +191,7 @@ async function mistakenChanges() {
   await old.update(ada, { min: "-900000" });
   await old.update(ada, { title: "Household" });
   await old.define({ accounts: { "wallets:*": { type: "liability", min: "-800000" } } });
-  await old.define({ currencies: { EUR: 2 }, revision: 3 });
+  await old.define({ currencies: { EUR: 2 }, revision: 3, fiscalYearStart: "04-01" });
   await old.lock({ through: "2024-01-15", reopen: true });
   await old.lock({ through: "2024-02-29" });
   const restored = await goBack(ledger, recorded);
@@ -212,6 +212,7 @@ test("resubmit replays only what each chart, lock and settings changed", async (
   expect(await books.chart()).toMatchObject({
     currencies: { EUR: 2 },
     revision: 3,
+    fiscalYearStart: "04-01",
     lockedThrough: "2024-03-31",
   });
   const records = await all(books.records());

@@ -103,12 +103,14 @@ export function cursorText(question: Question, book: string, history: string, at
   return `${placeText(at)}.${questionCheck(question, book, at)}${checkOf(history)}`;
 }
 
+/** A cursor's moment may have been rounded up to a microsecond. */
+export const isLater = (ofCursor: bigint, moment: bigint): boolean => ofCursor >= moment + 1000n;
+
 export function checkCursor(question: Question, book: string, history: string): void {
   const { after, knownAt } = question;
   if (after === undefined) return;
-  // The cursor's moment may have been rounded up to a microsecond.
-  const isLater = knownAt !== 0n && after.knownAt >= knownAt + 1000n;
-  if (isLater || !after.checks.startsWith(questionCheck(question, book, after))) {
+  const isOtherMoment = knownAt !== 0n && isLater(after.knownAt, knownAt);
+  if (isOtherMoment || !after.checks.startsWith(questionCheck(question, book, after))) {
     throw new Refused(
       "malformed",
       "after belongs to another report; repeat the other arguments of the first page",

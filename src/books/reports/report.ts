@@ -15,7 +15,14 @@ import type { KnownChart } from "../known-chart.ts";
 import { checkBranch } from "../totals.ts";
 import type { Report, ReportRest, ReportStream, Row } from "../types.ts";
 import { type Layout, lastDayOf, layoutOf } from "./layout.ts";
-import { checkCursor, cursorText, type Question, reportLimits, reportTypes } from "./question.ts";
+import {
+  checkCursor,
+  cursorText,
+  isLater,
+  type Question,
+  reportLimits,
+  reportTypes,
+} from "./question.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Tally } from "./tally.ts";
 import { addTitles, readTitles, type Titles } from "./titles.ts";
@@ -52,6 +59,7 @@ export async function streamReport(
   const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt, signal);
   let pass = await firstPass(snapshot, assumed, question);
   const { moment, chart } = await snapshot.fixed;
+  if (after !== undefined && isLater(after.knownAt, moment)) throw listChanged();
   if (chart.version !== assumed.version) pass = await firstPass(snapshot, chart, question);
   const { tally, otherCurrencies, titles } = pass;
   if (tally.window.end !== undefined) history ||= await channel.historyName();

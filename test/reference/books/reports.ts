@@ -28,6 +28,7 @@ const reportTypes = {
 interface Side {
   readonly of: Booked;
   readonly name: string;
+  readonly other: string;
   readonly type: Rule["type"];
   readonly debit: bigint;
   readonly credit: bigint;
@@ -40,6 +41,8 @@ export interface View {
   readonly through: number;
   /** Balances also tell what holds may still add. */
   readonly incoming?: boolean;
+  /** Entries with any of these tags post nothing. */
+  readonly without?: Record<string, string> | undefined;
 }
 
 const signOf = (type: Rule["type"]): bigint => (type === "asset" || type === "expense" ? 1n : -1n);
@@ -81,19 +84,23 @@ export class Reports {
   ) {
     this.known = knownAt(view.moment, book.entries.values()).sort((a, b) => a.day - b.day);
     for (const of of this.known) {
-      const side = (key: AccountKey, debit: bigint, credit: bigint) => ({
+      const side = (key: AccountKey, other: AccountKey, debit: bigint, credit: bigint) => ({
         of,
         name: nameOf(key),
+        other: nameOf(other),
         type: book.rule(nameOf(key))!.type,
         debit,
         credit,
       });
       for (const { debit, credit, amount } of of.lines) {
         if (currencyOf(debit) === view.currency)
-          this.sides.push(side(debit, amount, 0n), side(credit, 0n, amount));
+          this.sides.push(side(debit, credit, amount, 0n), side(credit, debit, 0n, amount));
       }
     }
-    this.posted = this.sides.filter(({ of }) => postedBy(of).length > 0 && of.day <= view.through);
+    const without = Object.entries(view.without ?? {}).map((pair) => pair.join("\0"));
+    this.posted = this.sides
+      .filter(({ of }) => postedBy(of).length > 0 && of.day <= view.through)
+      .filter(({ of }) => !of.entry.tags.some((tag) => without.includes(tag)));
   }
 
   private money(units: bigint, currency = this.view.currency): string {
@@ -128,14 +135,18 @@ export class Reports {
     return amount;
   }
 
+  private signOfName(name: string, sides: readonly Side[]): bigint {
+    return signOf(
+      this.book.rule(name)?.type ??
+        (sides.every(({ type }) => signOf(type) < 0n) ? "liability" : "asset"),
+    );
+  }
+
   balance(name: string, exact = false) {
     const { moment, through, incoming } = this.view;
     const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
     const sides = this.sides.filter(counts);
-    const sign = signOf(
-      this.book.rule(name)?.type ??
-        (sides.every(({ type }) => signOf(type) < 0n) ? "liability" : "asset"),
-    );
+    const sign = this.signOfName(name, sides);
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
     const happened = ({ time }: Booked) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
@@ -169,16 +180,42 @@ export class Reports {
     };
   }
 
-  statement(name: string) {
+  generalLedger(under = "") {
+    return groups(
+      this.posted.filter(({ name, of }) => isUnder(name, under) && of.day >= this.view.from),
+      ({ of }) => of,
+    ).map((sides) => ({
+      key: sides[0]!.of.entry.key,
+      postings: sides.map(({ name, other, type, debit, credit }) => ({
+        account: name,
+        counterAccount: other,
+        type,
+        amount: this.money(debit + credit),
+        ...(debit !== credit && { side: debit > credit ? "debit" : "credit" }),
+      })),
+    }));
+  }
+
+  statement(name: string, exact = this.sides.some((side) => side.name === name)) {
+    const counts = (other: string) => (exact ? other === name : isUnder(other, name));
+    const sign = this.signOfName(
+      name,
+      this.sides.filter((side) => counts(side.name)),
+    );
     let balance = 0n;
     return groups(
-      this.posted.filter((side) => side.name === name),
+      this.posted.filter((side) => counts(side.name)),
       ({ of }) => of,
     ).flatMap((sides) => {
-      const { of, type } = sides[0]!;
-      const change = signOf(type) * net(sides);
+      const { of } = sides[0]!;
+      const change = sign * net(sides);
       balance += change;
-      const row = { key: of.entry.key, date: dayText(of.day), memo: of.entry.memo || undefined };
+      const row = {
+        key: of.entry.key,
+        date: dayText(of.day),
+        memo: of.entry.memo || undefined,
+        counterAccounts: [...new Set(sides.flatMap(({ other }) => (counts(other) ? [] : other)))],
+      };
       return of.day < this.view.from
         ? []
         : { ...row, change: this.money(change), balance: this.money(balance) };
@@ -196,6 +233,7 @@ export class Reports {
       debits: this.money(sum(within(sides).map(({ debit }) => debit))),
       credits: this.money(sum(within(sides).map(({ credit }) => credit))),
       closing: this.money(signOf(type) * net(sides)),
+      amount: this.money(signOf(type) * net(kind === "income" ? within(sides) : sides)),
     });
     const result = reportTypes.income.flatMap(ofType);
     return {
