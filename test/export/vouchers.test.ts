@@ -228,7 +228,7 @@ test.each(["7", ""])(
         sale("2024-03-05", number, 5, "Sale", "till"),
         "the accounts 'bank / sales' instead of 'till / sales'",
       ],
-      [sale("2024-03-05", number, 6, "Corrected"), `reverse ${key}`],
+      [sale("2024-03-05", number, 6, "Corrected"), `reverse ${key} --date=2024-03-05`],
     ] as const) {
       expect(await load(books, others + rows)).toMatchObject({
         booked: 0,
@@ -257,7 +257,13 @@ test("a number finds its voucher in another month, but may begin again next year
   });
   const moved = header + sale("2023-04-01", "7", 5);
   expect(await load(books, moved)).toMatchObject({ problems: [{ code: "changed" }] });
-  expect(await load(books, header + sale("2023-03-31", "8", 5))).toMatchObject({ booked: 2 });
+  expect(await load(books, header + sale("2023-03-31", "7.0", 5))).toMatchObject({ existing: 2 });
+  expect(await load(books, header + sale("2023-03-31", "A-7", 5))).toMatchObject({
+    problems: [saying("'7' instead of 'A-7'")],
+  });
+  expect(await load(books, header + sale("2023-03-31", "8", 5, "Next"))).toMatchObject({
+    booked: 2,
+  });
   expect(await load(books, header + sale("2024-03-20", "7", 6))).toMatchObject({ booked: 2 });
   expect(await load(books, moved, { bookSimilar: true })).toMatchObject({ booked: 2 });
 });

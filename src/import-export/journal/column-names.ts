@@ -37,8 +37,8 @@ const names = {
   /** Of the entry, in an export of ours. */
   key: list(),
   memo: list(
-    "Narration, Description, Memo/Description, Memo, Remarks, Details, Label, Text",
-    "EcritureLib, Libellé, Buchungstext, Concepto",
+    "Narration, Description, Memo/Description, Memo",
+    "EcritureLib, Libellé, Buchungstext, Concepto, Details, Label, Text, Remarks",
   ),
   "line-memo": list("Line Memo, Line Description, Posting Comment"),
   comment: list("Comment, Notes, Note, Tags"),

@@ -214,7 +214,7 @@ export class EarlierImports {
     else if (entry.state !== "reversed" && !this.bookSimilar)
       this.refuse(
         voucher,
-        `the book has it as ${entry.key} with ${what}; ${correctionAdvice(entry.key)}`,
+        `the book has it as ${entry.key} with ${what}; ${correctionAdvice(entry)}`,
       );
   }
 
@@ -287,7 +287,7 @@ export class EarlierImports {
       this.match(fields, (voucher, written, old) => {
         if (!isSimilar(written, old)) return false;
         const onlyText = sameMoney.every((field) => old[field] === written[field]);
-        const message = `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old.key)}`;
+        const message = `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
         this.refuse(
           voucher,
           message,
@@ -309,6 +309,8 @@ export class EarlierImports {
     const isRepeat = this.existing > 0;
     const mayBeSame = ({ label }: Facts, old: Facts): boolean =>
       label === old.label || label === "" || old.label === "";
+    // All vouchers may have been renumbered.
+    refuseIf([...sameMoney, "memo"], () => true);
     refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
     const tests: Fields[] = [["date", "accounts", "figures"]];
     if (isRepeat || !this.file.isPaired) tests.push(...afterOneChange);
@@ -317,5 +319,6 @@ export class EarlierImports {
   }
 }
 
-const correctionAdvice = (key: string): string =>
-  `restore it, or to book the correction run 'pacioli books reverse ${key}' first. If they are two vouchers, add --book-similar.`;
+/** A key that a shell would interpret is left out of the command. */
+const correctionAdvice = ({ key, date }: { key: string; date: Day }): string =>
+  `restore it, or to book the correction run 'pacioli books reverse ${/^\w[\w:.-]*$/.test(key) ? key : "KEY"} --date=${date}' first. If they are two vouchers, add --book-similar.`;

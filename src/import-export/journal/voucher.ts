@@ -181,10 +181,15 @@ export class EntryMaker {
   }
 }
 
+/** A spreadsheet may save `01001` as `1001`, `1,001` or `1001.0`. */
+function bareNumber(text: string): string {
+  const digits = /^(\d+|\d{1,3}(?:[,. ]\d{3})+)(?:[.,]00?)?$/.exec(text)?.[1];
+  return digits?.replace(/\D/g, "").replace(/^0+(?=\d)/, "") ?? text;
+}
+
 /** What tells a voucher from others with the same date and amounts: its number, or else its reference and party. */
 export function labelOf({ journal = "", voucher, reference = "", party = "" }: Tags): string {
-  // A spreadsheet drops leading zeros.
-  if (voucher !== undefined) return `${journal}\t${voucher.replace(/^0+(?=\d+$)/, "")}`;
+  if (voucher !== undefined) return `${journal}\t${bareNumber(voucher)}`;
   return reference === "" && party === "" ? "" : `\t\t${reference}\t${party}`;
 }
 
