@@ -1,4 +1,5 @@
 /** `pacioli books import`: runs the import of a journal, and prints what it understood, left out and booked. */
+import { setFlagsFromString } from "node:v8";
 import type { Books } from "../../books/index.ts";
 import { refuseExisting, writeOutput } from "../../import-export/export/output-file.ts";
 import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
@@ -161,6 +162,8 @@ export async function importBooks(
       `the ledger has no book '${values.book}'; check --book, or create it with 'pacioli books define'. --write-chart=chart.json proposes its chart.`,
     );
   }
+  // The vouchers stay in memory, and V8 would let garbage grow to three times their size before it collects any.
+  setFlagsFromString("--heap-growing-percent=40");
   const progress = new Progress(terminal);
   const run = chartPath === undefined ? importJournal : surveyJournal;
   const result: ImportResult & { chart?: ProposedChart } = await run(
