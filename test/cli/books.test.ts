@@ -128,7 +128,7 @@ test("imports once after a dry run, and exports without overwriting", async () =
   const file = saved("rows.csv", "date;debit;credit;amount\n5.1.2024;rent;bank;9,50 USD\n");
   expect(await command("import", file, book, "--dry-run")).toEqual({
     code: 1,
-    out: "",
+    out: expect.stringMatching(/\nrent +\(not in the chart\)\n/),
     error: expect.stringMatching(
       /line 2: the chart has no account rent; .* 'pacioli books define'\.\n.*booked nothing/,
     ),
