@@ -52,6 +52,17 @@ test("a report that has waited too long is refused, and takes no place later", a
   await expect(next).resolves.toBeTypeOf("function");
 });
 
+test("a waiting report gives its room back when its caller hangs up", async () => {
+  const { admission, enter } = openAdmission();
+  await Promise.all(Array.from({ length: limits.reports }, () => enter().placeForReport()));
+  const visit = enter();
+  const waiting = visit.during(() => visit.placeForReport());
+  visit.end();
+  vi.advanceTimersByTime(timeoutMs);
+  await expect(waiting).rejects.toMatchObject({ status: 408 });
+  expect(admission.workBytes).toBe(limits.reports * limits.callBytes);
+});
+
 test("only a few tokens are checked at once, and a crowd from one address keeps nobody else out", async () => {
   const { enter, queue } = openAdmission();
   const former = enter("former");

@@ -357,7 +357,8 @@ test("bytes after a complete request do not turn its answer into a 4xx", async (
 test("work is bounded, also when its callers hang up, and its room returns", async () => {
   const { api, book, gateway, logged } = await shop();
   const thaw = freeze();
-  const reads = ["entries", "reports/income?currency=USD"].map(
+  // These wait for the cluster. A report that only waits for its place would leave when its caller does.
+  const reads = ["entries", "accounts"].map(
     (path) => `GET ${book}/${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`,
   );
   const { socket, answer } = api.raw(reads.join("").repeat(70));
