@@ -86,7 +86,7 @@ test("the layouts of banks, providers and ledgers all agree with the books", asy
       "Date,Memo,Amount\n2024-03-01,Opening balance,100\n2024-03-04,,1200.50\n2024-03-20,,-30\n,Closing balance,1270.50",
     ],
     [
-      "Created (UTC),Amount,Fee,Net,Currency\n2024-03-04 10:00,1210.50,10,1200.50,usd\n2024-03-20 10:00,-30,0,-30,usd\n2024-03-20 10:00,9,0,9,eur",
+      "Created (UTC),Amount,Fee,Net,Currency\n2024-03-04T23:30:00Z,1210.50,10,1200.50,usd\n2024-03-20 10:00,-30,0,-30,usd\n2024-03-20 10:00,9,0,9,eur",
       "--currency=USD",
       "--closing-balance=1270.50",
     ],
@@ -164,6 +164,19 @@ test("a reference outranks the date, and joins several entries into one payout",
   ).toMatchObject({ found: ["only_in_books b"], rows: { byReference: 3 } });
 });
 
+test("a voucher with several payments matches their sum, or all of them singly", async () => {
+  await books.post("run", {
+    date: "2024-03-10",
+    lines: [line(fees, "bank", 3), line(fees, "bank", 4)],
+  });
+  expect((await reconciled(`${usual}2024-03-11,-7`)).agrees).toBe(true);
+  expect((await reconciled(`${usual}2024-03-11,-4\n2024-03-12,-3`)).agrees).toBe(true);
+  expect((await reconciled(`${usual}2024-03-11,-4`)).found).toEqual([
+    "only_in_statement 4",
+    "only_in_books run",
+  ]);
+});
+
 test("corrected mistakes disappear, but a refund that the bank shows is matched", async () => {
   await pay("undo", "03-31", 30, { reverses: "rent" });
   expect((await reconciled(usual)).found).toEqual(["only_in_statement 3"]);
@@ -227,6 +240,7 @@ test("a file that cannot be read for certain is refused with the cause", async (
     [`${usual},5,,Total Oil`, "line 4"],
     [`${usual}2024-03-21,,x`, "no amount"],
     [`${usual}2024-03-21,5 JPY`, "one currency at a time"],
+    [usual, "another period", "--from=2024-04-01", "--through=2024-04-30"],
     [usual, "is empty", "--from=2024-04-01"],
     [usual, "no currency 'EUR'", "--currency=EUR"],
     [usual, "--closing-balance:", "--closing-balance=much"],

@@ -23,6 +23,8 @@ export interface StatementItem extends Item {
 export interface BookItem extends Item {
   readonly key: string;
   readonly reverses: string | undefined;
+  /** The amounts of its lines on the account, if it has several. */
+  readonly parts?: readonly bigint[] | undefined;
 }
 
 /** Each side is in the order of its days. */

@@ -9,6 +9,7 @@
  */
 import {
   type BookItem,
+  byDay,
   excessOf,
   filtered,
   type Group,
@@ -83,6 +84,25 @@ function netReversals(all: Group, period: Span, days: number): [BookItem[], numb
   return [entries.filter(({ key, units }) => units !== 0n && !netted.has(key)), netted.size];
 }
 
+/** One voucher may pay several suppliers, each of whom has a row. It matches only if all its lines do. */
+function matchLines({ rows, entries }: Group, period: Span, days: number): Group[] {
+  const wholes = new Map<string, Group>();
+  const lines: BookItem[] = [];
+  for (const entry of entries) {
+    if (entry.parts === undefined) continue;
+    wholes.set(entry.key, { rows: [], entries: [entry] });
+    for (const units of entry.parts) lines.push({ ...entry, units });
+  }
+  for (const group of groupsBy({ rows, entries: lines }, (item) => [amountKey(item)])) {
+    for (const pair of pairByDate(group, period, days).pairs)
+      wholes.get(pair.entries[0]!.key)!.rows.push(pair.rows[0]!);
+  }
+  for (const whole of wholes.values()) whole.rows.sort(byDay);
+  return [...wholes.values()].filter(
+    (whole) => whole.rows.length === whole.entries[0]!.parts!.length && excessOf(whole) === 0n,
+  );
+}
+
 /** @param days - How far apart the days of a match by amount may be. */
 export function match(given: Group, period: Span, days: number): Matching {
   const [entries, reversals] = netReversals(given, period, days);
@@ -134,6 +154,7 @@ export function match(given: Group, period: Span, days: number): Matching {
     take(byAmount, paired.pairs);
     take(ambiguous, paired.ambiguous);
   }
+  take(byAmount, matchLines(free(all), period, days));
   const left = filtered(free(all), isInside);
   return { byReference, byAmount, differing, ambiguous, left, reversals };
 }

@@ -64,16 +64,19 @@ export async function findAccount(
   return { books, chart, name, sign: signOf(type), usual, knownAt };
 }
 
-/** Debits less credits. Holds move no money. */
-function netOf({ lines, hold, state }: Entry, name: string, code: string): bigint {
-  if (hold !== undefined || state === "adjusted") return 0n;
-  let net = 0n;
-  for (const { debit, credit, amount } of lines) {
-    if (currencyOf(amount) !== code) continue;
-    if (isUnder(debit, name)) net += unitsOf(amount);
-    if (isUnder(credit, name)) net -= unitsOf(amount);
-  }
-  return net;
+/** Entries may have 1,000 lines each, so their number alone does not bound the memory. */
+const linesMax = 4 * itemsMax;
+
+/** The lines that changed the balance, with debits positive. Holds move no money. */
+function changesOf({ lines, hold, state }: Entry, name: string, code: string): bigint[] {
+  if (hold !== undefined || state === "adjusted") return [];
+  return lines
+    .filter(
+      ({ debit, credit, amount }) =>
+        currencyOf(amount) === code && isUnder(debit, name) !== isUnder(credit, name),
+    )
+    .map(({ debit, amount }) => (isUnder(debit, name) ? unitsOf(amount) : -unitsOf(amount)))
+    .filter((units) => units !== 0n);
 }
 
 /**
@@ -93,9 +96,11 @@ export async function readEntries(
     return found.length === 0 ? none : [...new Set(found)];
   };
   const items: BookItem[] = [];
+  let lineCount = 0;
   const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
   for await (const entry of books.entries(filter)) {
-    const units = sign * netOf(entry, name, code);
+    const changes = changesOf(entry, name, code).map((units) => sign * units);
+    const units = changes.reduce((sum, change) => sum + change, 0n);
     if (units === 0n) continue;
     const { key, reverses, settles = key, tags = {}, lines } = entry;
     const ownLine = lines.find(
@@ -104,10 +109,22 @@ export async function readEntries(
     const memo = shortened(entry.memo ?? ownLine?.memo ?? "");
     const references = known([key, settles, ...Object.values(tags)].map(referenceKey));
     const mentions = known([referenceKey(memo), ...mentionsIn(memo)]);
-    const item = { key, reverses, day: dayNumber(entry.date), units, memo, references, mentions };
-    if (keeps(item) && items.push(item) > itemsMax) {
+    const parts = changes.length > 1 ? changes : undefined;
+    const item = {
+      key,
+      reverses,
+      parts,
+      day: dayNumber(entry.date),
+      units,
+      memo,
+      references,
+      mentions,
+    };
+    if (!keeps(item)) continue;
+    lineCount += changes.length;
+    if (items.push(item) > itemsMax || lineCount > linesMax) {
       throw new UserError(
-        `${name} has more than ${formatCount(itemsMax)} entries from ${filter.from} through ${filter.through}; choose a shorter period, or fewer --days.`,
+        `${name} has more than ${formatCount(itemsMax)} entries or ${formatCount(linesMax)} lines from ${filter.from} through ${filter.through}; choose a shorter period, or fewer --days.`,
       );
     }
   }

@@ -97,7 +97,7 @@ class RowReader {
 
   /** For all rows before the first `read`, since any of them may show how the others are spelled. */
   observe(row: RawRow): void {
-    this.dates.add(shortened(this.text(row, "date")));
+    this.dates.add(this.dateOf(row));
     for (const role of statementKind.figures) {
       const text = this.text(row, role);
       if (text === "") continue;
@@ -111,7 +111,7 @@ class RowReader {
   read(row: RawRow): void {
     const { line } = row;
     const has = (role: Role): boolean => this.text(row, role) !== "";
-    const date = shortened(this.text(row, "date"));
+    const date = this.dateOf(row);
     const isDated = /^(\p{L}{3,9}[.,]? ){0,2}\d/u.test(date) && !labels.total.test(date);
     // A footer has no figures.
     if (!isDated && !statementKind.figures.some(has)) return;
@@ -159,6 +159,11 @@ class RowReader {
       references: references.length === 0 ? none : references.slice(),
       mentions: mentionsIn(memo),
     });
+  }
+
+  /** A provider cuts its days in its own zone, so the day counts as it is written, whatever the time. */
+  private dateOf(row: RawRow): string {
+    return shortened(this.text(row, "date")).replace(/^([-/.\d]{6,10})(?:T|,? )\d\d?:\d\d.*/, "$1");
   }
 
   private unitsOf(row: RawRow): bigint | undefined {

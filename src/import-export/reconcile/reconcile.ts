@@ -75,7 +75,7 @@ export interface Reconciliation {
 /** How long a cheque of an earlier period may have been on its way. */
 const outstandingDays = 180;
 
-function periodOf({ rows }: Statement, options: Period): Span {
+function periodOf({ rows, leftOut }: Statement, options: Period): Span {
   const from = options.from === undefined ? rows[0]?.day : dayNumber(options.from);
   const through = options.through === undefined ? rows.at(-1)?.day : dayNumber(options.through);
   if (from === undefined || through === undefined)
@@ -85,6 +85,11 @@ function periodOf({ rows }: Statement, options: Period): Span {
   if (from > through)
     throw new UserError(
       `the period from ${dateOf(from)} through ${dateOf(through)} is empty; check --from and --through.`,
+    );
+  // A quiet account would agree with the file of another month or currency.
+  if (rows.length === 0 ? leftOut > 0 : through < rows[0]!.day || from > rows.at(-1)!.day)
+    throw new UserError(
+      "all rows are of another period or currency; check the file and the options.",
     );
   return { from, through };
 }
