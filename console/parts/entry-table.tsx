@@ -41,6 +41,12 @@ export const entryColumns: readonly Column<Entry | StatementRow>[] = [
       <>
         <a class="memo" href={link("entry", { key: row.key })}>
           {row.memo?.trim() || row.key}
+          {"tags" in row && row.tags?.["voucher"] && (
+            <small>
+              {" "}
+              · <bdi>{row.tags["voucher"]}</bdi>
+            </small>
+          )}
         </a>
         <small class="narrow">
           {dayText(row.date)}{" "}

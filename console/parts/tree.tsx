@@ -196,7 +196,11 @@ function Section({ sheet, branch, total }: { sheet: Shown; branch: Branch; total
 function tableOf(given: Sheet, branch: Branch) {
   const { report } = branch;
   if (report.rows.length === 0 && !given.withIdle)
-    return <Empty title="Nothing to report">All figures in {report.currency} are zero.</Empty>;
+    return (
+      <Empty title="Nothing to report">
+        No account of this report has an amount in {report.currency}.
+      </Empty>
+    );
   const sheet = { ...pinnedTo(given, report), measures: given.measuresOf(report) };
   return (
     <Scroller>

@@ -371,6 +371,7 @@ test("old books get their charts, whose marks and captions are the ledger's amou
 test("a payment is found by amount or words, within a period and an account", async () => {
   await open("overview?book=old");
   expect(await search("$1,148.25")).toMatch(/amount 1148.25 .*Voucher for 1050/);
+  expect(await search("j-17")).toContain("abroad · J-17");
   expect(await search("EXPENSE 239")).toContain("6975 Title of expense 239");
   await follow("6975");
   await page.getByRole("cell", { name: "1000 Title of asset 0" }).waitFor();

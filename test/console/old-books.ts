@@ -32,6 +32,7 @@ export async function fillOldBooks(books: Books): Promise<void> {
   );
   await books.post("abroad", {
     date: "2016-06-01",
+    tags: { voucher: "J-17" },
     lines: [{ debit: "1000", credit: "4000", amount: "5.00 EUR" }],
   });
 }
