@@ -297,7 +297,7 @@ test("late in a long file, the check still finds every kind of refusal", async (
   const faulty = [
     sale(day, "a", 1, "Sale", "typo"),
     sale(day, "b", 1, "Sale", "typo"),
-    sale(day, "c", 1, "x".repeat(5000)),
+    sale(day, "c", 1, "x".repeat(5000), "till"),
     `${day},d,,till,-4001\n${day},d,,bank,4001\n`,
     sale("2199-01-01", "e", 1, "Sale", "till"),
   ];
