@@ -120,7 +120,12 @@ const reportRoute = route(
     const excludeTags = tagListsOf("excludeTag", excludeTag);
     const options = { ...others, excludeTags, signal: visit.signal };
     const free = await visit.placeForReport();
-    const report = await caller.read(book, (books) => books.streamReport(kind, currency, options));
+    // No row can leave until all accounts are read. Meanwhile the connection is silent, but not idle.
+    const { socket } = reply.request.raw;
+    const restartIdleTimer = (): void => void socket.setTimeout(socket.timeout ?? 0);
+    const report = await caller.readLong(book, restartIdleTimer, (books) =>
+      books.streamReport(kind, currency, options),
+    );
     if (asCsv) return sendCsv(reply, kind, reportSheet(report), partsOf([report]));
     return sendJson(reply, reportJson(report)).finally(free);
   },

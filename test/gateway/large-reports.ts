@@ -63,6 +63,8 @@ export async function readTrialBalances(port: number, book: string, last: string
   ]).finally(() => {
     isReading = false;
   });
-  const [rows] = await Promise.all([reading, post()]);
+  const [rows] = await Promise.all([reading, post()]).catch((cause: unknown) => {
+    throw new Error(`a request failed, and the gateway said: ${gateway.output.stderr}`, { cause });
+  });
   return { rows, postsMs, gateway };
 }

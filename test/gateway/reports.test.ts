@@ -1,11 +1,13 @@
 /** Library, command and HTTP give the same reports, and a large one fits a small heap. */
 import { writeFileSync } from "node:fs";
+import { Socket } from "node:net";
 import { join } from "node:path";
 import { parse } from "csv-parse/sync";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
+import { limits } from "../../src/gateway/limits.ts";
 import { openList } from "../../src/restore/undo/list-forms.ts";
 import { addMembers, fillCompany, rail, secondYear } from "../books/company.ts";
 import { all, line } from "../books/shop.ts";
@@ -158,6 +160,14 @@ test("HTTP pages reports and long statements, and takes a fiscal year", async ()
     undefined,
     "150.00 USD",
   ]);
+});
+
+test("a connection does not count as idle while its report reads the ledger", async () => {
+  const { api } = await startGateway(port);
+  const timers = vi.spyOn(Socket.prototype, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
+  await api.get(`${root}/reports/trial-balance?currency=USD&${year}&columns=month`);
+  expect(timers.mock.calls.filter(([ms]) => ms === limits.idleMs).length).toBeGreaterThan(12);
 });
 
 test("a caller that hangs up stops its report", async () => {
