@@ -49,7 +49,8 @@ function optionsOf({ labels, days, series }: Props, host: HTMLElement): uPlot.Op
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, ...(bars && { points: { show: false } }) },
     scales: {
-      x: { time: false, range: (_, min, max) => [min - 0.5, max + 0.5] },
+      // For a single point, uPlot would propose a range far beyond the data.
+      x: { time: false, range: ({ data: [xs] }) => [xs[0]! - 0.5, xs[xs.length - 1]! + 0.5] },
       y: { range: (_, min, max) => uPlot.rangeNum(Math.min(0, min), Math.max(0, max), 0.1, true) },
     },
     axes: [

@@ -354,6 +354,10 @@ test("old books get their charts, whose marks and captions are the ledger's amou
       `${name} Income ${printed(amounts[at]!)} Expenses ${printed(amounts[24 + at]!)}`,
     );
 
+  // A single month is drawn in the middle.
+  await open("overview?book=old&from=2016-02-01&through=2016-02-29");
+  expect((await barsOf(page, 0))[0]!.x).toBeGreaterThan(bars[10]!.x);
+
   await open("account?book=old&name=1000");
   const days = months.map((month) => day(month, 17));
   const since = (date: string) => Date.parse(date) - Date.parse("2015-04-10");
