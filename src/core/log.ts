@@ -35,6 +35,7 @@ export const logCodes = [
   "disk_stalled",
   "election_stalled",
   "fatal",
+  "feed_event_skipped",
   "feed_ledger_failed",
   "feed_sink_failed",
   "file_deleted",

@@ -21,10 +21,12 @@ export interface EventOptions {
   readonly resume?: string | undefined;
   readonly book?: string | undefined;
   readonly limit?: number | undefined;
+  /** The cursor passes all other events. */
+  readonly wants?: ((event: FeedEvent) => boolean) | undefined;
 }
 
 export function eventSource(link: LedgerLink, options: EventOptions): Source<string, EventBatch> {
-  const { book, limit, resume } = options;
+  const { book, limit, resume, wants } = options;
   let start = options.after;
   if (start !== undefined && start !== "now") checkCursor("--after", start, book);
   return (stored, signal) =>
@@ -40,7 +42,12 @@ export function eventSource(link: LedgerLink, options: EventOptions): Source<str
       });
       // A retry must not move "now".
       if (start === "now") start = cursor;
-      return { events, cursor, firstTimestamp: events[0]?.timestamp, isLast: remaining === 0 };
+      return {
+        events: wants ? events.filter(wants) : events,
+        cursor,
+        firstTimestamp: events[0]?.timestamp,
+        isLast: remaining === 0,
+      };
     });
 }
 

@@ -4,7 +4,7 @@
  * Invariants:
  * - The sink owns the cursor. After any failure the runner opens the sink again and asks. So it needs no special case
  *   for a commit whose answer was lost, or for a sink that went back to an earlier state.
- * - A batch is written only after the one before it has succeeded. Nothing is ever skipped.
+ * - A batch is written only after the one before it has succeeded. The runner skips nothing.
  * - Two batches are in memory at most: one is written while the next is read.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,6 +26,8 @@ export type Source<Cursor, B> = (after: Cursor | undefined, signal: AbortSignal)
 export interface Sink<Cursor, B> {
   /** For the log, so without secrets. */
   readonly name: string;
+  /** After a failure: the events that it has not accepted, if it can tell. */
+  readonly stuckAt?: string | undefined;
   /** @param signal - Ends the session, which must then drop its connections. */
   open(signal: AbortSignal): Promise<Session<Cursor, B>>;
 }
@@ -170,7 +172,9 @@ export class Runner<Cursor, B extends Batch<Cursor>> {
   private report(error: unknown): number {
     const { side, message, pauseMsMin } =
       error instanceof Setback ? error : new Setback(reasonOf(error), "sink");
-    const what = side === "sink" ? `deliver to ${this.job.sink.name}` : "read the ledger";
+    const { name, stuckAt } = this.job.sink;
+    const what =
+      side === "sink" ? `deliver to ${name}${stuckAt ? `: ${stuckAt}` : ""}` : "read the ledger";
     const text = `cannot ${what}: ${message.replace(/\.$/, "")}`;
     const code = side === "sink" ? "feed_sink_failed" : "feed_ledger_failed";
     this.status.failures[side] += 1;

@@ -1,20 +1,47 @@
 /**
- * Webhooks by the Standard Webhooks specification: one signed POST per event, and the next only after a 2xx answer.
- * A retry continues with the event that failed. A crash repeats at most one batch.
+ * Webhooks by the Standard Webhooks specification: one signed POST per event or batch, and the next only after a 2xx
+ * answer. A retry continues with the first event that was not accepted.
+ *
+ * After a failure, batches start again at one event, and double with each success. So an event that the receiver
+ * cannot handle ends up alone in its request, with all earlier ones delivered, and the log can name it.
  */
-import { createHmac } from "node:crypto";
+import { createHash, createHmac } from "node:crypto";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import type { FeedEvent } from "../client/feed/types.ts";
+import type { Log } from "../core/log.ts";
 import { UserError } from "../core/user-error.ts";
 import { version } from "../core/version.ts";
+import { formatTimestamp } from "../import-export/timestamps.ts";
 import type { CursorStore } from "./cursor-file.ts";
 import { eventJson } from "./event-json.ts";
+import { eventText } from "./event-types.ts";
 import type { EventSink } from "./events.ts";
 import { Setback } from "./runner.ts";
 
-/** Events between two saves of the cursor. */
-export const webhookBatchMax = 100;
+export interface BatchLimits {
+  readonly events: number;
+  /** Of a body. An event that exceeds it is sent alone. */
+  readonly bytes: number;
+}
+
+export interface WebhookOptions {
+  readonly url: URL;
+  readonly keys: readonly Buffer[];
+  /** Undefined: each body is one bare event. */
+  readonly batch: BatchLimits | undefined;
+  /** The ids of events that the operator has given up. */
+  readonly skip: ReadonlySet<string>;
+}
+
+interface Message {
+  readonly id: string;
+  readonly body: string;
+  readonly events: readonly FeedEvent[];
+}
+
+/** Statuses that blame the body, so that a retry is unlikely to help. */
+const refusals = [400, 409, 413, 422];
 /** An answer's body is read only to keep the connection. */
 const answerBytesMax = 64 * 1024;
 const retryAfterMsMax = 3_600_000;
@@ -37,13 +64,33 @@ export function parseSecrets(source: string, text: string): Buffer[] {
     });
 }
 
-export function webhookSink(url: URL, keys: readonly Buffer[], store: CursorStore): EventSink {
-  const { Agent, request } = url.protocol === "https:" ? https : http;
+/**
+ * Events per read. Single events save the cursor once per page, so a crash repeats at most this many. A page has room
+ * for several batches, because a filter may leave little of it.
+ */
+export function pageLimitOf(batch: BatchLimits | undefined): number {
+  return Math.min(8000, Math.max(100, 8 * (batch?.events ?? 1)));
+}
 
-  function post(event: FeedEvent, agent: http.Agent): Promise<IncomingMessage> {
-    const body = eventJson(event);
+export function webhookSink(
+  { url, keys, batch, skip }: WebhookOptions,
+  store: CursorStore,
+  log: Log,
+): EventSink {
+  const { Agent, request } = url.protocol === "https:" ? https : http;
+  let batchEvents = batch?.events ?? 1;
+  let unaccepted: Message | undefined;
+
+  function messageAt(events: readonly FeedEvent[], at: number): Message {
+    const first = events[at]!;
+    if (batch === undefined) return { id: first.id, body: eventJson(first), events: [first] };
+    batchEvents = unaccepted === undefined ? Math.min(batch.events, 2 * batchEvents) : 1;
+    return batchOf(events.slice(at, at + batchEvents), batch.bytes, skip);
+  }
+
+  function post({ id, body }: Message, agent: http.Agent): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const headers = headersOf(event.id, body, keys);
+      const headers = headersOf(id, body, keys);
       const sent = request(url, { method: "POST", agent, headers }, (answer) => {
         let size = 0;
         answer.on("data", (chunk: Buffer) => {
@@ -59,6 +106,11 @@ export function webhookSink(url: URL, keys: readonly Buffer[], store: CursorStor
   return {
     // A path or a query may be a secret.
     name: url.origin,
+    get stuckAt() {
+      if (unaccepted === undefined) return undefined;
+      const { events } = unaccepted;
+      return `${events.length > 1 ? `a batch of ${events.length} from ` : ""}${eventText(events[0]!)}`;
+    },
     async open(signal) {
       store.save();
       // The timeout drops an idle connection before most receivers do.
@@ -69,11 +121,23 @@ export function webhookSink(url: URL, keys: readonly Buffer[], store: CursorStor
           return store.cursor;
         },
         async write({ events, cursor }, onDelivered) {
-          for (const event of events) {
-            checkAnswer(url, await post(event, agent));
+          for (let at = 0; at < events.length; ) {
+            const first = events[at]!;
+            if (skip.has(first.id)) {
+              log("warn", `left out ${eventText(first)} because of --skip`, "feed_event_skipped");
+              store.cursor = first.cursor;
+              at += 1;
+              continue;
+            }
+            const message = messageAt(events, at);
+            unaccepted = message;
+            checkAnswer(url, message, await post(message, agent));
             signal.throwIfAborted();
-            store.cursor = event.cursor;
-            onDelivered(1);
+            unaccepted = undefined;
+            at += message.events.length;
+            store.cursor = events[at - 1]!.cursor;
+            if (batch !== undefined) store.save();
+            onDelivered(message.events.length);
           }
           store.cursor = cursor;
           store.save();
@@ -81,6 +145,31 @@ export function webhookSink(url: URL, keys: readonly Buffer[], store: CursorStor
       };
     },
   };
+}
+
+/** The first of these events, and as many more as fit. */
+function batchOf(
+  candidates: readonly FeedEvent[],
+  bytesMax: number,
+  skip: ReadonlySet<string>,
+): Message {
+  const timestamp = formatTimestamp(candidates[0]!.timestamp);
+  const wrap = (list: string) => `{"type":"batch","timestamp":"${timestamp}","data":[${list}]}`;
+  const texts: string[] = [];
+  let bytes = wrap("").length;
+  for (const event of candidates) {
+    const text = eventJson(event);
+    bytes += Buffer.byteLength(text);
+    const commas = texts.length;
+    if (commas > 0 && (bytes + commas > bytesMax || skip.has(event.id))) break;
+    texts.push(text);
+  }
+  const events = candidates.slice(0, texts.length);
+  // Receivers drop an id that they know, so only the very same events may have it again.
+  const digest = createHash("sha256")
+    .update(events.map(({ id }) => id).join())
+    .digest("hex");
+  return { id: `b${digest.slice(0, 32)}`, body: wrap(texts.join()), events };
 }
 
 function headersOf(id: string, body: string, keys: readonly Buffer[]): Record<string, string> {
@@ -96,7 +185,11 @@ function headersOf(id: string, body: string, keys: readonly Buffer[]): Record<st
   };
 }
 
-function checkAnswer(url: URL, { statusCode = 0, headers }: IncomingMessage): void {
+function checkAnswer(
+  url: URL,
+  message: Message,
+  { statusCode = 0, headers }: IncomingMessage,
+): void {
   if (statusCode >= 200 && statusCode < 300) return;
   if (statusCode === 410)
     throw new UserError(
@@ -104,6 +197,12 @@ function checkAnswer(url: URL, { statusCode = 0, headers }: IncomingMessage): vo
     );
   const after = headers["retry-after"] ?? "";
   const pauseMs = /^\d+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - Date.now();
-  const hint = statusCode >= 300 && statusCode < 400 ? ", and redirects are not followed" : "";
-  throw new Setback(`status ${statusCode}${hint}`, "sink", Math.min(pauseMs || 0, retryAfterMsMax));
+  const text = `status ${statusCode}${hintOf(statusCode, message)}`;
+  throw new Setback(text, "sink", Math.min(pauseMs || 0, retryAfterMsMax));
+}
+
+function hintOf(status: number, { events }: Message): string {
+  if (status >= 300 && status < 400) return ", and redirects are not followed";
+  if (events.length > 1) return status === 413 ? " (lower --batch-bytes)" : "";
+  return refusals.includes(status) ? ` (--skip=${events[0]!.id} would leave it out)` : "";
 }

@@ -1,16 +1,30 @@
 /** `pacioli amqp`: takes the place of `tigerbeetle amqp`, with the same options. */
 import { parseAddresses, type SocketAddress } from "../../wire/addresses.ts";
+import type { Credentials } from "../../wire/credentials.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { readSmallText } from "../credential-files.ts";
+import { readCredentials, readSmallText } from "../credential-files.ts";
 import { jobOptions, secretFileSizeMax } from "../feed/job-options.ts";
-import { flag, integer, text, u128 } from "../options.ts";
+import { flag, integer, type OptionValues, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 
 const passwordVariable = "PACIOLI_AMQP_PASSWORD";
 const count = { min: 1, max: 2 ** 32 - 1 };
 /** Timers reach 2^31 milliseconds. */
 const seconds = { min: 1, max: 2_000_000, initial: 30 };
+
+const brokerTlsOptions = {
+  "amqp-tls": flag(
+    "Connect to the broker with TLS, and verify it; the next three options imply this",
+  ),
+  "amqp-tls-ca": text({
+    help: "The authority of the broker's certificate",
+    valueName: "FILE",
+    defaultText: "the public ones",
+  }),
+  "amqp-tls-cert": text({ help: "A certificate to show to the broker", valueName: "FILE" }),
+  "amqp-tls-key": text({ help: "The private key of that certificate", valueName: "FILE" }),
+};
 
 export const amqpCommand = defineCommand({
   name: "amqp",
@@ -20,7 +34,7 @@ export const amqpCommand = defineCommand({
     "'tigerbeetle amqp' stopped. Any failure ends it with exit code 1, so run it under a supervisor.",
   options: {
     host: text({
-      help: "The broker; the port is 5672 unless given",
+      help: "The broker; the port is 5672, or 5671 with TLS, unless given",
       valueName: "ADDRESS",
       required: true,
     }),
@@ -30,6 +44,7 @@ export const amqpCommand = defineCommand({
       help: `Its password. The process list shows it briefly, so prefer --password-file or ${passwordVariable}`,
     }),
     "password-file": text({ help: "Read the password from this file", valueName: "FILE" }),
+    ...brokerTlsOptions,
     "publish-exchange": text({ help: "An existing exchange", valueName: "NAME" }),
     "publish-routing-key": text({
       help: "The key of all messages; without an exchange, a queue",
@@ -73,7 +88,8 @@ export const amqpCommand = defineCommand({
     }
     if (timestampLast !== undefined && timestampLast >= 2n ** 63n)
       throw new CommandError("--timestamp-last must be below 2^63; give nanoseconds since 1970.");
-    const broker = brokerOf(values.host);
+    const tls = tlsOf(values);
+    const broker = brokerOf(values.host, tls !== undefined);
     const password = passwordOf(values.password, values["password-file"]);
     // This replaces the arguments in the process list.
     if (values.password !== undefined) process.title = "pacioli amqp";
@@ -87,6 +103,7 @@ export const amqpCommand = defineCommand({
       source: changeSource(link, values["event-count-max"], values["requests-per-second-limit"]),
       sink: amqpSink({
         broker,
+        tls,
         vhost,
         user,
         password,
@@ -104,12 +121,21 @@ export const amqpCommand = defineCommand({
   },
 });
 
-function brokerOf(given: string): SocketAddress {
+function tlsOf(values: OptionValues<typeof brokerTlsOptions>): Credentials | undefined {
+  const paths = [values["amqp-tls-ca"], values["amqp-tls-cert"], values["amqp-tls-key"]];
+  if (!values["amqp-tls"] && paths.every((path) => path === undefined)) return undefined;
+  const [ca, cert, key] = paths.map((path) => path && userPath(path));
+  return readCredentials("--amqp-tls", { ca, cert, key });
+}
+
+export function brokerOf(given: string, hasTls: boolean): SocketAddress {
   const list = parseAddresses(given);
   // A URL may hold a password, so the message does not repeat the value.
   if (typeof list === "string" || list.length > 1)
     throw new CommandError("--host takes one address; write HOST, HOST:PORT or [IPv6]:PORT.");
-  return /(^|:)\d+$/.test(given.trim()) ? list[0]! : { host: list[0]!.host, port: 5672 };
+  return /(^|:)\d+$/.test(given.trim())
+    ? list[0]!
+    : { host: list[0]!.host, port: hasTls ? 5671 : 5672 };
 }
 
 function passwordOf(given: string | undefined, file: string | undefined): string {

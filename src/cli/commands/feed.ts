@@ -1,7 +1,7 @@
 /** `pacioli feed`: delivers the ledger's events to PostgreSQL, a webhook or stdout. */
 import { defineCommand } from "../command.ts";
 import { jobOptions } from "../feed/job-options.ts";
-import { flag, integer, type OptionValues, text } from "../options.ts";
+import { flag, integer, type OptionValues, size, text, texts } from "../options.ts";
 
 const options = {
   to: text({
@@ -29,6 +29,27 @@ const options = {
     defaultText: "the beginning",
   }),
   book: text({ help: "Only the records of this book", valueName: "NAME" }),
+  types: text({
+    help: "Webhook and stdout: only events of these types, such as transfer,record.entry",
+    valueName: "LIST",
+    defaultText: "all",
+  }),
+  "batch-events": integer({
+    help: "Webhook: send batches of up to so many events",
+    min: 1,
+    max: 8000,
+    defaultText: "no batches",
+  }),
+  "batch-bytes": size({
+    help: "Webhook: the largest body of a batch",
+    min: 1024,
+    max: 16 * 2 ** 20,
+    defaultText: "1MiB",
+  }),
+  skip: texts({
+    help: "Webhook: leave out the event with this id, which the log names; may be repeated",
+    valueName: "ID",
+  }),
   resume: text({
     help: "Continue in a restored ledger; the feed's error names the value",
     valueName: "CURSOR",
@@ -50,7 +71,7 @@ export const feedCommand = defineCommand({
   summary: "Deliver every change to PostgreSQL, a webhook or stdout",
   description:
     "Follows accounts, transfers, expiries and the records of books, in order. PostgreSQL gets each event exactly " +
-    "once, and a webhook at least once. It retries until it is stopped, and never skips an event.\n\n" +
+    "once, and a webhook at least once. It retries until it is stopped, and never skips an event by itself.\n\n" +
     "Keep passwords out of the command line: use PGPASSWORD or PACIOLI_FEED_TO.",
   options,
   positionals: [],

@@ -1,8 +1,14 @@
 /** Chooses the sink of `pacioli feed`. Its URL may hold a secret, so no message repeats it. */
 import { CursorFile } from "../../feeds/cursor-file.ts";
+import { eventIdPattern, parseTypes } from "../../feeds/event-types.ts";
 import { type EventSink, eventSource } from "../../feeds/events.ts";
 import { stdoutSink } from "../../feeds/stdout.ts";
-import { parseSecrets, webhookBatchMax, webhookSink } from "../../feeds/webhook.ts";
+import {
+  pageLimitOf,
+  parseSecrets,
+  type WebhookOptions,
+  webhookSink,
+} from "../../feeds/webhook.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
@@ -14,12 +20,17 @@ import { runJob } from "./run-job.ts";
 
 const idleMs = 100;
 const secretVariable = "PACIOLI_WEBHOOK_SECRET";
+/** The largest body that nginx accepts by default. */
+const batchBytesDefault = 2 ** 20;
+/** A system's list of authorities has about 200 KiB, and revocation lists can be longer. */
+const pemFileSizeMax = 4 * 2 ** 20;
 
-/** The options that each sink refuses. Tables that began in the middle would give wrong sums. */
+const webhookOnly = ["secret-file", "batch-events", "batch-bytes", "skip"] as const;
+/** The options that each sink refuses. Tables that lack events would give wrong sums. */
 const foreign = {
-  PostgreSQL: ["secret-file", "cursor-file", "after"],
+  PostgreSQL: [...webhookOnly, "cursor-file", "after", "types"],
   webhooks: ["schema"],
-  stdout: ["schema", "secret-file"],
+  stdout: [...webhookOnly, "schema"],
 } as const;
 
 export async function runFeed(values: FeedValues, terminal: Terminal): Promise<void> {
@@ -27,7 +38,7 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
   const to = values.to ?? process.env["PACIOLI_FEED_TO"] ?? "";
   const kind = kindOf(to);
   for (const name of foreign[kind]) {
-    if (values[name] !== undefined)
+    if (name === "skip" ? values.skip.length > 0 : values[name] !== undefined)
       throw new CommandError(`--${name} does not apply to ${kind}; remove it.`);
   }
   if (book !== undefined && !bookNamePattern.test(book))
@@ -38,25 +49,19 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
     throw new CommandError(
       "a webhook needs --cursor-file=FILE, so that a restart continues where it stopped.",
     );
-  const keys = kind === "webhooks" ? keysOf(values["secret-file"]) : [];
+  const wants = values.types === undefined ? undefined : parseTypes(values.types, book);
+  const webhook = kind === "webhooks" ? webhookOf(to, values) : undefined;
   // This replaces the arguments in the process list.
   if (/\/\/.*:.*@|\?/.test(values.to ?? "")) process.title = "pacioli feed";
 
   const timeoutMs = 1000 * values["timeout-seconds"];
   const file = path === undefined ? undefined : new CursorFile(userPath(path), book);
   try {
-    let sink: EventSink;
-    if (kind === "stdout") sink = stdoutSink(file);
-    else if (kind === "webhooks") sink = webhookSink(new URL(to), keys, file!);
-    else sink = (await import("../../feeds/postgres/sink.ts")).postgresSink(to, schema, timeoutMs);
-    await runJob(values, terminal, timeoutMs, (link) => ({
-      source: eventSource(link, {
-        after,
-        resume,
-        book,
-        limit: kind === "webhooks" ? webhookBatchMax : undefined,
-      }),
-      sink,
+    const database = kind === "PostgreSQL" ? await databaseOf(to, schema, timeoutMs) : undefined;
+    const limit = webhook && pageLimitOf(webhook.batch);
+    await runJob(values, terminal, timeoutMs, (link, log) => ({
+      source: eventSource(link, { after, resume, book, limit, wants }),
+      sink: database ?? (webhook ? webhookSink(webhook, file!, log) : stdoutSink(file)),
       // A write to a pipe cannot be taken back and repeated.
       timeoutMs: kind === "stdout" ? undefined : timeoutMs,
       idleMs,
@@ -76,6 +81,30 @@ function kindOf(to: string): keyof typeof foreign {
     "feed needs --to=postgres://USER@HOST/DATABASE, --to=https://HOST/PATH or --to=stdout; " +
       "for RabbitMQ, use 'pacioli amqp'.",
   );
+}
+
+async function databaseOf(to: string, schema: string, timeoutMs: number): Promise<EventSink> {
+  const { postgresSink } = await import("../../feeds/postgres/sink.ts");
+  const readText = (subject: string, path: string) =>
+    readSmallText(subject, userPath(path), pemFileSizeMax);
+  return postgresSink(to, { environment: process.env, readText }, schema, timeoutMs);
+}
+
+function webhookOf(to: string, values: FeedValues): WebhookOptions {
+  const { "batch-events": events, "batch-bytes": bytes, skip } = values;
+  if (events === undefined && bytes !== undefined)
+    throw new CommandError("--batch-bytes limits batches; turn them on with --batch-events=N.");
+  const odd = skip.find((id) => !eventIdPattern.test(id));
+  if (odd !== undefined)
+    throw new CommandError(
+      `--skip takes the id of one event from the log, such as r12-345, not '${odd}'.`,
+    );
+  return {
+    url: new URL(to),
+    keys: keysOf(values["secret-file"]),
+    batch: events === undefined ? undefined : { events, bytes: bytes ?? batchBytesDefault },
+    skip: new Set(skip),
+  };
 }
 
 function keysOf(file: string | undefined): Buffer[] {

@@ -1,6 +1,7 @@
 /** What `feed` and `amqp` share as processes: the client, the log, the metrics and the signals. */
 import { createClient } from "../../client/client.ts";
 import { replicasMax } from "../../core/limits.ts";
+import type { Log } from "../../core/log.ts";
 import { LedgerLink } from "../../feeds/ledger-link.ts";
 import { type Batch, FeedStatus, type Job, Runner } from "../../feeds/runner.ts";
 import { beginLog } from "../../service/log-lines.ts";
@@ -19,7 +20,7 @@ export async function runJob<Cursor, B extends Batch<Cursor>>(
   values: JobValues,
   terminal: Terminal,
   timeoutMs: number,
-  jobOf: (link: LedgerLink) => Job<Cursor, B>,
+  jobOf: (link: LedgerLink, log: Log) => Job<Cursor, B>,
 ): Promise<void> {
   if (values.addresses.length > replicasMax)
     throw new CommandError(
@@ -51,7 +52,7 @@ export async function runJob<Cursor, B extends Batch<Cursor>>(
   });
   let listener: { close(): void } | undefined;
   try {
-    const job = jobOf(link);
+    const job = jobOf(link, log);
     if (values.metrics !== undefined) {
       const { createFeedRegistry } = await import("../../feeds/metrics.ts");
       const { addCertificateMetrics } = await import("../../server/metrics/certificate-metrics.ts");

@@ -3,9 +3,10 @@
  * for the progress. Progress is published only after the broker has confirmed a whole batch and returned none of it.
  */
 import type { Socket } from "node:net";
-import { type ConfirmChannel, connect } from "amqplib";
+import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { UserError } from "../../core/user-error.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import type { Credentials } from "../../wire/credentials.ts";
 import type { Session, Sink } from "../runner.ts";
 import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
 import { framesOf } from "./frames.ts";
@@ -13,6 +14,8 @@ import { progressProperties, readProgress, refuseFuture } from "./progress.ts";
 
 export interface AmqpOptions {
   readonly broker: SocketAddress;
+  /** Undefined: no TLS. */
+  readonly tls: Credentials | undefined;
   readonly vhost: string;
   readonly user: string;
   readonly password: string;
@@ -30,6 +33,7 @@ interface OpenChannel extends ConfirmChannel {
 }
 
 const resourceLocked = 405;
+const preconditionFailed = 406;
 /** Messages per write, so that the broker works while the rest is encoded. */
 const sliceEvents = 256;
 
@@ -62,14 +66,16 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
   }
 
   async start(signal: AbortSignal): Promise<this> {
-    const { broker, vhost, user, password, exchange, cluster, timestampLast } = this.options;
+    const { broker, tls, vhost, user, password, exchange, cluster, timestampLast } = this.options;
     const socketOptions = {
+      ...tls,
       signal,
       noDelay: true,
       clientProperties: { connection_name: "pacioli amqp" },
     };
     const model = await connect(
       {
+        protocol: tls === undefined ? "amqp" : "amqps",
         hostname: broker.host,
         port: broker.port,
         vhost: encodeURIComponent(vhost),
@@ -111,15 +117,49 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
           `another job publishes cluster ${cluster} to this virtual host; stop it first.`,
         );
       });
-    await channel.assertQueue(this.progressQueue, { durable: true, arguments: queueArguments(1) });
+    if (timestampLast !== undefined) refuseFuture(progressAt(timestampLast));
+    await this.declareProgressQueue(model);
     this.cursor =
       timestampLast === undefined
         ? await readProgress(channel, socket, this.progressQueue)
         : progressAt(timestampLast);
     if (this.cursor === undefined) return this;
-    refuseFuture(this.cursor);
-    if (timestampLast !== undefined) await this.store(this.cursor);
+    if (timestampLast === undefined) refuseFuture(this.cursor);
+    else await this.store(this.cursor);
     return this;
+  }
+
+  /**
+   * It must be classic whatever the virtual host's default, because a quorum queue with these arguments refuses
+   * `basic.get`. A job that named no type may have left such a queue. We hold the lock, so no job is using it.
+   */
+  private async declareProgressQueue(model: ChannelModel): Promise<void> {
+    const { channel, progressQueue: queue } = this;
+    const untyped = { durable: true, arguments: queueArguments(1) };
+    const classic = {
+      durable: true,
+      arguments: { ...untyped.arguments, "x-queue-type": "classic" },
+    };
+    // A refusal closes its channel.
+    const trial = (await model.createChannel()).on("error", () => {});
+    const refusal = await trial.assertQueue(queue, classic).then(
+      () => undefined,
+      (error: Error & { code?: number }) => error,
+    );
+    if (refusal === undefined) return trial.close();
+    if (refusal.code !== preconditionFailed) throw refusal;
+    if (!/current is [a-z ]*'quorum'/.test(refusal.message)) {
+      // A broker may tell a queue without a type from a classic one.
+      await channel.assertQueue(queue, untyped);
+      return;
+    }
+    const { messageCount } = await channel.checkQueue(queue);
+    if (messageCount > 0 && this.options.timestampLast === undefined)
+      throw new UserError(
+        `the progress in the quorum queue ${queue} cannot be read; say once where to continue with --timestamp-last.`,
+      );
+    await channel.deleteQueue(queue);
+    await channel.assertQueue(queue, classic);
   }
 
   async write(

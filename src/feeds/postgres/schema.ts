@@ -2,10 +2,11 @@
  * The tables and views of the PostgreSQL sink. Rows are only ever added. `seq` numbers the events across all tables.
  * No constraint may refuse what the ledger has accepted, because that would stop the feed for good.
  *
- * Format level 5 has added only columns that may be null, and a view. So the version stays, and a runner of release
+ * Release 0.3.0 has added only columns that may be null, and views. So the version stays, and a runner of release
  * 0.2.0 can share the schema: it stops at an entry that would fill these columns.
  */
 import { TransferFlags } from "../../client/records.ts";
+import { bookViews } from "./book-views.ts";
 
 export const schemaVersion = 1;
 
@@ -76,7 +77,7 @@ const keys: Record<Table, string> = {
   lines: "seq, line",
 };
 
-/** @param schema - Quoted. */
+/** `upgradeStatements` adds the remaining views. @param schema - Quoted. */
 export function createStatements(schema: string): string {
   const created = tableNames.map((name) => {
     const columns = Object.entries(tables[name]).map((column) => column.join(" "));
@@ -110,39 +111,25 @@ export function createStatements(schema: string): string {
 
     create view ${schema}.postings as
       select seq, book, key, date, line, debit as account, amount, currency from ${schema}.lines where not hold
-      union all select seq, book, key, date, line, credit, -amount, currency from ${schema}.lines where not hold;
-
-    ${heldLinesView(schema)}`;
+      union all select seq, book, key, date, line, credit, -amount, currency from ${schema}.lines where not hold;`;
 }
 
-/** For a schema of release 0.2.0. It rewrites no rows. @param schema - Quoted. */
-export function upgradeStatements(schema: string): string {
-  return `
-    alter table ${schema}.entries add column action text, add column force jsonb;
-    alter table ${schema}.lines add column memo text;
-    ${heldLinesView(schema)}`;
-}
-
-/** The differences of parts come from their records, because `lines` has none that moved no money. */
-function heldLinesView(schema: string): string {
-  const isPart = "e.action in ('capture-part', 'release-part', 'increase')";
-  return `
-    create view ${schema}.held_lines as
-      select h.seq, book, key, h.date, debit, credit, sum(amount) as amount, currency
-      from ${schema}.entries h join (
-        select book, key, debit, credit, amount, currency from ${schema}.lines where hold
-        union all
-        select e.book, e.settles, part.debit, part.credit,
-          split_part(part.amount, ' ', 1)::numeric * case e.action when 'increase' then 1 else -1 end,
-          split_part(part.amount, ' ', 2)
-        from ${schema}.entries e join ${schema}.records r using (seq),
-          jsonb_to_recordset(r.record->'entry'->'lines') as part(debit text, credit text, amount text)
-        where ${isPart}
-      ) changes using (book, key)
-      where not exists (
-          select from ${schema}.entries e
-          where e.book = h.book and e.settles = h.key and (${isPart}) is not true)
-        and not exists (
-          select from ${schema}.records r where r.type = 'expiry' and r.book = h.book and r.record->>'key' = h.key)
-      group by h.seq, book, key, h.date, debit, credit, currency;`;
+/**
+ * What a schema still lacks. It rewrites no rows.
+ * @param schema - Quoted.
+ * @param relations - The names of its tables and views.
+ */
+export function upgradeStatements(
+  schema: string,
+  hasActions: boolean,
+  relations: readonly string[],
+): string[] {
+  const columns = [
+    `alter table ${schema}.entries add column action text, add column force jsonb`,
+    `alter table ${schema}.lines add column memo text`,
+  ];
+  const views = Object.entries(bookViews)
+    .filter(([name]) => !relations.includes(name))
+    .map(([name, query]) => `create view ${schema}.${name} as ${query(schema)}`);
+  return hasActions ? views : [...columns, ...views];
 }

@@ -3,13 +3,13 @@
  * last saw, and then adds the rows. If the cursor has another value, it adds nothing. So any number of runners may
  * write to one schema. No lock or setting outlasts a transaction.
  */
-import { Socket } from "node:net";
 import pg from "pg";
 import copyStreams from "pg-copy-streams";
 import { UserError } from "../../core/user-error.ts";
 import { formatAddress } from "../../wire/addresses.ts";
 import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
+import { connect, UnmetDemand } from "./connect.ts";
 import { chunksOf } from "./rows.ts";
 import {
   createStatements,
@@ -19,6 +19,8 @@ import {
   tables,
   upgradeStatements,
 } from "./schema.ts";
+import type { Surroundings } from "./tls.ts";
+import { parseUrl } from "./url.ts";
 
 /** How often an idle feed checks that the database still has its rows. */
 const checkMs = 1000;
@@ -26,46 +28,38 @@ const checkMs = 1000;
 const mistake = /^(28|3D|42)...$/;
 const missingRight = "42501";
 
-export function postgresSink(url: string, schema: string, timeoutMs: number): EventSink {
-  const { host, port } = clientOf(url);
-  const name = `PostgreSQL at ${formatAddress(host, port)}`;
+export function postgresSink(
+  to: string,
+  around: Surroundings,
+  schema: string,
+  timeoutMs: number,
+): EventSink {
+  const url = parseUrl(to, around.environment);
+  const name = `PostgreSQL at ${formatAddress(url.host, url.port)}`;
   let hasWorked = false;
   return {
     name,
     async open(signal) {
-      const session = new PostgresSession(
-        clientOf(url, signal),
-        pg.escapeIdentifier(schema),
-        timeoutMs,
-      );
       try {
+        const client = await connect(url, around, signal);
+        const session = new PostgresSession(client, pg.escapeIdentifier(schema), timeoutMs);
         await session.start();
+        hasWorked = true;
+        return session;
       } catch (error) {
+        if (hasWorked) throw error;
+        if (error instanceof UnmetDemand)
+          throw new UserError(`cannot use ${name}: ${error.message}.`);
         const isMistake =
           error instanceof pg.DatabaseError
             ? mistake.test(error.code ?? "")
             : reasonOf(error).startsWith("SASL");
-        if (hasWorked || !isMistake) throw error;
+        if (!isMistake) throw error;
         const reason = reasonOf(error).replace(/^SASL.*password must be.*/, "it needs a password");
         throw new UserError(`cannot use ${name}: ${reason}; check --to, --schema and PGPASSWORD.`);
       }
-      hasWorked = true;
-      return session;
     },
   };
-}
-
-function clientOf(connectionString: string, signal?: AbortSignal): pg.Client {
-  const stream = () => new Socket(signal && { signal });
-  try {
-    return new pg.Client({ connectionString, fallback_application_name: "pacioli feed", stream });
-  } catch (error) {
-    // The message could repeat the password.
-    const { code = "invalid" } = error as NodeJS.ErrnoException;
-    throw new UserError(
-      `--to: the URL or a file that it names is unusable (${code}); write postgres://USER@HOST/DATABASE.`,
-    );
-  }
 }
 
 class PostgresSession implements Session<string, EventBatch> {
@@ -91,7 +85,6 @@ class PostgresSession implements Session<string, EventBatch> {
 
   async start(): Promise<void> {
     const { client, schema } = this;
-    await client.connect();
     await client.query(this.begin);
     await client.query("select pg_advisory_xact_lock(hashtext('pacioli feed'), hashtext($1))", [
       schema,
@@ -100,32 +93,34 @@ class PostgresSession implements Session<string, EventBatch> {
     const { rows } = await client.query<{
       encoding: string;
       has_schema: boolean;
-      has_feed: boolean;
+      relations: string[];
       has_actions: boolean;
     }>(
       `select current_setting('server_encoding') as encoding,
-        to_regnamespace($1) is not null as has_schema, to_regclass($2) is not null as has_feed,
-        exists (select from pg_attribute where attrelid = to_regclass($3) and attname = 'action') as has_actions`,
-      [schema, `${schema}.feed`, `${schema}.entries`],
+        to_regnamespace($1) is not null as has_schema,
+        array(select relname::text from pg_class where relnamespace = to_regnamespace($1)) as relations,
+        exists (select from pg_attribute where attrelid = to_regclass($2) and attname = 'action') as has_actions`,
+      [schema, `${schema}.entries`],
     );
-    const { encoding, has_schema, has_feed, has_actions } = rows[0]!;
+    const { encoding, has_schema, relations, has_actions } = rows[0]!;
     if (encoding !== "UTF8")
       throw new UserError(
         `the database's encoding ${encoding} cannot hold every text; create one with UTF8.`,
       );
     if (!has_schema) await client.query(`create schema ${schema}`);
-    if (!has_feed) await client.query(createStatements(schema));
-    else if (!has_actions) await this.upgrade();
+    const isNew = !relations.includes("feed");
+    if (isNew) await client.query(createStatements(schema));
+    await this.upgrade(upgradeStatements(schema, isNew || has_actions, relations));
     await this.readCursorAndCommit();
   }
 
-  private async upgrade(): Promise<void> {
+  private async upgrade(statements: readonly string[]): Promise<void> {
     try {
-      await this.client.query(upgradeStatements(this.schema));
+      for (const statement of statements) await this.client.query(statement);
     } catch (error) {
       if (!(error instanceof pg.DatabaseError) || error.code !== missingRight) throw error;
       throw new UserError(
-        `the schema ${this.schema} needs new columns (${error.message}); run this feed once as the owner of its tables.`,
+        `the schema ${this.schema} needs new columns or views (${error.message}); run this feed once as the owner of its tables.`,
       );
     }
   }

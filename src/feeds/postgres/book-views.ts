@@ -1,0 +1,91 @@
+/**
+ * The views of books that release 0.2.0 did not have. They derive everything from rows that it wrote too. So an older
+ * schema gets them without rewriting a row, and they cannot disagree with the tables. Each takes the quoted schema.
+ */
+
+const isPart = "e.action in ('capture-part', 'release-part', 'increase')";
+
+/** The differences of parts come from their records, because `lines` has none that moved no money. */
+const heldLines = (schema: string): string => `
+  select h.seq, book, key, h.date, debit, credit, sum(amount) as amount, currency
+  from ${schema}.entries h join (
+    select book, key, debit, credit, amount, currency from ${schema}.lines where hold
+    union all
+    select e.book, e.settles, part.debit, part.credit,
+      split_part(part.amount, ' ', 1)::numeric * case e.action when 'increase' then 1 else -1 end,
+      split_part(part.amount, ' ', 2)
+    from ${schema}.entries e join ${schema}.records r using (seq),
+      jsonb_to_recordset(r.record->'entry'->'lines') as part(debit text, credit text, amount text)
+    where ${isPart}
+  ) changes using (book, key)
+  where not exists (
+      select from ${schema}.entries e
+      where e.book = h.book and e.settles = h.key and (${isPart}) is not true)
+    and not exists (
+      select from ${schema}.records r where r.type = 'expiry' and r.book = h.book and r.record->>'key' = h.key)
+  group by h.seq, book, key, h.date, debit, credit, currency`;
+
+/**
+ * A name has a record of settings from its first use on, and the last one is complete. Its type follows `Rules.of`.
+ *
+ * Matching every name against every pattern would be slow. But a chart has few shapes of rules: `wallets:*:cash` has
+ * the shape `%1$s:*:%3$s`. A name's parts, put into a shape, give the only rule of that shape that can apply.
+ */
+const namedAccounts = (schema: string): string => `
+  with charts as materialized (
+    select book, rules, array(
+      select shape from jsonb_object_keys(rules) pattern, lateral (
+        select string_agg(case part when '*' then '*' else '%' || place || '$s' end, ':' order by place) as shape,
+          string_agg(case part when '*' then '1' else '0' end, '' order by place) || '2' as rank
+        from unnest(string_to_array(pattern, ':')) with ordinality parts(part, place)
+      ) shaped group by shape, rank order by rank collate "C") as shapes
+    from (
+      select distinct on (book) book, record->'chart'->'accounts' as rules
+      from ${schema}.records where type = 'chart' order by book, seq desc) latest
+  ), names as materialized (
+    select book, account, settings, (
+      select type
+      from unnest(shapes) with ordinality ranked(shape, place),
+        lateral (select cardinality(parts) - cardinality(string_to_array(shape, ':')) as surplus) depth,
+        lateral (select case when surplus = 0 or (surplus > 0 and shape like '%*')
+          then rules->format(shape, variadic parts)->>'type' end as type) rule
+      where type is not null order by place limit 1) as type
+    from charts join (
+      select distinct on (book, account) book, record->>'account' as account, record->'settings' as settings,
+        string_to_array(record->>'account', ':') as parts
+      from ${schema}.records where type = 'settings' order by book, account, seq desc) latest using (book)
+  )
+  select book, account, type, settings->>'title' as title, settings->'tags' as tags from names where type is not null`;
+
+/** No reversal exceeds a line of its original. So equal sums mean that nothing is left, even across currencies. */
+const entryDetails = (schema: string): string => {
+  const total = `(select coalesce(sum(amount), 0) from ${schema}.lines l where l.seq = e.seq)`;
+  return `
+  select e.seq, e.book, e.key, e.date, e.hold, e.memo, e.tags, e.settles, e.reverses, e.action, e.force,
+    case
+      when e.hold then coalesce(later.ending, 'held')
+      when e.action in ('release-part', 'increase') then 'adjusted'
+      when later.taken is null then 'posted'
+      when later.taken = ${total} then 'reversed'
+      when later.taken > 0 then 'partly_reversed'
+      else 'posted'
+    end as state,
+    r.time as recorded, r.record->>'by' as poster, (r.record->>'verified')::boolean as verified
+  from ${schema}.entries e left join ${schema}.records r using (seq) left join (
+    select book, key, min(ending) as ending, sum(taken) as taken from (
+      select book, reverses as key, null as ending, ${total} as taken from ${schema}.entries e where reverses is not null
+      union all
+      select book, settles,
+        case when exists (select from ${schema}.lines l where l.seq = e.seq) then 'settled' else 'released' end, null
+      from ${schema}.entries e where settles is not null and (${isPart}) is not true
+      union all
+      select book, record->>'key', 'expired', null from ${schema}.records where type = 'expiry'
+    ) followers group by book, key
+  ) later on later.book = e.book and later.key = e.key`;
+};
+
+export const bookViews = {
+  held_lines: heldLines,
+  named_accounts: namedAccounts,
+  entry_details: entryDetails,
+};

@@ -1,0 +1,186 @@
+/**
+ * Opens a connection with node-postgres, and adds what libpq does beyond it: a second attempt for the modes `prefer`
+ * and `allow`, and the demands `channel_binding` and `require_auth`.
+ *
+ * Invariant: a server that does not meet a demand gets neither the password nor a query.
+ */
+import { Socket } from "node:net";
+import { type ConnectionOptions, TLSSocket } from "node:tls";
+import pg from "pg";
+import { reasonOf } from "../runner.ts";
+import { type Surroundings, systemUser, type TlsMode, tlsModeOf, tlsOptionsOf } from "./tls.ts";
+import type { PostgresUrl, Settings } from "./url.ts";
+
+/** The server does not offer what the URL demands. The message says what to do. */
+export class UnmetDemand extends Error {}
+
+/** The server has no TLS, or the handshake has failed. */
+class TlsFailure extends Error {
+  /** @param isLasting - It cannot be the fault of the network. */
+  constructor(
+    message: string,
+    readonly isLasting: boolean,
+  ) {
+    super(message);
+  }
+}
+
+/** The SQLSTATE of a refusal by pg_hba.conf. A wrong password has another, and is not repeated without TLS. */
+const notAdmitted = "28000";
+const noTls = "The server does not support SSL connections";
+
+/** @param signal - Closes the connection. */
+export async function connect(
+  url: PostgresUrl,
+  around: Surroundings,
+  signal: AbortSignal,
+): Promise<pg.Client> {
+  const tlsMode = tlsModeOf(url);
+  const { mode } = tlsMode;
+  const open = (withTls: boolean) =>
+    attempt(url, withTls && tlsOptionsOf(url.settings, mode, around), signal);
+  try {
+    return await open(mode !== "disable" && mode !== "allow");
+  } catch (first) {
+    if (mode !== "prefer" && mode !== "allow")
+      throw first instanceof TlsFailure && first.isLasting ? explain(first, tlsMode) : first;
+    if (!otherWayMayWork(first)) throw first;
+    signal.throwIfAborted();
+    return open(mode === "allow").catch((second: Error) => {
+      // If both ways are barred, the first has the more useful reason.
+      throw otherWayMayWork(second) && reasonOf(first) !== noTls ? first : second;
+    });
+  }
+}
+
+function otherWayMayWork(error: unknown): boolean {
+  return (
+    error instanceof TlsFailure || (error instanceof pg.DatabaseError && error.code === notAdmitted)
+  );
+}
+
+function explain({ message }: TlsFailure, { mode, raisedBy }: TlsMode): UnmetDemand {
+  const subject =
+    raisedBy === undefined
+      ? `sslmode=${mode}`
+      : `${raisedBy}, which the feed takes as verify-full,`;
+  if (message === noTls)
+    return new UnmetDemand(
+      `${subject} needs TLS, and the server has none; turn it on there, or set sslmode=disable`,
+    );
+  const weaker =
+    raisedBy === undefined
+      ? ""
+      : ", or check as little as psql with sslmode=require&uselibpqcompat=true";
+  return new UnmetDemand(
+    `${subject} rejects the server's certificate (${message}); use a host that it names and give its authority as sslrootcert=FILE${weaker}`,
+  );
+}
+
+async function attempt(
+  url: PostgresUrl,
+  tls: ConnectionOptions | false,
+  signal: AbortSignal,
+): Promise<pg.Client> {
+  const socket = new Socket({ signal });
+  const client = new pg.Client({ ...configOf(url, tls), stream: () => socket });
+  const { connection } = client;
+  // A lost connection also fails the next query.
+  client.on("error", () => {});
+  let handshake: TLSSocket | undefined;
+  connection.once("sslconnect", () => {
+    handshake = (connection.stream as TLSSocket).once("secureConnect", () => {
+      handshake = undefined;
+    });
+  });
+  try {
+    await Promise.race([watchLogin(connection, url.settings), client.connect()]);
+    await checkTarget(client, url.settings);
+    return client;
+  } catch (error) {
+    socket.destroy();
+    const reason = reasonOf(error);
+    if (reason === noTls) throw new TlsFailure(reason, true);
+    // This is `connect_timeout`. A slow handshake is no reason to do without TLS.
+    if (handshake === undefined || reason === "timeout expired") throw error;
+    throw new TlsFailure(reason, Boolean(handshake.authorizationError));
+  }
+}
+
+function configOf({ host, port, settings }: PostgresUrl, ssl: ConnectionOptions | false) {
+  return {
+    host,
+    port,
+    user: settings.user ?? systemUser()?.username,
+    password: settings.password,
+    database: settings.dbname,
+    options: settings.options,
+    application_name:
+      settings.application_name ?? settings.fallback_application_name ?? "pacioli feed",
+    ssl,
+    sslnegotiation: ssl && settings.sslnegotiation === "direct" ? "direct" : "postgres",
+    enableChannelBinding: ssl !== false && settings.channel_binding !== "disable",
+    connectionTimeoutMillis: 1000 * Number(settings.connect_timeout ?? 0),
+    statement_timeout: Number(settings.statement_timeout ?? 0),
+    lock_timeout: Number(settings.lock_timeout ?? 0),
+    query_timeout: Number(settings.query_timeout ?? 0),
+    idle_in_transaction_session_timeout: Number(settings.idle_in_transaction_session_timeout ?? 0),
+  } as const;
+}
+
+/** Call it before `connect`. Its listeners then run first, and close the socket before node-postgres can answer. */
+function watchLogin(connection: pg.Connection, settings: Settings): Promise<never> {
+  return new Promise((_, reject) => {
+    let wasAsked = false;
+    let owesProof = false;
+    function refuse(text: string): void {
+      reject(new UnmetDemand(text));
+      connection.stream.destroy();
+    }
+    function onMethod(method: string, binds = false): void {
+      wasAsked = true;
+      const hasTls = connection.stream instanceof TLSSocket;
+      const offer = `the server's login method '${method}'`;
+      if (settings.channel_binding === "require" && !(binds && hasTls))
+        refuse(
+          `channel_binding=require cannot be met by ${offer} ${hasTls ? "with" : "without"} TLS; give the server itself TLS and scram-sha-256`,
+        );
+      else if (!allows(settings.require_auth, method))
+        refuse(`require_auth does not allow ${offer}; check pg_hba.conf`);
+    }
+    connection.on("authenticationCleartextPassword", () => onMethod("password"));
+    connection.on("authenticationMD5Password", () => onMethod("md5"));
+    connection.on("authenticationSASL", ({ mechanisms }: { mechanisms: string[] }) => {
+      owesProof = true;
+      onMethod("scram-sha-256", mechanisms.includes("SCRAM-SHA-256-PLUS"));
+    });
+    // node-postgres checks the server's proof, but would not miss it.
+    connection.on("authenticationSASLFinal", () => {
+      owesProof = false;
+    });
+    connection.once("readyForQuery", () => {
+      if (!wasAsked) onMethod("none");
+      if (owesProof) refuse("the server did not prove that it knows the password; check the host");
+    });
+  });
+}
+
+function allows(list: string | undefined, method: string): boolean {
+  if (list === undefined) return true;
+  return list.replaceAll("!", "").split(",").includes(method) !== list.startsWith("!");
+}
+
+/** A failover may correct this, so it is no `UnmetDemand`. */
+async function checkTarget(
+  client: pg.Client,
+  { target_session_attrs: wanted = "any" }: Settings,
+): Promise<void> {
+  if (wanted === "any") return;
+  const unfit =
+    wanted === "primary"
+      ? "pg_is_in_recovery()"
+      : "current_setting('transaction_read_only')::boolean";
+  const { rowCount } = await client.query(`select where ${unfit}`);
+  if (rowCount !== 0)
+    throw new Error(`the server is read-only, against target_session_attrs=${wanted}`);
+}
