@@ -1,4 +1,4 @@
-# A replica, the backup or a gateway: see docs/operating/containers.md. The variables come from `.env`.
+# A replica, the backup, a gateway or a feed: see docs/operating/containers.md. The variables come from `.env`.
 name: pacioli
 
 x-common: &common
@@ -85,7 +85,32 @@ services:
       interval: 10s
       timeout: 5s
 
+  # See docs/feeds.md. Add PACIOLI_FEED_TO and the sink's secret to `.env`, in single quotes, and run
+  # `docker volume create pacioli-feed`. For a webhook, add --cursor-file=/data/cursor.
+  feed:
+    <<: *common
+    profiles: [feed]
+    command:
+      - feed
+      - --cluster=${CLUSTER:?}
+      - --addresses=${ADDRESSES:?}
+      - --metrics=${FEED_METRICS:-127.0.0.1:9303}
+      - --tls-ca=/tls/ca.pem
+      - --tls-cert=/tls/feed.pem
+      - --tls-key=/tls/feed.key
+    environment: [PACIOLI_FEED_TO, PGPASSWORD, PACIOLI_WEBHOOK_SECRET]
+    volumes: ["feed:/data", "./tls:/tls:ro"]
+    healthcheck:
+      test:
+        - CMD
+        - node
+        - -e
+        - "fetch('http://${FEED_METRICS:-127.0.0.1:9303}/readyz').then((r) => process.exit(r.ok ? 0 : 1))"
+      interval: 10s
+      timeout: 5s
+
 # External, so that `docker compose down --volumes` cannot delete the ledger.
 volumes:
   data: { name: pacioli-data, external: true }
   backup: { name: pacioli-backup, external: true }
+  feed: { name: pacioli-feed, external: true }

@@ -33,5 +33,5 @@ scrape_configs:
   # For each `pacioli feed` or `pacioli amqp`:
   # - job_name: pacioli-feed
   #   static_configs:
-  #     - targets: ['10.0.0.4:9302']
+  #     - targets: ['10.0.0.4:9303']
   #       labels: { cluster: main }
