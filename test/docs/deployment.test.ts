@@ -18,6 +18,7 @@ test.each([
   ["start", "pacioli.service", "kubernetes.yaml"],
   ["backup", "pacioli-backup.service", "kubernetes.yaml"],
   ["gateway", "pacioli-gateway.service", "kubernetes-gateway.yaml"],
+  ["feed", "pacioli-feed.service", "kubernetes-feed.yaml"],
 ])(
   "every deployment gives '%s' the same options, which it has",
   async (command, unit, manifest) => {

@@ -157,6 +157,13 @@ test("mistakes are refused without repeating a secret or touching another file",
     [`feed --to=stdout --cursor-file=${notes}`, "holds no cursor"],
     [`feed --to=stdout --cursor-file=${notes}/x`, "cannot be written (ENOTDIR)"],
     ["feed --to=stdout --after=yesterday", "--after holds no cursor"],
+    ["feed --to=stdout --types=entry", "record.entry"],
+    ["feed --to=stdout --types=account --book=main", "with --book, --types takes"],
+    ["feed --to=stdout --batch-events=5", "does not apply"],
+    [`feed --to=postgres://${local} --types=transfer`, "does not apply"],
+    [`feed --to=postgres://${local} --skip=t1-1`, "does not apply"],
+    [`feed --to=http://${local} --cursor-file=${notes} --skip=order-1`, "--skip takes"],
+    [`feed --to=http://${local} --cursor-file=${notes} --batch-bytes=1MiB`, "--batch-events=N"],
     [`${amqp} --host=${local}`, "needs --publish-exchange"],
     [`${amqp} --host=amqp://u:s3cret@${local} --publish-exchange=e`, "--host takes"],
     [`${amqp} --host=${local} --publish-exchange=${"e".repeat(256)}`, "255 bytes"],
@@ -177,7 +184,7 @@ test("an unknown book, a foreign cursor file and an unusable database URL are ex
   await fails(command([...args, `--cursor-file=${notes}`]), "is not a cursor file");
   expect(readFileSync(notes, "utf8")).toBe(text);
   const url = `postgres://me:s3cret@127.0.0.1:${(await freePorts(1))[0]}/db?sslrootcert=${newPath()}`;
-  await fails(command(["feed", at, `--to=${url}`]), "a file that it names is unusable (ENOENT)");
+  await fails(command(["feed", at, `--to=${url}`]), "cannot be read (ENOENT)");
 });
 
 test("a single run that is stopped before the end of the feed fails", async () => {

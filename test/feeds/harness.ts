@@ -86,11 +86,13 @@ export function untilExpiries(client: ExtendedClient, count: number): Promise<vo
 
 /** A request with a wrong signature fails the run, as an unhandled rejection. */
 export class Receiver {
-  readonly requests: { path: string; id: string; event: unknown }[] = [];
-  /** The ids that were answered with 200. */
+  readonly requests: { path: string; id: string; body: string; event: unknown }[] = [];
+  /** The ids of the events that were answered with 200. */
   readonly accepted: string[] = [];
   /** Other answers, by the request's index. */
   readonly faults = new Map<number, (response: ServerResponse) => void>();
+  /** Such bodies get the status 422. */
+  refuses: RegExp | undefined;
   private readonly server = createServer(async (request, response) => {
     const body = await text(request).catch(() => undefined);
     if (body === undefined) return;
@@ -100,10 +102,13 @@ export class Receiver {
     this.requests.push({
       path: request.url!,
       id,
+      body,
       event: new Webhook(secret).verify(body, headers),
     });
     if (fault !== undefined) return fault(response);
-    this.accepted.push(id);
+    if (this.refuses?.test(body)) return void response.writeHead(422).end();
+    const { type, data } = JSON.parse(body);
+    for (const event of type === "batch" ? data : [{ id }]) this.accepted.push(event.id);
     response.end();
   });
 

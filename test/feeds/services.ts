@@ -15,6 +15,7 @@ import pg from "pg";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { until } from "../process/cluster.ts";
 import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 
 export const password = "s3cret-pw";
@@ -113,10 +114,29 @@ export class Postgres {
     return `postgres://feed:${password}@127.0.0.1:${port}/postgres`;
   }
 
-  async start(): Promise<void> {
+  get folder(): string {
+    return String(this.options.cwd);
+  }
+
+  /** Writes a file of the data directory, for the next start. */
+  put(name: string, text: string): void {
+    const path = join(this.folder, "data", name);
+    writeFileSync(path, text, { mode: 0o600 });
+    if (this.options.uid !== undefined) chownSync(path, this.options.uid, this.options.gid!);
+  }
+
+  async start(...more: string[]): Promise<void> {
     const args = `-D data -h 127.0.0.1 -p ${this.port} --unix_socket_directories= --jit=off`;
-    this.server = new Child(join(this.programs, "postgres"), args.split(" "), this.options);
+    this.server = new Child(
+      join(this.programs, "postgres"),
+      [...args.split(" "), ...more],
+      this.options,
+    );
     await this.server.says("ready to accept connections");
+  }
+
+  async stop(): Promise<void> {
+    await this.server.stop("SIGINT");
   }
 
   /** Ends all its processes at once, without a checkpoint. The next start recovers as after a crash. */
@@ -136,19 +156,39 @@ export class Rabbit {
 
   private constructor(
     readonly port: number,
+    /** This port demands a certificate. The files fit both sides, and name only 127.0.0.1. */
+    readonly tls: { port: number; ca: string; cert: string; key: string },
     private readonly options: SpawnOptions,
   ) {}
 
   static async create(): Promise<Rabbit> {
-    const [port, epmdPort, distributionPort] = (await freePorts(3)).map(String);
+    const [port, epmdPort, distributionPort, tlsPort] = (await freePorts(4)).map(String);
     const folder = temporaryFolder();
     const erlang = join(unpacked(), "usr/lib/erlang");
     const home = inside(join(unpacked(), "usr/lib/rabbitmq/lib"));
-    const settings = `listeners.tcp.1 = 127.0.0.1:${port}\ndefault_user = feed\ndefault_pass = ${password}\n`;
-    writeFileSync(
-      join(folder, "rabbitmq.conf"),
-      `${settings}distribution.listener.interface = 127.0.0.1\n`,
-    );
+    const authority = await makeAuthority();
+    const issued = await authority.issue({ name: "broker", ips: ["127.0.0.1"] });
+    const files = writeCredentials(folder, "broker", { ca: authority.ca, ...issued });
+    const vhosts = [
+      { name: "/" },
+      { name: "quorum", default_queue_type: "quorum", metadata: { default_queue_type: "quorum" } },
+    ];
+    const rights = { user: "feed", configure: ".*", write: ".*", read: ".*" };
+    const permissions = vhosts.map(({ name }) => ({ vhost: name, ...rights }));
+    const users = [{ name: "feed", password, tags: "" }];
+    writeFileSync(join(folder, "definitions.json"), JSON.stringify({ vhosts, users, permissions }));
+    const settings = [
+      `listeners.tcp.1 = 127.0.0.1:${port}`,
+      `listeners.ssl.1 = 127.0.0.1:${tlsPort}`,
+      `ssl_options.cacertfile = ${files.ca}`,
+      `ssl_options.certfile = ${files.cert}`,
+      `ssl_options.keyfile = ${files.key}`,
+      "ssl_options.verify = verify_peer",
+      "ssl_options.fail_if_no_peer_cert = true",
+      `load_definitions = ${join(folder, "definitions.json")}`,
+      "distribution.listener.interface = 127.0.0.1",
+    ];
+    writeFileSync(join(folder, "rabbitmq.conf"), `${settings.join("\n")}\n`);
     const env = {
       PATH: `${erlang}/bin:${process.env["PATH"]}`,
       HOME: folder,
@@ -174,7 +214,7 @@ export class Rabbit {
     await new Child(join(inside(erlang, "erts-"), "bin/epmd"), ["-d"], options).says(
       "epmd running",
     );
-    const rabbit = new Rabbit(Number(port), options);
+    const rabbit = new Rabbit(Number(port), { port: Number(tlsPort), ...files }, options);
     await rabbit.start();
     return rabbit;
   }
@@ -191,14 +231,15 @@ export class Rabbit {
     this.server = new Child("erl", args.split(" "), this.options);
     await this.server.says("Server startup complete");
     await this.server.says("started TCP listener");
+    await this.server.says("started TLS (SSL) listener");
   }
 
   async kill(): Promise<void> {
     await this.server.stop("SIGKILL");
   }
 
-  async connect(): Promise<ChannelModel> {
-    const model = await connect(`amqp://feed:${password}@127.0.0.1:${this.port}`, {
+  async connect(vhost = ""): Promise<ChannelModel> {
+    const model = await connect(`amqp://feed:${password}@127.0.0.1:${this.port}/${vhost}`, {
       noDelay: true,
     });
     return model.on("error", () => {});
