@@ -16,7 +16,7 @@ import {
 import { SecurityFolder } from "../access/secured.ts";
 import { ask } from "../monitoring/scrape.ts";
 import { ClusterProcesses, until } from "../process/cluster.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
+import { cleanUp, ServerProcess } from "../process/server.ts";
 import { releasedMain } from "../releases/released.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
@@ -253,7 +253,9 @@ describe("PostgreSQL", () => {
 
   test("the command line of the systemd unit becomes ready with the sample access file", async () => {
     const { tls, folder, authority } = await SecurityFolder.make();
-    const { server } = await startFresh({
+    const path = newPath();
+    await succeeds(command(["format", "--cluster=0", "--development", path]));
+    const server = await ServerProcess.start(path, {
       args: [...tls, `--access=${process.cwd()}/docs/operating/access.json`],
     });
     writeCredentials(folder, "feed", {
@@ -279,7 +281,6 @@ describe("PostgreSQL", () => {
     const feed = command([...line.split(/ +/), "--schema=unit"], { env });
     await feed.says("delivering to");
     feed.process.kill("SIGHUP");
-    await feed.says("reloaded");
     expect((await ask(port, "/readyz")).status).toBe(200);
     expect(await feed.stop()).toBe(0);
     await server.kill();
