@@ -135,6 +135,22 @@ test("update keeps the tags and limits that it does not name", async () => {
   expect((await command(`post x ${move("bank", bob, 1)}`)).stderr).toContain("is frozen");
 });
 
+test("updates at the same time keep each other's tags and limits", async () => {
+  const changes = ["--tag=a=1 --max='9 USD'", "--tag=b=2 --max='8 JPY'", "--tag=c=3", "--tag=d=4"];
+  const results = await Promise.all(changes.map((text) => command(`update ${ada} ${text}`)));
+  expect(results.map(({ status }) => status)).toEqual([0, 0, 0, 0]);
+  expect(await books.account(ada)).toMatchObject({
+    tags: { a: "1", b: "2", c: "3", d: "4" },
+    max: { USD: "9", JPY: "8" },
+  });
+});
+
+test("a limit that equals the chart's stays when the chart changes", async () => {
+  await change(`update ${ada} --min='0 USD'`);
+  await books.define({ accounts: { "wallets:*": { min: "-1" } } });
+  expect((await books.account(ada))!.min).toEqual({ USD: "0", JPY: "-1" });
+});
+
 test("a dry run is refused in the same words as the command, and neither changes anything", async () => {
   const before = await all(books.records());
   for (const [text, words] of [

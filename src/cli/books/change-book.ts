@@ -1,11 +1,13 @@
 /**
  * `pacioli books lock` and `update`. Both set a state, so repeating them changes nothing more. What the command line
- * does not name keeps its value, also within an account's tags and limits.
+ * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
+import { channelOf } from "../../books/book.ts";
+import { updateWith } from "../../books/change.ts";
 import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
+import { namedAccount } from "../../books/lists.ts";
 import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
-import { Rules } from "../../protocol/books/rules.ts";
 import { CommandError } from "../command-error.ts";
 import { type BookRun, dayOption, tagsOf } from "./option-values.ts";
 
@@ -38,42 +40,52 @@ export async function lockPeriod(run: BookRun): Promise<void> {
 export async function updateAccount(run: BookRun, account: string): Promise<void> {
   const { books, values, terminal } = run;
   const dryRun = values["dry-run"];
-  // Undefined for a name that only groups accounts. It can still have `frozenBelow`.
-  const before = await books.account(account);
-  const settings = settingsOf(run, before);
+  let settings = settingsOf(run, {});
   const fields = Object.keys(settings) as (keyof Settings)[];
   if (fields.length === 0)
     throw new CommandError("books update needs a setting, such as --title, --min or --frozen=on.");
-  // With the name, the limits that were filled in from the chart stay the chart's.
-  const hasFilledIn = [...values.min, ...values.max].some((limit) => limit.includes(" "));
-  await books.update(account, { ...settings, ...(hasFilledIn && { name: account }) }, { dryRun });
+  // Undefined for a name that only groups accounts. It can still have `frozenBelow`.
+  let before: NamedAccount | undefined;
+  let after: NamedAccount | undefined;
+  await updateWith(
+    channelOf(books),
+    account,
+    (name, own, rules) => {
+      settings = settingsOf({ ...run, chart: rules.chart }, own);
+      before = namedAccount(name, own, rules) ?? undefined;
+      after = namedAccount(name, { ...own, ...settings }, rules) ?? undefined;
+      return settings;
+    },
+    dryRun,
+  );
   if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
   for (const field of fields) {
     const from = before === undefined ? "" : `${JSON.stringify(before[field]) ?? "none"} -> `;
     const unset = field === "title" ? "none" : "as in the chart";
-    const to = settings[field] === null ? unset : JSON.stringify(settings[field]);
+    const to = settings[field] === null ? unset : JSON.stringify((after ?? settings)[field]);
     terminal.out(`${oneLine(`${field}: ${from}${to}`)}\n`);
   }
   terminal.out(`${dryRun ? "would update" : "updated"} ${oneLine(account)}\n`);
 }
 
-function settingsOf(run: BookRun, before: NamedAccount | undefined): Settings {
+/** @param own - The account's settings so far, without the limits of the chart. */
+function settingsOf(run: BookRun, own: Settings): Settings {
   const { title, frozen, "frozen-below": frozenBelow, tag, unset } = run.values;
   const tags = tagsOf(tag.map((each) => each.normalize()));
   const settings: Settings = {
     ...(title !== undefined && { title }),
-    ...(tag.length > 0 && { tags: { ...before?.tags, ...tags } }),
+    ...(tag.length > 0 && { tags: { ...own.tags, ...tags } }),
     ...(frozen !== undefined && { frozen: frozen === "on" }),
     ...(frozenBelow !== undefined && { frozenBelow: frozenBelow === "on" }),
   };
   for (const side of ["min", "max"] as const)
-    if (run.values[side].length > 0) settings[side] = limitOf(run, side, before);
+    if (run.values[side].length > 0) settings[side] = limitOf(run, side, own[side]);
   for (const field of new Set(unset)) {
     const name = field.slice("tag:".length).normalize();
     if ((field === "title" || field === "min" || field === "max") && !(field in settings)) {
       settings[field] = null;
     } else if (field.startsWith("tag:") && !Object.hasOwn(tags, name)) {
-      settings.tags ??= { ...before?.tags };
+      settings.tags ??= { ...own.tags };
       delete settings.tags[name];
     } else {
       throw new CommandError(
@@ -88,7 +100,7 @@ function settingsOf(run: BookRun, before: NamedAccount | undefined): Settings {
 function limitOf(
   { chart, values }: BookRun,
   side: "min" | "max",
-  account: NamedAccount | undefined,
+  before: Limit | undefined,
 ): Limit {
   const written = values[side];
   if (written.length === 1 && limitPattern.test(written[0]!)) return written[0]!;
@@ -102,14 +114,11 @@ function limitOf(
     }
     limits.set(code, figure!);
   }
-  const before = account?.[side];
-  const ofChart = account && new Rules(chart).of(account.name)?.[side];
   for (const code of Object.keys(chart.currencies)) {
     const kept = limitIn(before, code);
     if (kept === null || limits.has(code)) continue;
     // The account's own "500.00" for all currencies has too many decimals as a limit in JPY alone.
-    const isOwnForAll = typeof before === "string" && before !== ofChart;
-    limits.set(code, isOwnForAll ? kept.replace(/\.0+$/, "") : kept);
+    limits.set(code, typeof before === "string" ? kept.replace(/\.0+$/, "") : kept);
   }
   return Object.fromEntries(limits);
 }
