@@ -192,10 +192,61 @@ test("a match may cross an end of the period, unless the figures then differ at 
   expect((await reconciled(early, [])).agrees).toBe(true);
   expect((await reconciled(early, ["--through=2024-03-19"])).agrees).toBe(false);
   expect((await reconciled(early, ["--from=2024-03-05"])).agrees).toBe(false);
-  expect((await reconciled(early, ["--from=2024-03-05", "--closing-balance=1270.50"])).agrees).toBe(
-    true,
-  );
+  expect(
+    (
+      await reconciled(early, [
+        "--from=2024-03-05",
+        "--through=2024-03-31",
+        "--closing-balance=1270.50",
+      ])
+    ).agrees,
+  ).toBe(true);
 });
+
+test("unequal balances never agree, even if a later entry fits the last row", async () => {
+  await pay("next week's", "03-25", -9);
+  expect(await reconciled(`${usual}2024-03-21,-9`, ["--closing-balance=1261.50"])).toMatchObject({
+    agrees: false,
+    difference: "-9.00 USD",
+    stderr: expect.stringContaining("--through"),
+  });
+});
+
+test.each(["Closing balance", ""])(
+  "the period reaches to a dated balance named '%s'",
+  async (memo) => {
+    await pay("mistake", "03-28", -7);
+    const text = `Date,Amount,Memo,Balance\n2024-03-04,1200.50\n2024-03-20,-30\n2024-03-31,,${memo},1270.50`;
+    expect(await reconciled(text, [])).toMatchObject({
+      agrees: false,
+      found: ["only_in_books mistake"],
+    });
+  },
+);
+
+test("a payment that failed does not confirm its entry", async () => {
+  const text = "Date,Amount,Status\n2024-03-04,1200.50,Paid\n2024-03-20,-30,Failed";
+  expect(
+    (await reconciled(text.replace("Paid", "Declined").replace("Failed", ""), [])).found,
+  ).toEqual(["only_in_books sale"]);
+  expect(await reconciled(text, [])).toMatchObject({
+    agrees: false,
+    found: ["only_in_books rent"],
+    rows: { leftOut: 1 },
+  });
+  expect((await reconciled(text, ["--columns=skip=Status"])).agrees).toBe(true);
+});
+
+test.each([
+  "Date,Debit,Credit\n2024-03-04,,1200.50 CR\n2024-03-20,30.00 DR,",
+  "Date,Amount,D/C\n2024-03-04,1200.50,C\n2024-03-20,-30,D",
+  "Date,Amount,D/C\n2024-03-04,-1200.50,D\n2024-03-20,30,D",
+])(
+  "a side that is stated twice counts once, and a minus among debits corrects one: %j",
+  async (text) => {
+    expect((await reconciled(text)).found).toEqual([]);
+  },
+);
 
 test("an old cheque is matched only if the opening balances show that it was outstanding", async () => {
   await pay("cheque-7", "01-20", -50);
@@ -244,7 +295,11 @@ test("a file that cannot be read for certain is refused with the cause", async (
     [usual, "is empty", "--from=2024-04-01"],
     [usual, "no currency 'EUR'", "--currency=EUR"],
     [usual, "--closing-balance:", "--closing-balance=much"],
-    [`Date,Amount\n${"1,1\n".repeat(1_000_001)}`, "more than 1,000,000 rows"],
+    [`Date,Amount\n${"1,1\n".repeat(250_001)}`, "more than 250,000 rows"],
+    [
+      `Date,Amount,Memo\n${`2024-03-04,1,${"123 ".repeat(8)}\n`.repeat(125_001)}`,
+      "1,000,000 references",
+    ],
   ]) {
     expect(await printed(text!, options), words).toEqual({
       status: 1,

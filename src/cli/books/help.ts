@@ -106,7 +106,7 @@ const details: Partial<Record<Action, Details>> = {
     ],
     options: {
       from: "The first day, if not that of the file's first payment",
-      through: "The last day, if not that of the file's last payment",
+      through: "The last day, if not that of the file's last payment or dated balance",
       currency: "Of amounts that name none. Rows in other currencies are left out",
       columns:
         "Roles: date, amount, debit, credit, side, fee, balance, currency, reference, id, memo, skip",

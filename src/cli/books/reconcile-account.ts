@@ -98,14 +98,20 @@ function adviceOf(
   if (findings.some(({ kind }) => kind !== "other_period")) return "check what is listed";
   if (unitsOf(explanation.earlier) !== 0n)
     return `they differed by ${explanation.earlier} before this period, so reconcile the one before`;
-  return `check the dates of what was matched outside the period${compared === "changes" ? ", or give --closing-balance" : ""}`;
+  return `check the dates of what was matched outside the period${compared === "changes" ? ", or give --closing-balance" : ", and that --through is the statement's last day"}`;
 }
 
-/** The findings may be too many for one string. */
+/** Even one finding may be too large for a string, since all payments can be ambiguous together. */
 async function* asJson({ findings, ...summary }: Reconciliation): AsyncGenerator<string> {
-  yield `${jsonLine(summary).slice(0, -1)},"findings":`;
-  yield* jsonText(findings);
-  yield "}\n";
+  yield `${jsonLine(summary).slice(0, -1)},"findings":[`;
+  for (const [at, { kind, rows, entries }] of findings.entries()) {
+    yield `${at === 0 ? "" : ","}{"kind":"${kind}","rows":`;
+    yield* jsonText(rows);
+    yield ',"entries":';
+    yield* jsonText(entries);
+    yield "}";
+  }
+  yield "]}\n";
 }
 
 async function* asText(result: Reconciliation): AsyncGenerator<string> {
@@ -121,7 +127,7 @@ async function* asText(result: Reconciliation): AsyncGenerator<string> {
   if (unused.length > 0) yield `Columns not used: ${oneLine(unused.join(", "))}\n`;
   yield `Rows: ${formatCount(rows.compared)}, of which ${formatCount(rows.byReference)} matched by reference and ${formatCount(rows.byAmount)} by amount and date\n`;
   if (rows.leftOut > 0)
-    yield `Rows of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
+    yield `Rows that failed or are of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
   if (reversals > 0) yield `Reversals netted with their originals: ${formatCount(reversals)}\n`;
   const steps: string[][] = [];
   for (const kind of Object.keys(titles) as (keyof typeof titles)[]) {
@@ -145,14 +151,18 @@ function findingsText(findings: readonly Finding[]): string {
   const shown = findings
     .slice(0, rowsShownMax)
     .flatMap(({ rows, entries }) => [
-      ...rows.map(({ date, amount, line, reference, memo }) => [
-        date,
-        figureOf(amount),
-        "",
-        `line ${line}`,
-        `${reference} ${memo}`.trim(),
-      ]),
-      ...entries.map(({ date, amount, key, memo }) => [date, "", figureOf(amount), key, memo]),
+      ...rows
+        .slice(0, rowsShownMax)
+        .map(({ date, amount, line, reference, memo }) => [
+          date,
+          figureOf(amount),
+          "",
+          `line ${line}`,
+          `${reference} ${memo}`.trim(),
+        ]),
+      ...entries
+        .slice(0, rowsShownMax)
+        .map(({ date, amount, key, memo }) => [date, "", figureOf(amount), key, memo]),
     ])
     .slice(0, rowsShownMax)
     .map((cells) => cells.map(oneLine));

@@ -39,8 +39,6 @@ export interface Span {
   readonly through: number;
 }
 
-/** Of one side. Both are held in memory. */
-export const itemsMax = 1_000_000;
 /** Characters of a memo that are shown and searched, and of a reference. */
 const textMax = 256;
 const mentionsMax = 8;
@@ -57,9 +55,9 @@ export const sumOf = (items: readonly Item[]): bigint =>
 /** What the statement has more than the books. */
 export const excessOf = ({ rows, entries }: Group): bigint => sumOf(rows) - sumOf(entries);
 
-/** A copy, because a slice would keep the whole text in memory. */
+/** Always a copy, because even a short slice would keep its whole part of the file in memory. */
 export const shortened = (text: string): string =>
-  text.length <= textMax ? text : Buffer.from(`${text.slice(0, textMax)}…`).toString();
+  text && Buffer.from(text.length <= textMax ? text : `${text.slice(0, textMax)}…`).toString();
 
 /** Banks change the case, and spreadsheets drop leading zeros. */
 export const referenceKey = (text: string): string =>

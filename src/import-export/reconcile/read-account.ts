@@ -2,7 +2,6 @@
 import { isUnder, nameOf } from "../../books/input.ts";
 import { signOf } from "../../books/totals.ts";
 import type { Books } from "../../books/types.ts";
-import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
@@ -12,7 +11,6 @@ import {
   type BookItem,
   dateOf,
   dayNumber,
-  itemsMax,
   mentionsIn,
   none,
   referenceKey,
@@ -20,6 +18,7 @@ import {
   type StatementItem,
   shortened,
 } from "./items.ts";
+import { Usage } from "./limits.ts";
 
 export interface Account {
   readonly books: Books;
@@ -64,9 +63,6 @@ export async function findAccount(
   return { books, chart, name, sign: signOf(type), usual, knownAt };
 }
 
-/** Entries may have 1,000 lines each, so their number alone does not bound the memory. */
-const linesMax = 4 * itemsMax;
-
 /** The lines that changed the balance, with debits positive. Holds move no money. */
 function changesOf({ lines, hold, state }: Entry, name: string, code: string): bigint[] {
   if (hold !== undefined || state === "adjusted") return [];
@@ -96,8 +92,11 @@ export async function readEntries(
     return found.length === 0 ? none : [...new Set(found)];
   };
   const items: BookItem[] = [];
-  let lineCount = 0;
   const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
+  const usage = new Usage(
+    `${name}, from ${filter.from} through ${filter.through},`,
+    "choose a shorter period, or fewer --days",
+  );
   for await (const entry of books.entries(filter)) {
     const changes = changesOf(entry, name, code).map((units) => sign * units);
     const units = changes.reduce((sum, change) => sum + change, 0n);
@@ -121,12 +120,10 @@ export async function readEntries(
       mentions,
     };
     if (!keeps(item)) continue;
-    lineCount += changes.length;
-    if (items.push(item) > itemsMax || lineCount > linesMax) {
-      throw new UserError(
-        `${name} has more than ${formatCount(itemsMax)} entries or ${formatCount(linesMax)} lines from ${filter.from} through ${filter.through}; choose a shorter period, or fewer --days.`,
-      );
-    }
+    usage.add("entries", 1);
+    usage.add("lines", changes.length);
+    usage.addTexts(item, key, reverses ?? "");
+    items.push(item);
   }
   return items;
 }

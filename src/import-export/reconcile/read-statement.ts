@@ -1,11 +1,9 @@
 /**
  * Reads a statement into rows that raise or lower one account.
  *
- * Invariants: a row with a figure is a payment, a balance, a labelled total, or an error. The direction of the amounts
- * is never inferred from the books, which may be the side that is wrong.
+ * Invariants: a row with a figure is a payment, a balance, a labelled total, counted as left out, or an error. The
+ * direction of the amounts is never inferred from the books, which may be the side that is wrong.
  */
-import { formatCount } from "../../core/count-text.ts";
-import { UserError } from "../../core/user-error.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { withoutGuards } from "../export/text-forms.ts";
 import { CellError, type RawRow, shown } from "../import/table.ts";
@@ -14,13 +12,13 @@ import { AmountReader, dateReader, type ValueRules } from "../journal/journal-va
 import {
   byDay,
   dayNumber,
-  itemsMax,
   mentionsIn,
   none,
   referenceKey,
   type StatementItem,
   shortened,
 } from "./items.ts";
+import { Usage } from "./limits.ts";
 import { type FileRow, openingOf, type Stated } from "./statement-balances.ts";
 import {
   chooseAmountColumns,
@@ -42,7 +40,11 @@ export interface Statement {
   readonly opening: bigint | undefined;
   /** Undefined if the file has no figure. */
   readonly code: string | undefined;
-  /** Rows in other currencies than that of the rules. */
+  /** Of the first payment, even if that failed. */
+  readonly firstDay: number | undefined;
+  /** Of the last payment or dated balance. */
+  readonly lastDay: number | undefined;
+  /** Failed payments, and rows in other currencies than that of the rules. */
   readonly leftOut: number;
 }
 
@@ -62,12 +64,17 @@ const labels = {
 };
 const debitWord = /^(d|dr|db|dbit|debit|s|soll|af|out)\.?$/i;
 const creditWord = /^(c|cr|crdt|credit|h|haben|bij|in)\.?$/i;
+/** A payment that was refunded or reversed did move money, and another row takes it back. */
+const failedWord = /^(failed|declined|denied|rejected|cancell?ed|reverted|void(ed)?)$/i;
+const sideEnds = { debit: /(?: |(?<=\d))dr\.?$/i, credit: /(?: |(?<=\d))cr\.?$/i };
 const noReference = /^(|-+|0|n\/a|none|null|nonref|notprovided)$/;
 
 class RowReader {
   readonly rows: FileRow[] = [];
   readonly stated: Stated[] = [];
   code: string | undefined;
+  firstDay: number | undefined;
+  lastDay: number | undefined;
   leftOut = 0;
   /** What a positive amount, or a credit of the bank, does to the account. */
   readonly direction: bigint;
@@ -81,6 +88,7 @@ class RowReader {
     private readonly file: StatementFile,
     private readonly account: Account,
     private readonly rules: StatementRules,
+    private readonly usage: Usage,
   ) {
     chooseAmountColumns(file, (role) => this.isChosen(role));
     this.columns = Object.fromEntries(file.columns.map((column) => [column.role, column]));
@@ -97,12 +105,13 @@ class RowReader {
 
   /** For all rows before the first `read`, since any of them may show how the others are spelled. */
   observe(row: RawRow): void {
+    this.usage.add("rows", 1);
     this.dates.add(this.dateOf(row));
     for (const role of statementKind.figures) {
-      const text = this.text(row, role);
+      const text = this.figureText(row, role);
       if (text === "") continue;
       this.amounts.observe(text, this.currencyOf(row, role));
-      if (role === "debit" && /[1-9]/.test(text) && !/[-−–(]/.test(text))
+      if (this.sideOf(row, role) === "debit" && /[1-9]/.test(text) && !/[-−–(]/.test(text))
         this.hasPositiveDebit = true;
     }
   }
@@ -121,7 +130,8 @@ class RowReader {
       texts.some((text) => labels[name].test(text)),
     );
     if (label === "total" && !isDated) return;
-    if (this.isInOtherCurrency(row)) {
+    if (this.isInOtherCurrency(row) || failedWord.test(this.text(row, "status"))) {
+      if (isDated && !this.isInOtherCurrency(row)) this.noteDay(date, "payment");
       this.leftOut += 1;
       return;
     }
@@ -133,6 +143,7 @@ class RowReader {
       (label === "opening" || label === "closing") &&
       (!isDated || !units || balance === undefined)
     ) {
+      if (label === "closing" && isDated) this.noteDay(date, "balance");
       this.stated.push({
         line,
         end: label,
@@ -141,16 +152,13 @@ class RowReader {
       });
       return;
     }
-    if (!this.dates.has(date))
-      throw new CellError("date", "the file has changed meanwhile; repeat the command.");
-    this.readDate ??= dateReader(this.dates, this.account.chart, this.rules);
     const written = [this.text(row, "reference"), this.text(row, "id")].map((text) =>
       shortened(withoutGuards(text)),
     );
     const references = written.map(referenceKey).filter((key) => !noReference.test(key));
     this.rows.push({
       line,
-      day: dayNumber(this.readDate(date)),
+      day: this.noteDay(date, units ? "payment" : "balance"),
       units: units ?? 0n,
       balance,
       memo,
@@ -159,6 +167,19 @@ class RowReader {
       references: references.length === 0 ? none : references.slice(),
       mentions: mentionsIn(memo),
     });
+    this.usage.addTexts(this.rows.at(-1)!);
+  }
+
+  /** Reads a date that the statement covers. */
+  private noteDay(date: string, of: "payment" | "balance"): number {
+    if (!this.dates.has(date))
+      throw new CellError("date", "the file has changed meanwhile; repeat the command.");
+    this.readDate ??= dateReader(this.dates, this.account.chart, this.rules);
+    const day = dayNumber(this.readDate(date));
+    // An opening balance often has the date of the day before.
+    if (of === "payment") this.firstDay = Math.min(day, this.firstDay ?? day);
+    this.lastDay = Math.max(day, this.lastDay ?? day);
+    return day;
   }
 
   /** A provider cuts its days in its own zone, so the day counts as it is written, whatever the time. */
@@ -174,7 +195,7 @@ class RowReader {
       units = (credit ?? 0n) + (this.hasPositiveDebit ? -1n : 1n) * (debit ?? 0n);
     } else if (units && this.columns.side !== undefined) {
       const side = this.text(row, "side");
-      if (debitWord.test(side)) units = units < 0n ? units : -units;
+      if (debitWord.test(side)) units = this.hasPositiveDebit ? -units : units;
       else if (!creditWord.test(side))
         throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
     }
@@ -198,8 +219,21 @@ class RowReader {
     );
   }
 
+  private sideOf(row: RawRow, role: Role): "debit" | "credit" | undefined {
+    if (role === "debit" || role === "credit") return role;
+    if (role !== "amount" || this.columns.side === undefined) return undefined;
+    return debitWord.test(this.text(row, "side")) ? "debit" : "credit";
+  }
+
+  /** In a column of debits, the end of `5.00 DR` is no second sign. */
+  private figureText(row: RawRow, role: Role): string {
+    const [text, side] = [this.text(row, role), this.sideOf(row, role)];
+    const isCurrency = Object.hasOwn(this.account.chart.currencies, text.slice(-2));
+    return side === undefined || isCurrency ? text : text.replace(sideEnds[side], "");
+  }
+
   private figure(row: RawRow, role: Role): bigint | undefined {
-    const text = this.text(row, role);
+    const text = this.figureText(row, role);
     if (text === "") return undefined;
     try {
       const { units, code } = this.amounts.read(text, this.currencyOf(row, role));
@@ -216,7 +250,7 @@ class RowReader {
 
   private currencyOf(row: RawRow, role: Role): string {
     // Beside `Amount (EUR)`, a currency column tells what a card was charged in.
-    return this.columns[role]!.unit || this.text(row, "currency");
+    return this.columns[role]!.unit || shortened(this.text(row, "currency"));
   }
 
   private text(row: RawRow, role: Role): string {
@@ -235,15 +269,9 @@ export async function readStatement(
   rules: StatementRules,
 ): Promise<Statement> {
   const file = openColumns(path, statementKind, rules);
-  const reader = new RowReader(file, account, rules);
+  const reader = new RowReader(file, account, rules, new Usage(`'${path}'`, "divide it by date"));
   for (const step of ["observe", "read"] as const) {
-    let count = 0;
     for await (const { rows } of file.pages()) {
-      count += rows.length;
-      if (count > itemsMax)
-        throw new UserError(
-          `'${path}' has more than ${formatCount(itemsMax)} rows; divide it by date.`,
-        );
       for (const row of rows) {
         try {
           reader[step](row);
@@ -255,7 +283,7 @@ export async function readStatement(
       }
     }
   }
-  const { rows, stated, code, leftOut, direction } = reader;
+  const { rows, stated, code, firstDay, lastDay, leftOut, direction } = reader;
   const isSigned = file.column("amount") !== undefined && file.column("side") === undefined;
   const opening = openingOf(file, rows, stated, isSigned ? direction : 1n);
   return {
@@ -263,6 +291,8 @@ export async function readStatement(
     rows: rows.filter(({ units }) => units !== 0n).sort(byDay),
     opening,
     code,
+    firstDay,
+    lastDay,
     leftOut,
   };
 }

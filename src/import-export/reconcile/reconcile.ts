@@ -55,7 +55,7 @@ export interface Reconciliation {
   through: Day;
   knownAt: Moment;
   columns: { name: string; role: string | null }[];
-  /** Rows of the statement. `leftOut` are those of other periods and currencies. */
+  /** Rows of the statement. `leftOut` are failed payments, and those of other periods and currencies. */
   rows: Record<"compared" | "byReference" | "byAmount" | "leftOut", number>;
   /** Reversals that were netted with their originals. */
   reversals: number;
@@ -75,9 +75,9 @@ export interface Reconciliation {
 /** How long a cheque of an earlier period may have been on its way. */
 const outstandingDays = 180;
 
-function periodOf({ rows, leftOut }: Statement, options: Period): Span {
-  const from = options.from === undefined ? rows[0]?.day : dayNumber(options.from);
-  const through = options.through === undefined ? rows.at(-1)?.day : dayNumber(options.through);
+function periodOf({ rows, firstDay, lastDay, leftOut }: Statement, options: Period): Span {
+  const from = options.from === undefined ? firstDay : dayNumber(options.from);
+  const through = options.through === undefined ? lastDay : dayNumber(options.through);
   if (from === undefined || through === undefined)
     throw new UserError(
       "the statement has no payments to compare; check the file, or give --from and --through.",
@@ -89,7 +89,7 @@ function periodOf({ rows, leftOut }: Statement, options: Period): Span {
   // A quiet account would agree with the file of another month or currency.
   if (rows.length === 0 ? leftOut > 0 : through < rows[0]!.day || from > rows.at(-1)!.day)
     throw new UserError(
-      "all rows are of another period or currency; check the file and the options.",
+      "all rows are of another period or currency, or have failed; check the file and the options.",
     );
   return { from, through };
 }
@@ -274,11 +274,11 @@ export async function reconcile(
     parts.reduce((sum, [, units]) => sum + units, earlier ?? 0n) === difference,
     "the findings explain the difference",
   );
-  // A file's first and last days are accidental. But at an end that the user chose, the figures must be equal.
+  // Balances must be equal. Changes may differ at a file's accidental first and last days, but not at a chosen end.
   const isBeyondChosenEnd = (item: Item): boolean =>
     !isCounted(item) && (item.day < period.from ? options.from : options.through) !== undefined;
   const agrees =
-    !earlier &&
+    (earlier === undefined || (earlier === 0n && difference === 0n)) &&
     found.every(([kind, groups]) =>
       kind === "other_period" ? excessAmong(groups, isBeyondChosenEnd) === 0n : groups.length === 0,
     );

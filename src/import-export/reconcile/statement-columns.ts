@@ -24,6 +24,7 @@ const names = {
   side: list(
     "Debit/Credit, Credit/Debit, Credit debit indicator, D/C, Dr/Cr, Cr/Dr, Soll/Haben, S/H, Af Bij",
   ),
+  status: list("Status, State, Transaction status, Payment status"),
   fee: list("Fee, Fees, Gebühr"),
   balance: list("Balance, Running balance, Running bal, Closing balance, Saldo, Kontostand, Solde"),
   currency: list("Currency, Currency code, Ccy, Währung, Waehrung, Devise"),
