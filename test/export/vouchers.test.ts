@@ -1,13 +1,14 @@
 /** Journals with one row per account: how they are read, and that no voucher is booked twice. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, type Chart, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import {
   type ImportOptions,
   importJournal,
 } from "../../src/import-export/journal/import-journal.ts";
+import { fileLimits } from "../../src/import-export/journal/journal-file.ts";
 import { all, line } from "../books/shop.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 
@@ -266,6 +267,118 @@ test("a number finds its voucher in another month, but may begin again next year
   });
   expect(await load(books, header + sale("2024-03-20", "7", 6))).toMatchObject({ booked: 2 });
   expect(await load(books, moved, { bookSimilar: true })).toMatchObject({ booked: 2 });
+});
+
+test.each([
+  ["", "2024-03-01", "2024-03-15"],
+  ["", "2024-03-31", "2024-03-30"],
+  ["", "2023-03-31", "2024-03-31"],
+  ["7", "2014-03-15", "2024-03-15"],
+])(
+  "voucher '%s' at an end of its file is not doubled when %s becomes %s",
+  async (number, wrong, right) => {
+    const books = await newBook();
+    const others = header + sale("2024-03-10", "", 1) + sale("2024-03-20", "", 2);
+    await load(books, others + sale(wrong, number, 5));
+    const { key } = (await all(books.entries({ from: wrong, through: wrong })))[0]!;
+    const corrected = others + sale(right, number, 5);
+    expect(await load(books, corrected)).toMatchObject({ booked: 0, problems: [saying(key)] });
+    await books.post("back", { reverses: key, date: wrong });
+    expect(await load(books, corrected)).toMatchObject({ booked: 2, problems: [] });
+  },
+);
+
+test("a monthly payment in overlapping files is no correction", async () => {
+  const books = await newBook();
+  const [january, february, march] = [1, 2, 3].map((month) => sale(`2024-0${month}-28`, "", 5));
+  await load(books, header + january + february);
+  expect(await load(books, header + february + march)).toMatchObject({ existing: 2, booked: 2 });
+});
+
+test("a word in the place of a number does not make two payments one", async () => {
+  const books = await newBook();
+  const from = (name: string) =>
+    `date,num,name,memo,account,amount\n2024-03-01,ACH,${name},Rent ${name},bank,5\n,,,,sales,-5\n`;
+  await load(books, from("Ada"));
+  expect(await load(books, from("Bob"))).toMatchObject({ problems: [saying("--book-similar")] });
+  expect(await load(books, from("Bob") + from("Ada"))).toMatchObject({ booked: 2, notices: [] });
+  expect(await load(books, from("Ada"))).toMatchObject({ existing: 2 });
+});
+
+test.each([
+  ["a date in every row", sale("2024-03-01", "7", 5)],
+  ["continuation rows", "2024-03-01,7,Sale,bank,5\n,,,sales,-5\n"],
+])("overlapping exports with %s that were pasted together are refused", async (_, rows) => {
+  const books = await newBook();
+  const content = header + rows + header + rows;
+  expect(await load(books, content)).toMatchObject({
+    booked: 0,
+    problems: [{ line: 5, code: "repeated" }],
+  });
+  expect(await load(books, content, { bookSimilar: true })).toMatchObject({ booked: 4 });
+  expect(await load(books, content)).toMatchObject({ existing: 4, problems: [] });
+});
+
+test("a copied row of the book's own export does not count as booked", async () => {
+  const books = await newBook();
+  const paid = line("bank", "sales", 5);
+  await books.post("a", { date: "2024-03-01", lines: [paid, paid] });
+  const rows = (count: number) =>
+    `date,key,state,debit,credit,amount\n${"2024-03-01,a,posted,bank,sales,5\n".repeat(count)}`;
+  expect(await load(books, rows(2))).toMatchObject({ existing: 2, problems: [] });
+  expect(await load(books, rows(3))).toMatchObject({ problems: [{ line: 4 }] });
+  expect(await load(books, rows(3), { bookSimilar: true })).toMatchObject({ booked: 1 });
+  expect(await load(books, rows(3))).toMatchObject({ existing: 3, problems: [] });
+});
+
+test("many equal payments are recognized by their numbers in another layout", async () => {
+  const books = await newBook();
+  const numbers = Array.from({ length: 150 }, (_, at) => String(at));
+  await load(books, header + numbers.map((number) => sale("2024-03-01", number, 5)).join(""));
+  const rows = numbers.map((number) => `2024-03-01,${number},Sale,bank,sales,5\n`);
+  expect(
+    await load(books, `date,voucher,memo,debit,credit,amount\n${rows.join("")}`),
+  ).toMatchObject({ existing: 150 });
+});
+
+test("a file that is saved again after its header was read is refused", async () => {
+  const books = await newBook();
+  const saveAgain: Books["chart"] = () => {
+    writeFileSync(path, "date,credit,debit,amount\n2024-03-01,sales,bank,5.00\n");
+    return books.chart();
+  };
+  await expect(
+    load({ ...books, chart: saveAgain }, "date,debit,credit,amount\n2024-03-01,bank,sales,5\n"),
+  ).rejects.toThrow("changed while it was read");
+});
+
+test.each([
+  ["key,state", "a,cancelled"],
+  ["Action", "Void"],
+])("a row with %s of %s is not booked unseen", async (names, values) => {
+  const content = `date,debit,credit,amount,${names}\n2024-03-01,bank,sales,5,${values}\n`;
+  await expect(load(await newBook(), content)).rejects.toThrow("does not understand");
+});
+
+test("a dated row without accounts is no total", async () => {
+  const content = "date;debit;credit;amount\nMar 1, 2024;bank;sales;5\nMar 2, 2024;;;5\n";
+  expect(await load(await newBook(), content)).toMatchObject({
+    problems: [saying("account is missing")],
+  });
+});
+
+test.each([
+  ["rows", 4],
+  ["vouchers", 2],
+  ["characters", 17],
+] as const)("a file may reach its limit of %s, but not exceed it", async (name, needed) => {
+  const books = await newBook();
+  const content = header + sale("2024-03-01", "", 5).repeat(2);
+  const limit = vi.spyOn(fileLimits, name, "get").mockReturnValue(needed - 1);
+  onTestFinished(() => limit.mockRestore());
+  await expect(load(books, content)).rejects.toThrow("divide it between two dates");
+  limit.mockReturnValue(needed);
+  expect(await load(books, content)).toMatchObject({ booked: 4 });
 });
 
 test("columns that release 0.2.0 skipped do not make its rows new", async () => {

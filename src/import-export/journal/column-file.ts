@@ -6,6 +6,7 @@
  * Invariant: a role has at most one column, unless it is `repeatable`. A column without a role is still listed, so that
  * the caller can name it.
  */
+import { statSync } from "node:fs";
 import { UserError } from "../../core/user-error.ts";
 import { textOf } from "../import/cells.ts";
 import { openText } from "../import/open-table.ts";
@@ -130,11 +131,31 @@ const looksLikeRow = (text: string, width: number): boolean =>
   /\d[-/. ]\w{1,9}[-/. ]\d|\d{8}|\d, \d{4}/.test(text) &&
   delimiters.some((delimiter) => text.split(delimiter).length >= Math.max(4, width / 2));
 
+/** Undefined for a file that cannot be read, which its reader reports. */
+function versionOf(path: string): string | undefined {
+  try {
+    const { size, mtimeMs } = statSync(path);
+    return `${size} ${mtimeMs}`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A file that is still being written may end within an amount, and one that was saved again may have other columns. */
+function changeGuard(path: string): () => void {
+  const version = versionOf(path);
+  return () => {
+    if (versionOf(path) === version) return;
+    throw new UserError(`'${path}' changed while it was read; try again when it is complete.`);
+  };
+}
+
 export class ColumnFile<Role extends string> {
   constructor(
     private readonly table: Table,
     readonly kind: FileKind<Role>,
     readonly columns: readonly Column<Role>[],
+    private readonly refuseIfChanged: () => void,
   ) {}
 
   get headerLine(): number {
@@ -165,7 +186,7 @@ export class ColumnFile<Role extends string> {
     return plain(column.role === "memo" && /^\s*'\p{L}/u.test(cell) ? cell : textOf(cell));
   }
 
-  /** From the beginning, without empty rows and repeated headers. @throws {UserError} if a row's shape is damaged. */
+  /** From the beginning, without empty rows and repeated headers. @throws {UserError} for a damaged or changed file. */
   async *pages(): ReturnType<Table["pages"]> {
     const { columns } = this;
     const width = columns.findLastIndex(({ name, role }) => name !== "" || role !== undefined) + 1;
@@ -177,6 +198,7 @@ export class ColumnFile<Role extends string> {
       }
       yield page;
     }
+    this.refuseIfChanged();
   }
 
   private shapeFault(cells: readonly string[], width: number, spansLines: boolean): string | null {
@@ -255,6 +277,7 @@ export function openColumns<Role extends string>(
   rules: FileRules,
 ): ColumnFile<Role> {
   const choices = choicesOf(kind, rules);
+  const guard = changeGuard(path);
   const text = openText(path, undefined, rules.encoding);
   // The first bytes of zip (xlsx, ods), gzip and xls, as far as they survive decoding.
   if (
@@ -277,7 +300,7 @@ export function openColumns<Role extends string>(
       );
       if (!kind.isHeader(new Set(roles as Role[]))) continue;
       const layout = { line: index + 1, delimiter, rowCellsMin: Math.min(4, columns.length) };
-      const file = new ColumnFile(csvTable(text, layout), kind, columns);
+      const file = new ColumnFile(csvTable(text, layout), kind, columns, guard);
       assignRoles(file, columns, choices);
       return file;
     }

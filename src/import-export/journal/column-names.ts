@@ -74,11 +74,12 @@ const harmless: [RegExp, string[]][] = [
     /^/,
     list(
       "Balance, Running Balance, Saldo, Against Account, Split, Party Type, Created, Created By",
-      "date2, Reconcile, Reconcile Date, Action, Amount With Sym, Value With Sym",
+      "date2, Reconcile, Reconcile Date, Amount With Sym, Value With Sym",
       "JournalLib, CompAuxLib, PieceDate, EcritureLet, DateLet, ValidDate",
     ),
   ],
   [/^(?:[*!]|posted|cleared|reconciled)$/i, list("Status, Posting Status")],
+  [/^(?!void|cancel|delet|revers)/i, list("Action")],
   [/^1(?:[.,]0*)?$/, list("Rate/Price, Exchange Rate")],
   [
     /^(?:no (?:vat|gst|tax)|tax exempt|bas excluded|none|0(?:[.,]0*)? ?%?)(?: \(0%\))?$/i,
@@ -88,13 +89,17 @@ const harmless: [RegExp, string[]][] = [
 
 /** What our own exports have beside the posted amounts. */
 const ownColumns = list(
-  "state, hold, remaining, force, recorded, by, verified, settles, reverses, followers",
+  "hold, remaining, force, recorded, by, verified, settles, reverses, followers",
   "line, counter_account",
 );
+
+/** Another program's file may have the columns `key` and `state` too. */
+const ownStates = /^(?:posted|held|settled|released|expired|(?:partly_)?reversed|adjusted)$/;
 
 /** The values with which a column that has no role cannot change money. */
 export function harmlessValues(name: string, isOwnExport: boolean): RegExp | undefined {
   const key = nameKey(name.replace(/\([^()]*\)$/, ""));
+  if (isOwnExport && name === "state") return ownStates;
   if (isOwnExport && ownColumns.includes(name)) return /^/;
   return harmless.find(([, names]) => names.some((each) => nameKey(each) === key))?.[0];
 }

@@ -7,13 +7,20 @@
  */
 import type { Books } from "../../books/types.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import type { Day, Entry } from "../../protocol/books/values.ts";
+import type { Day, Entry, Line } from "../../protocol/books/values.ts";
 import { shown } from "../import/table.ts";
 import { dayMs } from "../zones.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
 import type { Journal } from "./read-journal.ts";
-import { batchesOf, type EntryMaker, labelOf, type Voucher } from "./voucher.ts";
+import {
+  batchesOf,
+  type EntryMaker,
+  isNumber,
+  labelOf,
+  postingsOf,
+  type Voucher,
+} from "./voucher.ts";
 
 /** An imported entry that no voucher of the file has the key of. */
 interface Unmatched extends Facts {
@@ -33,6 +40,7 @@ const searchDays = 366;
 const triesMax = 50;
 
 const sameMoney: Fields = ["date", "accounts", "amounts"];
+const allButDate: Fields = ["accounts", "amounts", "memo", "label"];
 /** What stays the same if one thing is corrected. */
 const afterOneChange: readonly Fields[] = [
   ["date", "accounts", "memo"],
@@ -58,12 +66,19 @@ const textsOf = ({ tags = {}, lines }: Pick<Entry, "tags" | "lines">): string =>
     .sort()
     .join("\n");
 
+const isImported = ({ key, reverses, lines }: Entry): boolean =>
+  key.startsWith("csv-") && reverses === undefined && lines.length > 0;
+
 export class EarlierImports {
   /** Rows that are booked. */
   existing = 0;
   private readonly settled = new Set<Voucher>();
   private readonly unmatched = new Set<Unmatched>();
   private readonly facts = new Map<Voucher, Facts>();
+  /** How many vouchers of an export have been taken for an entry, or for its equal lines. */
+  private readonly claims = new Map<string, number>();
+  /** The date of the last voucher that is booked. */
+  private bookedThrough = "";
   private readonly from: Day;
   private readonly through: Day;
 
@@ -95,17 +110,23 @@ export class EarlierImports {
     const absent = [...this.unmatched]
       .filter((old) => old.isInside && !old.isReversed)
       .map(({ key }) => key);
-    if (!this.bookSimilar) this.refuseSimilar();
+    if (this.bookSimilar) return absent;
+    this.refuseSimilar();
+    await this.refuseMovedEnds();
     return absent;
   }
 
-  private imported(from: Day | undefined, through: Day | undefined): AsyncIterable<Entry> {
-    return this.books.entries({ from, through, tags: { import: this.maker.source } });
+  private imported(
+    from: Day | undefined,
+    through: Day | undefined,
+    order?: "newest",
+  ): AsyncIterable<Entry> {
+    return this.books.entries({ from, through, order, tags: { import: this.maker.source } });
   }
 
   private addUnmatched(entry: Entry, isInside: boolean): void {
-    const { key, state, lines, reverses } = entry;
-    if (!key.startsWith("csv-") || reverses !== undefined || lines.length === 0) return;
+    const { key, state } = entry;
+    if (!isImported(entry)) return;
     this.unmatched.add({ ...factsOf(entry), key, isInside, isReversed: state === "reversed" });
   }
 
@@ -142,6 +163,7 @@ export class EarlierImports {
   private accept(voucher: Voucher, key: string, state: Entry["state"]): void {
     this.settled.add(voucher);
     this.existing += voucher.rows;
+    if (voucher.date > this.bookedThrough) this.bookedThrough = voucher.date;
     if (state === "posted") return;
     const message = `its entry ${key} has been ${state.replace("_", " ")}, and is not booked again; if it was right after all, post it with 'pacioli books post'.`;
     this.journal.notices.push({ line: voucher.line, code: "reversed", message });
@@ -198,19 +220,19 @@ export class EarlierImports {
     const [row] = lines;
     const posted = entry.hold === undefined && entry.state !== "adjusted" ? entry.lines : [];
     // A row with two accounts is only one of its entry's lines.
-    const isLine =
+    const isRow = ({ debit, credit, amount }: Line): boolean =>
       this.file.isPaired &&
-      posted.some(
-        ({ debit, credit, amount }) =>
-          debit === row!.debit && credit === row!.credit && amount === row!.amount,
-      );
-    const booked = factsOf({ ...entry, lines: isLine ? lines : posted });
+      debit === row!.debit &&
+      credit === row!.credit &&
+      amount === row!.amount;
+    const equalLines = posted.filter(isRow).length;
+    const booked = factsOf({ ...entry, lines: equalLines > 0 ? lines : posted });
     const what = differences(booked, factsOf({ ...written, lines }), [
       "date",
       "accounts",
       "amounts",
     ]);
-    if (what === "") this.accept(voucher, entry.key, entry.state);
+    if (what === "") this.claim(voucher, entry, posted.findIndex(isRow), equalLines || 1);
     else if (entry.state !== "reversed" && !this.bookSimilar)
       this.refuse(
         voucher,
@@ -218,10 +240,23 @@ export class EarlierImports {
       );
   }
 
+  /** A row that was copied to write down a second payment still has the key of the first. */
+  private claim(voucher: Voucher, { key, state }: Entry, line: number, available: number): void {
+    const id = [line, key].join();
+    const count = (this.claims.get(id) ?? 0) + 1;
+    this.claims.set(id, count);
+    if (count <= available) this.accept(voucher, key, state);
+    else if (!this.bookSimilar)
+      this.refuse(
+        voucher,
+        `the file has it more often than the entry ${shown(key)} does; delete the copy, or add --book-similar if it is new.`,
+      );
+  }
+
   /** A corrected date may have moved a voucher from another file into this one. */
   private async addOutside(): Promise<void> {
     let labels: Set<string> | undefined;
-    const numbered = this.fresh.filter(({ details }) => details.number !== "");
+    const numbered = this.fresh.filter(({ details }) => isNumber(details.number));
     const periods = [
       [shifted(this.from, -searchDays), shifted(this.from, -1)],
       [shifted(this.through, 1), shifted(this.through, searchDays)],
@@ -274,6 +309,7 @@ export class EarlierImports {
       this.accept(voucher, old.key, old.isReversed ? "reversed" : "posted");
       return true;
     };
+    this.match([...sameMoney, "memo", "label"], take);
     this.match([...sameMoney, "memo"], take);
     this.match(sameMoney, take);
   }
@@ -287,10 +323,9 @@ export class EarlierImports {
       this.match(fields, (voucher, written, old) => {
         if (!isSimilar(written, old)) return false;
         const onlyText = sameMoney.every((field) => old[field] === written[field]);
-        const message = `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
         this.refuse(
           voucher,
-          message,
+          resemblance(old, written),
           onlyText && old.memo !== written.memo ? "memo_changed" : "changed",
         );
         return true;
@@ -307,8 +342,8 @@ export class EarlierImports {
     });
     // A file that repeats an earlier one should have all its entries. Any other may just cover the same days.
     const isRepeat = this.existing > 0;
-    const mayBeSame = ({ label }: Facts, old: Facts): boolean =>
-      label === old.label || label === "" || old.label === "";
+    const mayBeSame = ({ label, word }: Facts, old: Facts): boolean =>
+      (word !== "" && word === old.word) || label === old.label || label === "" || old.label === "";
     // All vouchers may have been renumbered.
     refuseIf([...sameMoney, "memo"], () => true);
     refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
@@ -317,7 +352,45 @@ export class EarlierImports {
     if (isRepeat && !this.file.isPaired) tests.push(...afterTwoChanges);
     for (const fields of tests) refuseIf(fields, mayBeSame);
   }
+
+  /**
+   * A mistyped date often makes a voucher the first or last of its file. The corrected file then has fewer days, and
+   * the entry is the nearest one outside them, however far away.
+   */
+  private async refuseMovedEnds(): Promise<void> {
+    if (this.existing === 0 || this.settled.size === this.journal.vouchers.length) return;
+    const before = shifted(this.from, -1);
+    const after = shifted(this.through, 1);
+    if (before !== undefined) await this.refuseMoved(this.imported(undefined, before, "newest"));
+    if (after !== undefined) await this.refuseMoved(this.imported(after, undefined));
+  }
+
+  private async refuseMoved(nearestFirst: AsyncIterable<Entry>): Promise<void> {
+    for await (const entry of nearestFirst) {
+      if (!isImported(entry) || entry.state === "reversed") continue;
+      const old = { ...factsOf(entry), key: entry.key };
+      const twins = this.journal.vouchers.filter((voucher) => this.differsOnlyInDate(voucher, old));
+      const fresh = twins.filter((voucher) => !this.settled.has(voucher));
+      // A recurring payment goes on after the booked ones, in an overlapping file or after an interruption.
+      const recurs = (old.date < this.from ? twins : fresh).length > 1;
+      const moved = fresh.find(({ date }) => !recurs || date < this.bookedThrough);
+      if (moved !== undefined) this.refuse(moved, resemblance(old, { ...old, date: moved.date }));
+      return;
+    }
+  }
+
+  private differsOnlyInDate(voucher: Voucher, old: Facts): boolean {
+    // These two tests spare most vouchers the cost of an entry.
+    if (!old.memo.startsWith(voucher.memo)) return false;
+    if (!postingsOf(voucher).some(({ account }) => old.accounts.startsWith(account.name)))
+      return false;
+    const written = factsOf(this.maker.entryOf(voucher));
+    return allButDate.every((field) => old[field] === written[field]);
+  }
 }
+
+const resemblance = (old: Facts & { key: string }, written: Facts): string =>
+  `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
 
 /** A key that a shell would interpret is left out of the command. */
 const correctionAdvice = ({ key, date }: { key: string; date: Day }): string =>

@@ -13,7 +13,7 @@ import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
 import { CellError, shown } from "../import/table.ts";
-import { type JournalFile, tooLarge, type WrittenRow } from "./journal-file.ts";
+import { fileLimits, type JournalFile, tooLarge, type WrittenRow } from "./journal-file.ts";
 import { ifReadable } from "./journal-values.ts";
 import type { FileCurrency } from "./posting.ts";
 import type { RowAmounts } from "./row-amounts.ts";
@@ -26,8 +26,6 @@ import {
   type Voucher,
 } from "./voucher.ts";
 
-const vouchersMax = 1_000_000;
-const charactersMax = 128 * 2 ** 20;
 export const voucherRowsMax = 2 * bookLimits.lines;
 
 const totalWord = /^'?(?:(?:grand |sub-?)?totals?|summe)(?: for .*)?:?'?$/i;
@@ -72,14 +70,19 @@ export class Grouping {
       if (!(error instanceof CellError)) throw error;
       this.problems.push({ line: row.line, code: "malformed", message: error.message });
     }
-    if (this.vouchers.length > vouchersMax || this.characters > charactersMax)
+    if (this.vouchers.length > fileLimits.vouchers || this.characters > fileLimits.characters)
       throw tooLarge(this.file.path);
   }
 
   private addPair(row: WrittenRow): void {
     if (row.amount === "" && row.key !== "") {
       this.skip(row, "it posts nothing");
-    } else if (row.debit === "" && row.credit === "" && !/^\d/.test(row.date)) {
+    } else if (
+      row.debit === "" &&
+      row.credit === "" &&
+      !/^\d/.test(row.date) &&
+      !ifReadable(() => this.dateOf(row.date))
+    ) {
       this.checkTotal(row);
     } else {
       if (row.debit === "" || row.credit === "")

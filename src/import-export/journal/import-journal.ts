@@ -13,6 +13,7 @@ import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Money } from "../../protocol/books/values.ts";
 import { shown } from "../import/table.ts";
 import type { FileRules } from "./column-file.ts";
+import { copiesIn } from "./copies.ts";
 import { EarlierImports } from "./earlier-imports.ts";
 import { type ColumnUse, JournalFile } from "./journal-file.ts";
 import type { FileAccount } from "./posting.ts";
@@ -27,7 +28,7 @@ export interface ImportOptions extends FileRules, ReadRules {
   /** Equal vouchers of different sources are different entries. It is the value of their tag `import`. Default "csv". */
   readonly source?: string | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Books vouchers that look like corrections of imported entries. */
+  /** Books vouchers that look like corrections of imported entries, or like copies. */
   readonly bookSimilar?: boolean | undefined;
   /** `share` goes from 0 to 1 in each step. */
   readonly onProgress?: ((step: Step, share: number) => void) | undefined;
@@ -209,6 +210,7 @@ export async function importJournal(
     const { fresh, existing } = earlier;
     result.existing = existing;
     result.entries = fresh.length;
+    if (!options.bookSimilar) for (const copy of copiesIn(file, fresh)) result.problems.push(copy);
     await rehearse(books, maker, fresh, result, reporter(options, "checking"));
     if (!options.dryRun && result.problems.length === 0)
       await book(books, maker, fresh, result, reporter(options, "booking"));

@@ -18,7 +18,7 @@ import {
 import { harmlessValues, journalKind, type Role, secondRoles } from "./column-names.ts";
 
 /** Vouchers are held in memory, because they are checked and sorted before the first is booked. */
-const rowsMax = 2_000_000;
+export const fileLimits = { rows: 2_000_000, vouchers: 1_000_000, characters: 128 * 2 ** 20 };
 
 export const tooLarge = (path: string): UserError =>
   new UserError(
@@ -190,7 +190,7 @@ export class JournalFile {
     let last: RawRow | undefined;
     for await (const { rows, share } of this.file.pages()) {
       count += rows.length;
-      if (count > rowsMax) throw tooLarge(this.path);
+      if (count > fileLimits.rows) throw tooLarge(this.path);
       for (const raw of rows) use(this.rowOf(raw));
       last = rows.at(-1) ?? last;
       onShare?.(share);

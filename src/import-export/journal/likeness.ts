@@ -4,7 +4,7 @@ import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Line } from "../../protocol/books/values.ts";
 import { currencyOf, figureOf, unitsOf } from "../export/sheets.ts";
 import { shown } from "../import/table.ts";
-import { type ImportedEntry, labelOf } from "./voucher.ts";
+import { type ImportedEntry, isNumber, labelOf } from "./voucher.ts";
 
 export interface Facts {
   readonly date: Day;
@@ -17,8 +17,10 @@ export interface Facts {
   readonly figures: string;
   /** See `labelOf`. */
   readonly label: string;
-  /** The label, if it is a voucher's number. A word such as "ACH" is none. */
+  /** The label, if it is a voucher's number. */
   readonly number: string;
+  /** What stands in the place of a number, such as "ACH". It may group the rows of several parties. */
+  readonly word: string;
 }
 
 function sideOf(
@@ -49,6 +51,7 @@ export function factsOf({ date, memo = "", tags = {}, lines }: ImportedEntry): F
   const figures = sides
     .flat()
     .map(({ amount }) => figureOf(amount).replace(/\.0*$|(\.\d*?)0+$/, "$1"));
+  const { voucher = "" } = tags;
   const label = labelOf(tags);
   return {
     date,
@@ -57,7 +60,8 @@ export function factsOf({ date, memo = "", tags = {}, lines }: ImportedEntry): F
     amounts: list("amount"),
     figures: figures.sort().join(),
     label,
-    number: /\d/.test(tags["voucher"] ?? "") ? label : "",
+    number: isNumber(voucher) ? label : "",
+    word: isNumber(voucher) ? "" : voucher,
   };
 }
 

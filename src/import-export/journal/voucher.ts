@@ -47,7 +47,13 @@ export interface Voucher {
 
 export interface Problem {
   readonly line: number;
-  readonly code: PostRefusal["code"] | "memo_changed" | "changed" | "unbalanced" | "wrong_total";
+  readonly code:
+    | PostRefusal["code"]
+    | "memo_changed"
+    | "changed"
+    | "repeated"
+    | "unbalanced"
+    | "wrong_total";
   /** A sentence. */
   readonly message: string;
 }
@@ -154,7 +160,7 @@ export class EntryMaker {
     const rows = postingsOf(voucher).map(
       ({ account, units }) => `${account.name}\t${units}\t${account.currency.code}`,
     );
-    return `${date}\n${rows.sort().join("\n")}\n${details.number === "" ? memo : ""}\n${end}`;
+    return `${date}\n${rows.sort().join("\n")}\n${isNumber(details.number) ? "" : memo}\n${end}`;
   }
 
   private tagsOf({ number, journal, tags: values }: Details): Tags {
@@ -181,6 +187,9 @@ export class EntryMaker {
   }
 }
 
+/** A word such as "ACH" in the place of a number does not tell vouchers apart. */
+export const isNumber = (voucher: string): boolean => /\d/.test(voucher);
+
 /** A spreadsheet may save `01001` as `1001`, `1,001` or `1001.0`. */
 function bareNumber(text: string): string {
   const digits = /^(\d+|\d{1,3}(?:[,. ]\d{3})+)(?:[.,]00?)?$/.exec(text)?.[1];
@@ -188,8 +197,9 @@ function bareNumber(text: string): string {
 }
 
 /** What tells a voucher from others with the same date and amounts: its number, or else its reference and party. */
-export function labelOf({ journal = "", voucher, reference = "", party = "" }: Tags): string {
-  if (voucher !== undefined) return `${journal}\t${bareNumber(voucher)}`;
+export function labelOf({ journal = "", voucher = "", reference = "", party = "" }: Tags): string {
+  if (isNumber(voucher)) return `${journal}\t${bareNumber(voucher)}`;
+  if (voucher !== "") return `${journal}\t${voucher}\t${reference}\t${party}`;
   return reference === "" && party === "" ? "" : `\t\t${reference}\t${party}`;
 }
 
