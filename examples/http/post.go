@@ -67,8 +67,8 @@ func Post(bookURL string, entry Entry) ([]byte, error) {
 			case status >= 500 || status == 408 || status == 429:
 				seconds, _ := strconv.Atoi(answer.Header.Get("Retry-After"))
 				pause += time.Duration(seconds) * time.Second
-			// Only the ledger's own refusal shows that no earlier attempt has booked it.
-			case attempt == 0 || status == 422:
+			// A refusal leaves the key free, so an earlier attempt that is delayed may still book it.
+			case attempt == 0:
 				return nil, fmt.Errorf("%w: %s", ErrRefused, text)
 			default:
 				return nil, fmt.Errorf("%w: %s", ErrOutcomeUnknown, text)

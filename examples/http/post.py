@@ -36,8 +36,8 @@ def post(book_url, key, entry):
                 return json.load(answer)
         except HTTPError as error:
             if error.code < 500 and error.code not in (408, 429):
-                # Only the ledger's own refusal shows that no earlier attempt has booked it.
-                failure = Refused if attempt == 0 or error.code == 422 else OutcomeUnknown
+                # A refusal leaves the key free, so an earlier attempt that is delayed may still book it.
+                failure = Refused if attempt == 0 else OutcomeUnknown
                 raise failure(error.read().decode()) from None
             if (seconds := error.headers.get("Retry-After", "")).isdigit():
                 pause += int(seconds)

@@ -118,12 +118,11 @@ test.each(["Python", "Go"] as const)(
     });
     await expect(post("2 USD")).rejects.toThrow(/refused: .*key_reused/i);
     expect(attempts).toBe(5);
-    faults.push(
-      ...[504, 401].map(
-        (status) => (response: ServerResponse) => response.writeHead(status).end("no"),
-      ),
-    );
-    await expect(post("1.50 USD")).rejects.toThrow(/outcome ?unknown[:;]/i);
+    for (const refusal of [401, 422]) {
+      for (const status of [504, refusal])
+        faults.push((response) => response.writeHead(status).end("no"));
+      await expect(post("1.50 USD")).rejects.toThrow(/outcome ?unknown[:;]/i);
+    }
     expect((await direct.get(`${book}/accounts/${ada}/balance?currency=USD`)).body.posted).toBe(
       "1.50 USD",
     );
