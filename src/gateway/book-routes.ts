@@ -78,7 +78,7 @@ export function listIn<T>(caller: Caller, book: string, open: (books: Books) => 
 }
 
 async function chartOf(caller: Caller, book: string) {
-  const chart = await caller.read(book, (books) => books.chart());
+  const chart = await caller.readOne(book, (books) => books.chart());
   return found(chart, "unknown_book", `the ledger has no book "${book}"; create it with PUT chart`);
 }
 
@@ -108,12 +108,17 @@ const keyMismatch = (key: string): Problem =>
 
 type Posting = ReturnType<Books["post"]>;
 
-/** An empty `force` shows a client that sends `[]` for every unset list, so its empty lines do not ask for a release. */
+/**
+ * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
+ * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now.
+ */
 function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: boolean }): Posting {
-  const { settles, action, lines, force } = entry;
-  if (settles !== undefined && action === undefined && lines?.length === 0 && force?.length === 0) {
+  const { settles, action, lines, expect, force } = entry;
+  const fillsLists =
+    force?.length === 0 || (expect?.length === 0 && Object.values(entry).includes(undefined));
+  if (settles !== undefined && action === undefined && lines?.length === 0 && fillsLists) {
     const detail =
-      'lines and force are empty, as if they were unset; give the action "capture" or "release"';
+      'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
     return Promise.reject(new Refused("malformed", detail));
   }
   return books.post(key, entry, options);
@@ -260,7 +265,7 @@ const entryRoutes = [
       const { request } = reply;
       // An entry never goes away, so If-Match can be judged first. Only posting shows that a key is still free.
       const exists =
-        "if-match" in request.headers && (await caller.read(book, (books) => books.entry(key)));
+        "if-match" in request.headers && (await caller.readOne(book, (books) => books.entry(key)));
       checkConditions(request, exists ? untagged : null);
       const mustBeNew = request.headers["if-none-match"] === "*";
       const posted = await caller.write(book, (books) => {
@@ -301,7 +306,7 @@ const entryRoutes = [
       result: schemas.Entry,
     },
     async ({ caller, params: { book, key }, query }) => {
-      const entry = await caller.read(book, (books) => books.entry(key, query));
+      const entry = await caller.readOne(book, (books) => books.entry(key, query));
       return found(entry, "entry_not_found", `there is no entry ${JSON.stringify(key)}`);
     },
   ),
@@ -338,7 +343,7 @@ const entryRoutes = [
         if (Object.keys(others).length > 0 || (tag ?? tags ?? after) !== undefined) {
           throw malformed("key takes no other filter than knownAt");
         }
-        const entry = await caller.read(book, (books) => books.entry(key, { knownAt }));
+        const entry = await caller.readOne(book, (books) => books.entry(key, { knownAt }));
         list = listOf(async () => ({ items: entry === undefined ? [] : [entry] }));
       }
       if (!wantsCsv(reply, query)) return list.page({ after, limit });
@@ -377,7 +382,7 @@ const accountRoutes = [
       conditional: true,
     },
     async ({ caller, params: { book, name } }) => {
-      const account = await caller.read(book, (books) => books.account(name));
+      const account = await caller.readOne(book, (books) => books.account(name));
       return found(account, "unknown_account", `the chart has no account ${name}`);
     },
   ),

@@ -1,7 +1,7 @@
 /**
  * One request's way to the cluster.
  *
- * Invariant: once nobody waits for the answer, a read sends nothing more. A write that has begun runs to its end.
+ * Invariant: once nobody waits for the answer, a read of pages sends nothing more. A write that has begun runs to its end.
  */
 import { stoppable } from "../books/book.ts";
 import type { Books } from "../books/types.ts";
@@ -22,6 +22,11 @@ export class Caller {
 
   read<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
     return this.readLong(book, () => this.visit.checkWanted(), use);
+  }
+
+  /** For one record, which costs less to finish than to make stoppable. */
+  readOne<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
+    return this.visit.bearer.read(book, use);
   }
 
   /** @param check - Ends the read, by throwing before one of its requests. */

@@ -12,7 +12,8 @@ import { namedAccount } from "../books/lists.ts";
 import type { Books, ChartPart, Defined } from "../books/types.ts";
 import { isObject, type Settings } from "../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
-import { isMergePatch } from "./json-body.ts";
+import { isMergePatch, mergePatchType } from "./json-body.ts";
+import { malformed } from "./problem.ts";
 import { withoutSpareZeros } from "./spellings.ts";
 
 type Decimals = Readonly<Record<string, number>>;
@@ -72,18 +73,27 @@ function merged(
   return settings;
 }
 
-export function updateAccount(
+/** Plain JSON replaces a whole setting, so a patch that only names parts to remove would remove the others too. */
+function refuseRemovalOfParts(patch: Record<string, unknown>): void {
+  for (const [field, setting] of Object.entries(patch)) {
+    const parts = isObject(setting) ? Object.values(setting) : [];
+    if (parts.length > 0 && parts.every((part) => part === null))
+      throw malformed(`to remove a part of ${field}, send 'Content-Type: ${mergePatchType}'`);
+  }
+}
+
+export async function updateAccount(
   books: Books,
   request: FastifyRequest,
   account: string,
   given: Settings,
 ): Promise<void> {
+  const patch = request.body as Record<string, unknown>;
+  if (!isMergePatch(request)) refuseRemovalOfParts(patch);
   return updateWith(channelOf(books), account, (name, own, rules) => {
     checkState(request, namedAccount(name, own, rules) ?? undefined);
     const { currencies } = rules.chart;
-    const settings = isMergePatch(request)
-      ? merged(own, request.body as Record<string, unknown>, given, currencies)
-      : given;
+    const settings = isMergePatch(request) ? merged(own, patch, given, currencies) : given;
     fitLimits(settings, currencies);
     return settings;
   });

@@ -27,7 +27,6 @@ import {
   secureOptionsOf,
   sendProblem,
 } from "./http-server.ts";
-import { isMergePatch } from "./json-body.ts";
 import { limits } from "./limits.ts";
 import { openApiOf } from "./openapi.ts";
 import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
@@ -179,8 +178,8 @@ export class Gateway {
       },
       handler: (request, reply) => {
         const visit = request.visit!;
-        // The handler of a merge patch needs its nulls too.
-        const body = isMergePatch(request) ? structuredClone(request.body) : request.body;
+        // The handler of a patch needs its nulls too.
+        const body = route.method === "PATCH" ? structuredClone(request.body) : request.body;
         const call = {
           params: request.params,
           query: checkQuery(readQuery(request.url, query)),

@@ -57,6 +57,24 @@ test("an entry is the same with null for its unset fields, and with more zeros",
     expect(await put("bad", entry)).toBe("400 malformed");
 });
 
+test("empty lists of a generated client release no hold, unless release 0.2.0 took them so", async () => {
+  const { books, put } = await shop();
+  await books.post("cart", { lines, hold: {} });
+  const lists = { lines: [], expect: [] };
+  expect(await put("end", { settles: "cart", ...lists, memo: null })).toBe("400 malformed");
+  expect(await put("end", { settles: "cart", ...lists })).toBe("201");
+  expect((await books.entry("cart"))!.state).toBe("released");
+});
+
+test("a merge patch that is sent as plain JSON does not remove the other tags and limits", async () => {
+  const { api, books } = await shop();
+  const own = { tags: { a: "1", b: "2" }, max: { USD: "900", JPY: "500" } };
+  await books.update(ada, own);
+  for (const patch of [{ max: { USD: null } }, { tags: { a: null } }])
+    expect((await api.send("PATCH", account, patch)).outcome).toBe("400 malformed");
+  expect(await books.account(ada)).toMatchObject(own);
+});
+
 test("null removes a limit, unless the encoder writes it for all that is unset", async () => {
   const { api, books } = await shop();
   const own = { title: "Ada", min: { USD: "-5.00" }, max: "500" };
