@@ -1,8 +1,6 @@
 // Unpacks Debian's builds of PostgreSQL and RabbitMQ into build/feed-sinks/, for test/feeds/ and bench/sinks.ts.
-// Puts conda-forge's psql into build/psql/, because Debian 12's lacks `sslrootcert=system` and `require_auth`.
 // Does nothing if they are already there.
-import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, unpack } from "./debian-packages.mjs";
 
@@ -39,14 +37,3 @@ writeFileSync(
     () => "ROOTDIR=$ERL_ROOTDIR",
   ),
 );
-
-const psql = join(build, "psql");
-if (!existsSync(join(psql, "bin", "psql"))) {
-  rmSync(psql, { recursive: true, force: true });
-  const channel = ["--override-channels", "--channel=conda-forge"];
-  const args = ["create", "--yes", "--quiet", `--prefix=${psql}`, ...channel, "postgresql=17"];
-  if (spawnSync("micromamba", args, { stdio: ["ignore", "inherit", "inherit"] }).status !== 0) {
-    console.error("pacioli: psql cannot be downloaded; this needs micromamba.");
-    process.exit(1);
-  }
-}

@@ -35,6 +35,8 @@ jobs:
         with:
           node-version: "20.19"
           cache: npm
+      # For scripts/psql.mjs.
+      - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update
       - run: .ci/run ${{ matrix.part }}
 

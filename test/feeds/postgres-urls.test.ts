@@ -2,7 +2,7 @@
 import { execFile, execFileSync } from "node:child_process";
 import { createPrivateKey } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
@@ -143,6 +143,7 @@ async function makeCertificates(): Promise<void> {
 }
 
 beforeAll(async () => {
+  expect(existsSync(psql), "run scripts/psql.mjs").toBe(true);
   expect(String(execFileSync(psql, ["--version"]))).toContain(" 17.");
   folder = temporaryFolder();
   postgres = await Postgres.create();
