@@ -3,10 +3,11 @@ import { execFile, execFileSync } from "node:child_process";
 import { createPrivateKey } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer, type Socket } from "node:net";
+import { type AddressInfo, createServer, Socket } from "node:net";
 import { dirname, join } from "node:path";
+import { TLSSocket } from "node:tls";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { issueAuthority, issueLeaf } from "../../src/cli/certificates/issue.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { connect } from "../../src/feeds/postgres/connect.ts";
@@ -93,6 +94,10 @@ const table = `
   -        -        sslmode=required
   -        -        ssl_mode=require
   -        -        channel_binding=yes
+  tls      plain    keepalives_idle=30 tcp_user_timeout=0
+  -/tls    -/plain  keepalives_count=3
+  -/tls    -/plain  keepalives_interval=3
+  -/tls    -/plain  tcp_user_timeout=60000
   -/tls    -/plain  hostaddr=127.0.0.1
   -/tls    -/plain  host=127.0.0.1,127.0.0.1
 `;
@@ -134,6 +139,7 @@ async function makeCertificates(): Promise<void> {
   for (const name of ["empty", "index"]) put(name, "");
   put("ca.key", ca.key);
   put("server", server.cert);
+  put("server.key", server.key);
   put("config", "[own]\ndatabase = index\n");
   const openssl = (line: string) =>
     execFileSync("openssl", line.split(" "), { cwd: folder, stdio: "pipe" });
@@ -214,7 +220,9 @@ describe.each(["on", "off"] as const)("with ssl=%s at the server", (ssl) => {
       if (!expected.startsWith("-")) expect(ours).toBe(theirs);
       // Where the feed is stricter, it names the setting.
       if (expected.startsWith("-/"))
-        expect(ours).toMatch(/missing|(sslmode|ssl|PGSSLMODE)=|sslrootcert|hostaddr|host must/);
+        expect(ours).toMatch(
+          /missing|(sslmode|ssl|PGSSLMODE)=|sslrootcert|hostaddr|keepalives_|tcp_user|host must/,
+        );
     },
   );
 
@@ -233,6 +241,16 @@ describe.each(["on", "off"] as const)("with ssl=%s at the server", (ssl) => {
   });
 });
 
+test.each([
+  ["keepalives_idle=30", [[true, 30_000]]],
+  ["keepalives_idle=30&keepalives=0", []],
+])("%s sets the socket's probes", async (query, calls) => {
+  const set = vi.spyOn(Socket.prototype, "setKeepAlive");
+  onTestFinished(() => set.mockRestore());
+  await askAsFeed(`${postgres.url()}?sslmode=disable&${query}`, { HOME: folder });
+  expect(set.mock.calls).toEqual(calls);
+});
+
 describe("with a stand-in server", () => {
   async function urlOf(serve: (socket: Socket) => void): Promise<string> {
     const server = createServer((socket) => serve(socket.on("error", () => {})));
@@ -248,6 +266,7 @@ describe("with a stand-in server", () => {
     ["channel_binding=require", "method 'password' without TLS", login(3)],
     ["channel_binding=require", "method 'md5'", login(5, "salt")],
     ["channel_binding=require", "method 'none'", ready],
+    ["sslmode=disable", "Kerberos", login(7)],
     ["require_auth=scram-sha-256", "method 'password'", login(3) + login(0) + ready],
     [
       "require_auth=scram-sha-256",
@@ -267,6 +286,26 @@ describe("with a stand-in server", () => {
     await expect(askAsFeed(`${url}?${query}`, { HOME: folder })).rejects.toThrow(words);
     await closed;
     expect(heard).not.toMatch(/s3cret|md5[\da-f]{32}|select/);
+  });
+
+  // PostgreSQL reports a failure of LDAP, PAM or RADIUS with the same code as a refusal by pg_hba.conf.
+  test.each([
+    ["LDAP", [login(3), "E\0\0\0\x12C28000\0MLDAP\0\0"]],
+    ["Kerberos", [login(7)]],
+  ])("a login by %s that fails with TLS is not repeated in clear text", async (words, answers) => {
+    const [cert, key] = ["server", "server.key"].map((name) => readFileSync(join(folder, name)));
+    let connections = 0;
+    const url = await urlOf((socket) => {
+      connections += 1;
+      if (connections > 1) socket.destroy();
+      socket.once("data", () => {
+        socket.write("S");
+        const secure = new TLSSocket(socket, { isServer: true, cert, key }).on("error", () => {});
+        secure.on("data", () => secure.write(answers.shift() ?? ""));
+      });
+    });
+    await expect(askAsFeed(url, { HOME: folder })).rejects.toThrow(words);
+    expect(connections).toBe(1);
   });
 
   test("connect_timeout ends a silent handshake, without an attempt in clear text", async () => {

@@ -2,9 +2,12 @@
  * Opens a connection with node-postgres, and adds what libpq does beyond it: a second attempt for the modes `prefer`
  * and `allow`, and the demands `channel_binding` and `require_auth`.
  *
- * Invariant: a server that does not meet a demand gets neither the password nor a query.
+ * Invariants:
+ * - A server that does not meet a demand gets neither the password nor a query.
+ * - A password that was refused with TLS is not repeated without.
  */
 import { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { type ConnectionOptions, TLSSocket } from "node:tls";
 import pg from "pg";
 import { reasonOf } from "../runner.ts";
@@ -25,7 +28,7 @@ class TlsFailure extends Error {
   }
 }
 
-/** The SQLSTATE of a refusal by pg_hba.conf. A wrong password has another, and is not repeated without TLS. */
+/** The SQLSTATE of a refusal by pg_hba.conf, but also of a password that LDAP, PAM or RADIUS did not confirm. */
 const notAdmitted = "28000";
 const noTls = "The server does not support SSL connections";
 
@@ -37,14 +40,17 @@ export async function connect(
 ): Promise<pg.Client> {
   const tlsMode = tlsModeOf(url);
   const { mode } = tlsMode;
+  let sentPasswordByTls = false;
   const open = (withTls: boolean) =>
-    attempt(url, withTls && tlsOptionsOf(url.settings, mode, around), signal);
+    attempt(url, withTls && tlsOptionsOf(url.settings, mode, around), signal, () => {
+      sentPasswordByTls = withTls;
+    });
   try {
     return await open(mode !== "disable" && mode !== "allow");
   } catch (first) {
     if (mode !== "prefer" && mode !== "allow")
       throw first instanceof TlsFailure && first.isLasting ? explain(first, tlsMode) : first;
-    if (!otherWayMayWork(first)) throw first;
+    if (sentPasswordByTls || !otherWayMayWork(first)) throw first;
     signal.throwIfAborted();
     return open(mode === "allow").catch((second: Error) => {
       // If both ways are barred, the first has the more useful reason.
@@ -81,20 +87,25 @@ async function attempt(
   url: PostgresUrl,
   tls: ConnectionOptions | false,
   signal: AbortSignal,
+  onBarePassword: () => void,
 ): Promise<pg.Client> {
   const socket = new Socket({ signal });
   const client = new pg.Client({ ...configOf(url, tls), stream: () => socket });
   const { connection } = client;
   // A lost connection also fails the next query.
   client.on("error", () => {});
+  connection.on("authenticationCleartextPassword", onBarePassword);
   let handshake: TLSSocket | undefined;
   connection.once("sslconnect", () => {
+    guardParser(connection.stream);
     handshake = (connection.stream as TLSSocket).once("secureConnect", () => {
       handshake = undefined;
     });
   });
   try {
-    await Promise.race([watchLogin(connection, url.settings), client.connect()]);
+    const login = Promise.race([watchLogin(connection, url.settings), client.connect()]);
+    if (!tls) guardParser(socket);
+    await login;
     await checkTarget(client, url.settings);
     return client;
   } catch (error) {
@@ -104,6 +115,25 @@ async function attempt(
     // This is `connect_timeout`. A slow handshake is no reason to do without TLS.
     if (handshake === undefined || reason === "timeout expired") throw error;
     throw new TlsFailure(reason, Boolean(handshake.authorizationError));
+  }
+}
+
+/** node-postgres throws from its listener at a message that it cannot read, which would crash the process. */
+function guardParser(stream: Duplex): void {
+  for (const parse of stream.listeners("data") as ((bytes: Buffer) => void)[]) {
+    stream.off("data", parse).on("data", (bytes: Buffer) => {
+      try {
+        parse(bytes);
+      } catch (error) {
+        stream.destroy(
+          reasonOf(error).startsWith("Unknown authenticationOk")
+            ? new UnmetDemand(
+                "the server asks for a Kerberos or SSPI login, which the feed does not support; allow scram-sha-256 in pg_hba.conf",
+              )
+            : (error as Error),
+        );
+      }
+    });
   }
 }
 
@@ -121,6 +151,8 @@ function configOf({ host, port, settings }: PostgresUrl, ssl: ConnectionOptions 
     sslnegotiation: ssl && settings.sslnegotiation === "direct" ? "direct" : "postgres",
     enableChannelBinding: ssl !== false && settings.channel_binding !== "disable",
     connectionTimeoutMillis: 1000 * Number(settings.connect_timeout ?? 0),
+    keepAlive: Number(settings.keepalives ?? 1) !== 0,
+    keepAliveInitialDelayMillis: 1000 * Number(settings.keepalives_idle ?? 0),
     statement_timeout: Number(settings.statement_timeout ?? 0),
     lock_timeout: Number(settings.lock_timeout ?? 0),
     query_timeout: Number(settings.query_timeout ?? 0),

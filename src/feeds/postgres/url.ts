@@ -34,6 +34,9 @@ const supported = {
     variable: "PGCONNECT_TIMEOUT",
     values: { pattern: /^-?\d{1,6}$/, text: "a number of seconds" },
   },
+  // Node.js 20 cannot set the interval or the count of the probes.
+  keepalives: { values: number },
+  keepalives_idle: { values: { pattern: /^\d{1,4}$/, text: "at most 9999 seconds" } },
   target_session_attrs: {
     variable: "PGTARGETSESSIONATTRS",
     values: ["any", "read-write", "primary"],
@@ -66,13 +69,7 @@ const supported = {
   load_balance_hosts: { variable: "PGLOADBALANCEHOSTS", values: ["disable"] },
   sslcompression: { values: ["0"] },
   sslsni: { variable: "PGSSLSNI", values: ["1"] },
-
-  // Without effect: the feed is never silent for long, and its own timeout ends a dead connection.
-  keepalives: { values: number },
-  keepalives_idle: { values: number },
-  keepalives_interval: { values: number },
-  keepalives_count: { values: number },
-  tcp_user_timeout: { values: number },
+  tcp_user_timeout: { values: ["0"] },
 
   // Extensions of node-postgres, which release 0.2.0 accepts. So is `sslmode=no-verify`.
   ssl: { values: ["true", "1", "0", "no-verify"] },
