@@ -62,8 +62,15 @@ export function Postings({ book }: { book: Book }) {
     );
   }
 
-  function shareOf({ lines, hold, state, tags = {} }: Entry): bigint {
-    if (Object.entries(tags).some((tag) => excludeTag?.includes(tag.join("=")))) return 0n;
+  /** A reversal is left out with its original. */
+  async function isLeftOut(get: Get, { tags = {}, reverses }: Entry): Promise<boolean> {
+    if (!excludeTag?.length) return false;
+    if (Object.entries(tags).some((tag) => excludeTag.includes(tag.join("=")))) return true;
+    const original = reverses === undefined ? undefined : await book.entry(get, reverses);
+    return original !== undefined && isLeftOut(get, original);
+  }
+
+  function shareOf({ lines, hold, state }: Entry): bigint {
     const posted =
       hold || state === "adjusted"
         ? []
@@ -78,11 +85,10 @@ export function Postings({ book }: { book: Book }) {
     let next = after;
     for (let asked = 0; dates && asked < requestsMax && rows.length < pageRows / 2; asked += 1) {
       const page = await book.entries(get, { ...dates, account, after: next, limit: 2 * pageRows });
-      rows.push(
-        ...page.items
-          .map((entry) => ({ ...entry, share: shareOf(entry) }))
-          .filter(({ share }) => share !== 0n),
-      );
+      for (const entry of page.items) {
+        const share = shareOf(entry);
+        if (share !== 0n && !(await isLeftOut(get, entry))) rows.push({ ...entry, share });
+      }
       next = page.next;
       if (next === undefined) break;
     }

@@ -25,7 +25,7 @@ export interface ReportOptions extends Period {
   columns?: "month" | "quarter" | "year" | undefined;
   /** Puts the same days of the year before beside each column, or beside the whole period. */
   previousYear?: boolean | undefined;
-  /** Leaves out the entries that have any of these tags, such as `{ closing: ["2023", "2024"] }`. Up to 100 values. */
+  /** Leaves out entries with any of these tags, and their reversals: `{ closing: ["2023", "2024"] }`. Up to 100 values. */
   excludeTags?: Record<string, string | readonly string[]> | undefined;
   /** Leaves out the rows whose amounts are all zero. A trial balance keeps those with debits or credits. */
   hideZeros?: boolean | undefined;

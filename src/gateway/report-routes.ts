@@ -103,7 +103,8 @@ const reportRoute = route(
       previousYear: option("Puts the year before beside each column, or beside the period."),
       excludeTag: optional(
         listOf(text(), {
-          description: "NAME=VALUE. Leaves out the entries that have any of these.",
+          description:
+            "NAME=VALUE. Leaves out the entries that have any of these, and their reversals.",
         }),
       ),
       hideZeros: option("Leaves out the rows whose amounts are all zero."),

@@ -114,6 +114,25 @@ test("a closing entry is left out once, as if it had never been posted", async (
   );
 });
 
+test("the reversals of a closing entry are left out with it", async () => {
+  const { books } = await openCompany();
+  const tags = { closing: "2023" };
+  const date = "2024-03-31";
+  const income = (more?: ReportOptions) =>
+    books.report("income", "USD", { through: date, excludeTags: tags, ...more });
+  const takeBack = (key: string, amount: number, more: object) =>
+    books.post(key, { reverses: "close", lines: [line("capital", "sales", amount)], ...more });
+  await books.post("close", { date, tags, lines: [line("sales", "capital", 5000)] });
+  const closed = await income();
+  await takeBack("plain", 4000, { date });
+  await takeBack("tagged", 600, { date, tags });
+  await takeBack("earlier", 300, { date: "2024-03-01" });
+  await takeBack("later", 100, { date: "2024-04-01" });
+  expect(await income()).toMatchObject({ netIncome: "4900.00 USD", excludedEntries: 4 });
+  expect((await income({ through: "2024-03-30" })).netIncome).toBe("5000.00 USD");
+  expect(await income({ knownAt: closed.knownAt })).toEqual(closed);
+});
+
 test("twelve months with titles and other currencies take one request", async () => {
   const { books, world } = await openCompany();
   world.requests = 0;

@@ -4,7 +4,8 @@
  *
  * Invariants:
  * - All spans are read at one moment.
- * - An excluded entry is taken out of every span in the same way, so all figures are as if it had never been posted.
+ * - An excluded entry is taken out of every span in the same way, so all figures are as if it had never been posted. Its
+ *   reversals go with it: alone, that of a closing entry would double the year's profit.
  */
 import { readEntry } from "../../protocol/books/decode.ts";
 import {
@@ -18,6 +19,7 @@ import { sumsTag } from "../../protocol/books/items.ts";
 import { type Currency, dayMs, moneyText, pairOf } from "../../protocol/books/texts.ts";
 import type { Day, Entry, Money } from "../../protocol/books/values.ts";
 import { type Branch, branchesOf } from "../branches.ts";
+import type { Page } from "../channel.ts";
 import type { KnownChart } from "../known-chart.ts";
 import {
   addSum,
@@ -209,28 +211,44 @@ export class Tally {
     }
   }
 
-  /** An entry with several of the tags is taken out with the first. */
+  /** An entry with several of the tags is taken out with the first. A later one may have a reversal in the period. */
   private async exclude(tag: string): Promise<void> {
     const { under: text, excluded } = this.question;
     const pairs = excluded.map(pairOf);
-    const { through } = this.period.days;
-    const query = { kind: ItemKind.listEntries, through, text, tags: [tag], limit: 1000 };
+    const firstTagOf = ({ tags }: Entry): string | undefined =>
+      excluded[pairs.findIndex(([name, value]) => tags?.[name] === value)];
+    const query = { kind: ItemKind.listEntries, through: dayMax, text, tags: [tag], limit: 1000 };
     for (let position = {}, more = true; more; ) {
       const page = await this.snapshot.read({ ...query, ...position });
-      const reader = page.items();
-      for (let index = 0; index < page.count; index += 1) {
-        const entry = readEntry(reader, this.snapshot.channel.chart!);
-        const first = pairs.findIndex(([name, value]) => entry.tags?.[name] === value);
-        if (excluded[first] === tag) this.takeOut(entry);
+      let entries = this.entriesIn(page).filter((entry) => firstTagOf(entry) === tag);
+      while (entries.length > 0) {
+        for (const entry of entries) this.takeOut(entry);
+        entries = (await this.reversalsOf(entries)).filter((entry) => !firstTagOf(entry));
       }
       ({ next: position, more } = page);
     }
   }
 
+  private entriesIn(page: Page): Entry[] {
+    const reader = page.items();
+    return Array.from({ length: page.count }, () =>
+      readEntry(reader, this.snapshot.channel.chart!),
+    );
+  }
+
+  private async reversalsOf(entries: readonly Entry[]): Promise<Entry[]> {
+    const keys = entries.flatMap(({ hold, followers }) => (hold === undefined ? followers : []));
+    const found = await this.inBatches(keys, async (text) =>
+      this.entriesIn(await this.snapshot.read({ kind: ItemKind.readEntry, text })),
+    );
+    return found.flat();
+  }
+
   private takeOut(entry: Entry): void {
+    const day = dayNumber(entry.date);
+    if (day > this.period.days.through) return;
     const postings = postingsOf(entry, this.question.under, this.currency.code);
     if (postings.length > 0) this.excludedEntries += 1;
-    const day = dayNumber(entry.date);
     const spans = new Set([this.period, this.earning, ...this.columns]);
     for (const { account, side, amount } of postings) {
       const { type } = this.snapshot.channel.chart!.rules.of(account)!;

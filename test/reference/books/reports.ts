@@ -41,7 +41,7 @@ export interface View {
   readonly through: number;
   /** Balances also tell what holds may still add. */
   readonly incoming?: boolean;
-  /** Entries with any of these tags post nothing. */
+  /** Entries with any of these tags post nothing, nor do their reversals. */
   readonly without?: Record<string, string> | undefined;
 }
 
@@ -98,9 +98,14 @@ export class Reports {
       }
     }
     const without = Object.entries(view.without ?? {}).map((pair) => pair.join("\0"));
+    const leftOut = new Set(
+      this.known.filter(({ entry }) => entry.tags.some((tag) => without.includes(tag))),
+    );
+    for (const { entry, followers } of leftOut)
+      if (!entry.hold) for (const reversal of followers) leftOut.add(reversal);
     this.posted = this.sides
       .filter(({ of }) => postedBy(of).length > 0 && of.day <= view.through)
-      .filter(({ of }) => !of.entry.tags.some((tag) => without.includes(tag)));
+      .filter(({ of }) => !leftOut.has(of));
   }
 
   private money(units: bigint, currency = this.view.currency): string {
