@@ -90,8 +90,8 @@ test("a report is the same everywhere, and its CSV keeps the columns of 0.2.0 fi
     "previous 2023-Q2": "5000.00",
   });
   expect((await csvOf("balance-sheet")).slice(-3)).toMatchObject([
-    { type: "retained earnings", amount: "4900.00", "previous 2024-Q1": "0.00" },
-    { type: "current earnings", amount: "590.00", "previous 2024-Q1": "4900.00" },
+    { type: "retained earnings", closing: "", amount: "4900.00", "previous 2024-Q1": "0.00" },
+    { type: "current earnings", closing: "", amount: "590.00", "previous 2024-Q1": "4900.00" },
     { type: "net income", closing: "5490.00", other_currencies: "JPY" },
   ]);
 });

@@ -76,6 +76,10 @@ export const movements = ["opening", "debits", "credits", "closing"] as const;
 export const labelsOf = ({ columns = [] }: ReportSummary): string[] =>
   columns.map(({ label, previousYear }) => (previousYear ? `previous ${label}` : label));
 
+/** A script may add the `closing` of all rows that are no total, which must not count the net income twice. */
+const withEarningsOnce = (line: ReportLine): ReportLine =>
+  line.type.endsWith(" earnings") ? { ...line, closing: "" } : line;
+
 /** @param first - All reports of the sheet have its columns. */
 export function reportSheet(first: ReportSummary): Sheet<ReportPart> {
   const labels = labelsOf(first);
@@ -86,7 +90,7 @@ export function reportSheet(first: ReportSummary): Sheet<ReportPart> {
     rowsOf({ report, rows }) {
       const { currency, from = "", through = "", knownAt, otherCurrencies = [] } = report;
       const others = rows === undefined ? otherCurrencies.join(" ") : "";
-      return (rows ?? totalLinesOf(report)).map((line: ReportLine) => [
+      return (rows ?? totalLinesOf(report).map(withEarningsOnce)).map((line: ReportLine) => [
         line.account ?? "",
         line.type,
         ...movements.map((name) => figureIfAny(line[name])),
