@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { HistoryChanged, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import { ada, chart, codeOf, line } from "../books/shop.ts";
+import { shrinkWindows } from "../books/company.ts";
+import { ada, all, chart, codeOf, line } from "../books/shop.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -24,7 +25,8 @@ test("a currency that has another position after a restore is neither booked nor
     return openBooks(client);
   };
   // Their sessions are older than the copy, so the restored ledger still knows them.
-  const [writer, reader, lister, other] = await Promise.all([
+  const [writer, reader, lister, other, reporter] = await Promise.all([
+    connect(),
     connect(),
     connect(),
     connect(),
@@ -40,6 +42,10 @@ test("a currency that has another position after a restore is neither booked nor
   await (await connect()).define({ currencies: { JPY: 0, KWD: 3 } });
   for (const books of [writer, reader, other]) await books.balance("bank", "JPY");
   const { next: after } = await lister.entries().page({ limit: 1 });
+  const lost = Array.from({ length: 40 }, (_, at) => line("bank", `wallets:lost-${at}`, 1));
+  await (await connect()).post("lost", { lines: lost });
+  shrinkWindows();
+  const { pages } = await reporter.streamReport("trial-balance", "USD");
   await server.stop();
 
   const { files, status, stderr } = await restore([copy]);
@@ -56,4 +62,6 @@ test("a currency that has another position after a restore is neither booked nor
   expect(await codeOf(other.post("dinars", dinars))).toBe("chart_conflict");
   expect(await reader.balance(ada, "JPY")).toMatchObject({ posted: "50000 JPY" });
   await expect(lister.entries().page({ after })).rejects.toThrow(HistoryChanged);
+  // The restore came between two passes of this report.
+  await expect(all(pages)).rejects.toThrow(HistoryChanged);
 });

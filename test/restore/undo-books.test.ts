@@ -44,6 +44,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
   await books.post(key, mistake);
   await ledger.createAccounts([makeAccount(1n), makeAccount(2n)]);
   await books.update(bob, { title: "Bob" });
+  await books.define({ fiscalYearStart: "04-01" });
   await books.post("spends it", { lines: [line(bob, fees, 5)] });
   expect(await codeOf(books.post("refused", { lines: [line(ada, fees, 50)] }))).toBe(
     "below_minimum",
@@ -73,6 +74,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
   ]);
   expect(await codeOf(undone.books.post(key, mistake))).toBe("key_reused");
   expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
+  expect(await undone.books.chart()).toMatchObject({ fiscalYearStart: "04-01" });
   expect(await all((await openBooks(undone.ledger, { book: "other" })).records())).toEqual(
     await all(other.records()),
   );
