@@ -8,14 +8,23 @@ import { explain, run } from "./run.ts";
 /** How long to wait for a stalled reader to take a server's last output. Milliseconds. */
 const lastWordsMs = 3000;
 
+/** Output that may wait in memory. Up to here, a pager keeps no data file or session open. Characters. */
+const unreadMax = 2 ** 23;
+
 const streams = [process.stdout, process.stderr];
 const terminals = [0, 1, 2].filter(isatty);
 
 /** The log, once the process has started to serve. */
 let log: ServerOutput | null = null;
+let hasReader = true;
 
 const terminal: Terminal = {
   out: (text) => void process.stdout.write(text),
+  async wantsMore() {
+    if (process.stdout.writableLength > unreadMax)
+      await new Promise((resolve) => process.stdout.write("", resolve));
+    return hasReader;
+  },
   error: (text) => void (log ?? process.stderr).write(text),
   interactive: process.stderr.isTTY === true,
   beginServing(leftOut) {
@@ -28,6 +37,7 @@ const terminal: Terminal = {
 // does not stop a server either.
 process.stderr.on("error", () => {});
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+  hasReader = false;
   // A closed terminal is ignored too: its server stops on SIGHUP.
   if (error.code === "EPIPE" || process.stdout.isTTY) return;
   terminal.error(`pacioli: the output cannot be written (${error.code}); is that disk full?\n`);

@@ -8,14 +8,13 @@ import type { ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
 import Negotiator from "negotiator";
 import type { Items, Sheet } from "../import-export/export/sheets.ts";
-import { csvText, inChunks } from "../import-export/export/text-forms.ts";
+import { csvText, inChunks, incomplete } from "../import-export/export/text-forms.ts";
 import { checkConditions, untagged } from "./conditions.ts";
 import { apiHeaders } from "./guards.ts";
 import { malformed } from "./problem.ts";
 import type { Pace } from "./slow-readers.ts";
 
 export const csvType = "text/csv";
-const incomplete = '"INCOMPLETE: the download failed here; repeat it\n';
 
 const paces = new WeakMap<ServerResponse, Pace>();
 

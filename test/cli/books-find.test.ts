@@ -1,6 +1,8 @@
 /** The command and the gateway find the same as the library, whose rules test/books/find.test.ts checks. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
+import type { Terminal } from "../../src/cli/command.ts";
+import { CommandError } from "../../src/cli/command-error.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
@@ -22,13 +24,14 @@ beforeAll(async () => {
 });
 afterAll(cleanUp);
 
-async function command(words: string, interactive = false) {
+async function command(words: string, interactive = false, more: Partial<Terminal> = {}) {
   const out: string[] = [];
   const error: string[] = [];
   const code = await run(["books", ...words.split(" "), "--format=csv", `--addresses=${port}`], {
     out: (text) => out.push(text),
     error: (text) => error.push(text),
     interactive,
+    ...more,
   });
   return { code, rows: out.join("").split("\n").slice(1, -1), error: error.join("") };
 }
@@ -38,6 +41,9 @@ test.each([
   ["rent --from=2024-02-02", ["b"]],
   [`rent --account=${ada}`, ["a"]],
   ["--amount=1250", ["a"]],
+  ["--amount=1,250.00", ["a"]],
+  ["--amount=1.250,00", ["a"]],
+  ["--amount=900,00", ["b"]],
   ["rent --amount=1", []],
 ])("books find %s", async (words, keys) => {
   const { rows, ...rest } = await command(`find ${words}`);
@@ -55,6 +61,34 @@ test("the command shows its progress, refuses an unclear amount, and finds title
     error: expect.stringContaining('such as "1250.50"'),
   });
   expect((await command("accounts cafe")).rows).toEqual([`${ada},liability,'=Corner café`]);
+});
+
+const incomplete = expect.stringMatching(/^"INCOMPLETE/);
+
+test("Ctrl-C prints the matches so far, and says that more may follow", async () => {
+  const others = process.listeners("SIGINT");
+  let told = "";
+  const error = (text: string): void => {
+    told += text;
+    process.listeners("SIGINT").find((listener) => !others.includes(listener))?.("SIGINT");
+  };
+  expect(await command("find k7", true, { error })).toMatchObject({
+    code: 1,
+    rows: [expect.stringContaining(",k7,"), incomplete],
+  });
+  expect(told).toMatch(/cancelled after [\d,]+ entries, up to 2024-01-01/);
+  expect(process.listeners("SIGINT")).toEqual(others);
+});
+
+test("a long output ends with its reader, and one that fails halfway says so", async () => {
+  const { code, rows } = await command("general-ledger", false, { wantsMore: async () => false });
+  expect(code).toBe(0);
+  expect(rows.length).toBeLessThan(1000);
+  const wantsMore = () => Promise.reject(new CommandError("it broke."));
+  expect(await command("general-ledger", false, { wantsMore })).toMatchObject({
+    code: 1,
+    rows: [...rows, incomplete],
+  });
 });
 
 test("over HTTP, each request scans one stretch", async () => {

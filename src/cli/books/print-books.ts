@@ -4,11 +4,17 @@ import { hledgerText } from "../../import-export/export/hledger.ts";
 import { writeOutput } from "../../import-export/export/output-file.ts";
 import { generalLedgerSheet, tagListsOf } from "../../import-export/export/report-sheets.ts";
 import * as sheets from "../../import-export/export/sheets.ts";
-import { csvText, inChunks, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
+import {
+  csvText,
+  inChunks,
+  incomplete,
+  jsonText,
+  oneLine,
+} from "../../import-export/export/text-forms.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
-import { accountSheet, withProgress } from "./find.ts";
+import { accountSheet, plainAmount, printScan } from "./find.ts";
 import { type BookRun, periodOf, tagsOf } from "./option-values.ts";
 import { postedIn, reportsIn, reportsText, statementText } from "./print-reports.ts";
 import type { Action } from "./syntax.ts";
@@ -64,15 +70,16 @@ export async function printBooks(
     }
     case "find": {
       const { account } = values;
-      const [amount, second] = values.amount;
+      const [amount, second] = values.amount.map(plainAmount);
       if (second !== undefined) throw new CommandError("--amount is given twice; give it once.");
       const search = { ...period, text: name, amount, account, tags: tagsOf(values.tag) };
-      return print(sheets.entrySheet, withProgress(books.findEntries(search), "entries", terminal));
+      return printScan(books.findEntries(search), "entries", terminal, (found) =>
+        print(sheets.entrySheet, found),
+      );
     }
     case "accounts":
-      return print(
-        accountSheet,
-        withProgress(books.findAccounts({ text: name }), "accounts", terminal),
+      return printScan(books.findAccounts({ text: name }), "accounts", terminal, (found) =>
+        print(accountSheet, found),
       );
     case "entries": {
       const state = values.held ? "held" : undefined;
@@ -95,11 +102,23 @@ export async function printBooks(
   }
 }
 
-async function write(terminal: Terminal, pieces: AsyncIterable<string>, path = "-"): Promise<void> {
-  if (path === "-") {
-    for await (const chunk of inChunks(pieces)) terminal.out(chunk);
-    return;
+/** A pipe or a redirected file does not keep the exit code, so the output itself tells that it broke off. */
+async function writeOut(terminal: Terminal, pieces: AsyncIterable<string>): Promise<void> {
+  let hasBegun = false;
+  try {
+    for await (const chunk of inChunks(pieces)) {
+      terminal.out(chunk);
+      hasBegun = true;
+      if ((await terminal.wantsMore?.()) === false) return;
+    }
+  } catch (error) {
+    if (hasBegun) terminal.out(incomplete);
+    throw error;
   }
+}
+
+async function write(terminal: Terminal, pieces: AsyncIterable<string>, path = "-"): Promise<void> {
+  if (path === "-") return writeOut(terminal, pieces);
   await writeOutput(userPath(path), async (file) => {
     for await (const chunk of inChunks(pieces)) await file.append(Buffer.from(chunk));
   });

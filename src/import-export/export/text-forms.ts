@@ -55,6 +55,9 @@ export async function* jsonText(items: Items<unknown>): AsyncGenerator<string> {
   yield "\n]\n";
 }
 
+/** Ends an output that broke off. Its quote stays open, so that no strict parser accepts it. */
+export const incomplete = '"INCOMPLETE: the output ends early; ask for it again\n';
+
 /** Characters. */
 const chunkSize = 64 * 1024;
 
