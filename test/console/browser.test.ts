@@ -307,6 +307,15 @@ test("columns, the year before and excluded tags agree with the library, and wit
   expect(await open(retained![0])).toContain(`${retained![1]} USD`);
 });
 
+test("the entries behind a figure leave out a reversal with its original", async () => {
+  const books = await openBooks(client, { book: "reopened" });
+  await books.define(chart);
+  await books.post("sale", { lines: lines("bank", "fees", "5.00 USD") });
+  await books.post("close", { tags: { kind: "end" }, lines: lines("fees", "bank", "5.00 USD") });
+  await books.post("reopen", { reverses: "close" });
+  await expectBehind("postings?book=reopened&currency=USD&types=income&without=kind=end", "5.00");
+});
+
 test("a group has a statement, and shows what was posted to its own name", async () => {
   const books = await openBooks(client, { book: "groups" });
   await books.define(chart);
