@@ -71,7 +71,7 @@ test("post books the lines of its options", async () => {
     tags: { a: "b" },
     by: "clerk",
   });
-  await change("reverse sale");
+  await change("reverse sale --date=2024-02-29");
   expect((await command(`${text} --dry-run`)).stdout).toContain(
     "changed nothing; booked earlier: sale, dated 2024-02-29 (reversed)",
   );
@@ -88,9 +88,21 @@ test("post takes any entry from a file, and no option overrides it unseen", asyn
   expect(await change(`post deposit '${path}' --date=2024-03-01`)).toContain("2024-03-01 (held)");
 });
 
+test("post names the accounts that it opens", async () => {
+  const text = `post typo ${move("bank", "wallets:Ada", 1)} --amount='2 USD'`;
+  expect(JSON.parse((await command(`${text} --dry-run --json`)).stdout).newAccounts).toEqual([
+    { name: "wallets:Ada", currency: "USD" },
+  ]);
+  expect((await change(text)).match(/^new .*/gm)).toEqual(["new account in USD: wallets:Ada"]);
+  expect((await command(text)).stdout).not.toContain("new account");
+});
+
 test("reverse takes back a part, and then the rest", async () => {
   await change(`reverse order --key=refund ${move(fees, ada, 4)} --date=2024-02-11`);
+  await books.lock({ through: "2024-02-29" });
   expect(await change("reverse order")).toContain("its month keeps its figures");
+  await books.lock({ through: "2024-01-31", reopen: true });
+  expect((await command("reverse order")).stdout).toContain("changed nothing");
   expect((await books.entry("reversal:order"))!.lines).toEqual([line(fees, ada, 6)]);
 });
 
@@ -169,6 +181,7 @@ test("a dry run is refused in the same words as the command, and neither changes
     ["reverse order top-up", "extra argument"],
     [`reverse order ${move(fees, ada, 1)}`, "--key"],
     [`reverse ${"k".repeat(256)}`, "--key"],
+    ["reverse order", "give --date=2024-02-10"],
     ["reverse none", "no entry"],
     ["settle cart", "needs --action"],
     ["settle cart --action=increase", "needs --debit"],

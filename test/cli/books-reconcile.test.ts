@@ -106,6 +106,25 @@ test("the layouts of banks, providers and ledgers all agree with the books", asy
   expect(await all(books.records())).toEqual(records);
 });
 
+test("two memos do not link other amounts, and the exact date wins", async () => {
+  await pay("phone", "03-10", -98, { memo: "Telekom R-778" });
+  await pay("early", "03-19", -30);
+  expect((await reconciled(`${usual}2024-03-10,-89,,TELEKOM R-778`)).found).toEqual([
+    "only_in_statement 4",
+    "only_in_books phone",
+    "only_in_books early",
+  ]);
+});
+
+test("a mistake and its counter-entry drop out once both are reversed", async () => {
+  await pay("mistake", "03-10", 9);
+  await pay("counter", "03-11", -9);
+  expect((await reconciled(usual)).found).toHaveLength(2);
+  await command("reverse", "mistake", "--date=2024-03-10");
+  await command("reverse", "counter", "--date=2024-03-11");
+  expect((await reconciled(usual)).agrees).toBe(true);
+});
+
 test("each kind of finding explains its part of the difference", async () => {
   await pay("cheque", "03-28", -7);
   await pay("typo", "03-10", 54, { tags: { invoice: "INV-1" } });

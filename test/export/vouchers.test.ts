@@ -288,6 +288,27 @@ test.each([
   },
 );
 
+test("a voucher whose reversal was reversed counts as booked", async () => {
+  const books = await newBook();
+  const file = (amount: number) => header + sale("2024-03-05", "7", amount);
+  await load(books, file(5));
+  await books.post("back", { reverses: (await all(books.entries()))[0]!.key });
+  await books.post("again", { reverses: "back" });
+  expect(await load(books, file(5))).toMatchObject({ booked: 0, notices: [] });
+  expect(await load(books, file(6))).toMatchObject({
+    booked: 0,
+    problems: [saying("reverse again --date=2024-03-05")],
+  });
+  await books.post("part", {
+    reverses: "again",
+    lines: [{ debit: "sales", credit: "bank", amount: "1 USD" }],
+  });
+  expect(await load(books, file(5))).toMatchObject({ notices: [saying("partly reversed")] });
+  await books.post("rest", { reverses: "again" });
+  expect(await load(books, file(6))).toMatchObject({ booked: 2 });
+  expect((await books.balance("sales", "USD")).posted).toBe("6.00 USD");
+});
+
 test("a monthly payment in overlapping files is no correction", async () => {
   const books = await newBook();
   const [january, february, march] = [1, 2, 3].map((month) => sale(`2024-0${month}-28`, "", 5));

@@ -36,8 +36,8 @@ const details: Partial<Record<Action, Details>> = {
   },
   reverse: {
     text:
-      "Books the opposite of all that is left of the entry KEY, under the key reversal:KEY. To " +
-      "correct an earlier month, give a --date in it. For a part, give --key and its lines, with " +
+      "Books the opposite of all that is left of the entry KEY, under the key reversal:KEY. An " +
+      "entry of an earlier, open month needs --date. For a part, give --key and its lines, with " +
       "debit and credit exchanged. Repeating the command books nothing more.",
     examples: [
       "sale-7 --date=2026-03-31 --memo='Booked twice'",

@@ -5,6 +5,7 @@
  * command books nothing more, even on another day. A dry run gives the ledger the same entry to judge.
  */
 import { type NewEntry, type NewLine, type Posted, Refused } from "../../books/index.ts";
+import { currencyOf } from "../../import-export/export/sheets.ts";
 import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
@@ -39,6 +40,14 @@ export async function reverseEntry(run: BookRun, original: string): Promise<void
   const entry = { ...entryOf(run), reverses: original };
   const key = keyOf(run, entry.lines === undefined ? `reversal:${original}` : null);
   const earlier = entry.date === undefined ? await run.books.entry(original) : undefined;
+  if (earlier !== undefined && earlier.date > (run.chart.lockedThrough ?? "")) {
+    const today = (await preview(run, key, entry))?.date;
+    if (today !== undefined && earlier.date.slice(0, 7) < today.slice(0, 7)) {
+      throw new CommandError(
+        `the original is in an earlier month that is still open; give --date=${earlier.date} to correct that month, or --date=${today} to keep its figures.`,
+      );
+    }
+  }
   const { date, replayed } = await post(run, key, entry);
   if (!replayed && earlier !== undefined && earlier.date.slice(0, 7) !== date.slice(0, 7)) {
     run.terminal.error(
@@ -124,12 +133,43 @@ function moneyOf({ chart, values }: BookRun, written: string): string {
   return `${figure} ${code ?? codes[0]}`;
 }
 
-async function post(
-  { books, values, terminal }: BookRun,
+/** What would be booked now: nothing for a repeat, or for a refusal, which `post` reports. */
+async function preview(
+  { books }: BookRun,
   key: string,
   entry: NewEntry,
-): Promise<Posted> {
+): Promise<Posted | undefined> {
+  try {
+    const posted = await books.post(key, entry, { dryRun: true });
+    return posted.replayed ? undefined : posted;
+  } catch (error) {
+    if (error instanceof Refused) return undefined;
+    throw error;
+  }
+}
+
+/** A pattern of the chart allows a mistyped name too, so each first use is shown. */
+async function newAccountsOf(
+  run: BookRun,
+  key: string,
+  entry: NewEntry,
+): Promise<{ name: string; currency: string }[]> {
+  const used = new Map<string, { name: string; currency: string }>();
+  for (const { debit, credit, amount } of (await preview(run, key, entry))?.lines ?? []) {
+    const currency = currencyOf(amount);
+    for (const name of [debit, credit]) used.set(`${currency} ${name}`, { name, currency });
+  }
+  const accounts = [...used.values()];
+  const found = await Promise.all(
+    accounts.map(({ name, currency }) => run.books.locate(name, currency)),
+  );
+  return accounts.filter((_, at) => found[at] === undefined);
+}
+
+async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted> {
+  const { books, values, terminal } = run;
   const dryRun = values["dry-run"];
+  const newAccounts = await newAccountsOf(run, key, entry);
   const posted = await books.post(key, entry, { dryRun }).catch((error: unknown) => {
     if (error instanceof Refused && error.code === "period_locked")
       error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
@@ -137,7 +177,14 @@ async function post(
       error.message += "; see it with 'pacioli books entries', or give a new entry another key";
     throw error;
   });
-  terminal.out(values.json ? `${jsonLine({ ...posted, dryRun })}\n` : postedText(posted, dryRun));
+  const notes = newAccounts.map(
+    ({ name, currency }) => `new account in ${currency}: ${oneLine(name)}\n`,
+  );
+  terminal.out(
+    values.json
+      ? `${jsonLine({ ...posted, dryRun, newAccounts })}\n`
+      : postedText(posted, dryRun) + notes.join(""),
+  );
   return posted;
 }
 

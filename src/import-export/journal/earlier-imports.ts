@@ -13,6 +13,7 @@ import { dayMs } from "../zones.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
 import type { Journal } from "./read-journal.ts";
+import { type Standing, standingOf } from "./standing.ts";
 import {
   batchesOf,
   type EntryMaker,
@@ -22,9 +23,12 @@ import {
   type Voucher,
 } from "./voucher.ts";
 
+type Keyed = Pick<Standing, "key" | "date" | "toReverse">;
+
 /** An imported entry that no voucher of the file has the key of. */
 interface Unmatched extends Facts {
   readonly key: string;
+  readonly toReverse: string | undefined;
   readonly isReversed: boolean;
   /** Within the file's dates. */
   readonly isInside: boolean;
@@ -116,18 +120,21 @@ export class EarlierImports {
     return absent;
   }
 
-  private imported(
+  private async *imported(
     from: Day | undefined,
     through: Day | undefined,
     order?: "newest",
-  ): AsyncIterable<Entry> {
-    return this.books.entries({ from, through, order, tags: { import: this.maker.source } });
+  ): AsyncIterable<Standing> {
+    const tags = { import: this.maker.source };
+    for await (const entry of this.books.entries({ from, through, order, tags }))
+      yield standingOf(this.books, entry);
   }
 
-  private addUnmatched(entry: Entry, isInside: boolean): void {
-    const { key, state } = entry;
+  private addUnmatched(entry: Standing, isInside: boolean): void {
+    const { key, state, toReverse } = entry;
     if (!isImported(entry)) return;
-    this.unmatched.add({ ...factsOf(entry), key, isInside, isReversed: state === "reversed" });
+    const isReversed = state === "reversed";
+    this.unmatched.add({ ...factsOf(entry), key, toReverse, isInside, isReversed });
   }
 
   /** Both lists go by date, so only one day's keys are indexed at a time. */
@@ -165,7 +172,7 @@ export class EarlierImports {
     this.existing += voucher.rows;
     if (voucher.date > this.bookedThrough) this.bookedThrough = voucher.date;
     if (state === "posted") return;
-    const message = `its entry ${key} has been ${state.replace("_", " ")}, and is not booked again; if it was right after all, post it with 'pacioli books post'.`;
+    const message = `its entry ${key} has been ${state.replace("_", " ")}, and is not booked again; if it was right after all, take back the reversal with 'pacioli books reverse'.`;
     this.journal.notices.push({ line: voucher.line, code: "reversed", message });
   }
 
@@ -188,7 +195,12 @@ export class EarlierImports {
     for (const batch of batchesOf(named)) {
       const keys = [...new Set(batch.map(({ details }) => details.ownKey))];
       const entries = new Map(
-        await Promise.all(keys.map(async (key) => [key, await this.books.entry(key)] as const)),
+        await Promise.all(
+          keys.map(async (key) => {
+            const entry = await this.books.entry(key);
+            return [key, entry && (await standingOf(this.books, entry))] as const;
+          }),
+        ),
       );
       for (const voucher of batch) {
         const entry = entries.get(voucher.details.ownKey);
@@ -209,7 +221,7 @@ export class EarlierImports {
     }
   }
 
-  private compareExported(voucher: Voucher, entry: Entry): void {
+  private compareExported(voucher: Voucher, entry: Standing): void {
     const written = this.maker.entryOf(voucher);
     const nameOf = this.file.by.key === undefined ? percentDecoded : String;
     const lines = written.lines.map((line) => ({
@@ -365,10 +377,10 @@ export class EarlierImports {
     if (after !== undefined) await this.refuseMoved(this.imported(after, undefined));
   }
 
-  private async refuseMoved(nearestFirst: AsyncIterable<Entry>): Promise<void> {
+  private async refuseMoved(nearestFirst: AsyncIterable<Standing>): Promise<void> {
     for await (const entry of nearestFirst) {
       if (!isImported(entry) || entry.state === "reversed") continue;
-      const old = { ...factsOf(entry), key: entry.key };
+      const old = { ...factsOf(entry), key: entry.key, toReverse: entry.toReverse };
       const twins = this.journal.vouchers.filter((voucher) => this.differsOnlyInDate(voucher, old));
       const fresh = twins.filter((voucher) => !this.settled.has(voucher));
       // A recurring payment goes on after the booked ones, in an overlapping file or after an interruption.
@@ -389,9 +401,9 @@ export class EarlierImports {
   }
 }
 
-const resemblance = (old: Facts & { key: string }, written: Facts): string =>
+const resemblance = (old: Facts & Keyed, written: Facts): string =>
   `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
 
 /** A key that a shell would interpret is left out of the command. */
-const correctionAdvice = ({ key, date }: { key: string; date: Day }): string =>
-  `restore it, or to book the correction run 'pacioli books reverse ${/^\w[\w:.-]*$/.test(key) ? key : "KEY"} --date=${date}' first. If they are two vouchers, add --book-similar.`;
+const correctionAdvice = ({ key, date, toReverse = key }: Keyed): string =>
+  `restore it, or to book the correction run 'pacioli books reverse ${/^\w[\w:.-]*$/.test(toReverse) ? toReverse : "KEY"} --date=${date}' first. If they are two vouchers, add --book-similar.`;
