@@ -9,11 +9,8 @@ import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import {
-  startTemporaryServer,
-  type TemporaryServer,
-} from "../src/cli/benchmark/temporary-server.ts";
-import { formatCount, formatFacts, formatMilliseconds } from "../src/cli/output.ts";
+import { startTemporaryServer, type TemporaryServer } from "../src/cli/temporary-server.ts";
+import { formatCount, formatFacts, formatMilliseconds } from "../src/terminal/output.ts";
 import { median } from "./cluster/load.ts";
 import { OpenLoad } from "./cluster/open-load.ts";
 

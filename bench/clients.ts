@@ -12,10 +12,10 @@
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
 import * as official from "tigerbeetle-node";
-import { processUsage } from "../src/cli/benchmark/process-usage.ts";
-import { startTemporaryServer } from "../src/cli/benchmark/temporary-server.ts";
-import { formatCount, formatMilliseconds } from "../src/cli/output.ts";
+import { startTemporaryServer } from "../src/cli/temporary-server.ts";
 import * as own from "../src/client/index.ts";
+import { processUsage } from "../src/load-generator/process-usage.ts";
+import { formatCount, formatMilliseconds } from "../src/terminal/output.ts";
 import { createAccounts, runTransfers, sendBatches, sendObjects } from "./clients/load.ts";
 
 const { values } = parseArgs({

@@ -12,9 +12,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { formatCount, formatFacts, formatMilliseconds } from "../src/cli/output.ts";
 import { blockSize } from "../src/core/limits.ts";
 import { allocateLarge } from "../src/native/memory.ts";
+import { formatCount, formatFacts, formatMilliseconds } from "../src/terminal/output.ts";
 import { median } from "./cluster/load.ts";
 
 const { values } = parseArgs({

@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatCount, formatMilliseconds } from "../src/cli/output.ts";
 import { openLedger } from "../src/embedded/index.ts";
+import { formatCount, formatMilliseconds } from "../src/terminal/output.ts";
 import { createAccounts, runTransfers, sendBatches, sendObjects } from "./clients/load.ts";
 
 const { values } = parseArgs({

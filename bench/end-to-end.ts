@@ -9,8 +9,8 @@ import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
 
 interface Load {
   readonly name: string;

@@ -10,12 +10,8 @@ import { rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import {
-  startTemporaryServer,
-  type TemporaryServer,
-} from "../src/cli/benchmark/temporary-server.ts";
-import { formatCount, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
+import { startTemporaryServer, type TemporaryServer } from "../src/cli/temporary-server.ts";
 import {
   batchEventsMax,
   CreateTransferStatus,
@@ -24,6 +20,7 @@ import {
   TransferFlags,
 } from "../src/client/index.ts";
 import { formats } from "../src/import-export/export/formats.ts";
+import { formatCount, formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

@@ -10,7 +10,7 @@
  */
 import { parseArgs } from "node:util";
 import { createClient } from "tigerbeetle-node";
-import { formatMilliseconds, formatTable } from "../src/cli/output.ts";
+import { formatMilliseconds, formatTable } from "../src/terminal/output.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { ClusterSession } from "../test/process/cluster-session.ts";
 import { cleanUp } from "../test/process/server.ts";

@@ -8,12 +8,12 @@
  *   --order   time: four clients, whose clocks lag by up to three cuts
  */
 import { parseArgs } from "node:util";
-import { formatTable } from "../src/cli/output.ts";
 import { Prng } from "../src/core/prng.ts";
 import { RingQueue } from "../src/core/ring-queue.ts";
 import type { Completion, FileIo, IoBuffer } from "../src/io/io.ts";
 import { StorageEngine } from "../src/storage/engine.ts";
 import { BlockType, blockLayout, rootWords } from "../src/storage/format.ts";
+import { formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

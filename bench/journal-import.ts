@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Chart, type KeyedEntry, openBooks } from "../src/books/index.ts";
-import { formatCount, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
+import { formatCount, formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

@@ -6,7 +6,6 @@
  * Usage: node scripts/bench.mjs kernels [--rounds=5] [--runs=12]
  */
 import { parseArgs } from "node:util";
-import { formatCount, formatTable } from "../src/cli/output.ts";
 import { Prng } from "../src/core/prng.ts";
 import { nativeRunKernels, portableRunKernels } from "../src/native/sorted-runs/kernels.ts";
 import {
@@ -22,6 +21,7 @@ import {
   probeScratchWords,
   type RunKernels,
 } from "../src/native/sorted-runs/run-kernels.ts";
+import { formatCount, formatTable } from "../src/terminal/output.ts";
 import { sliceFilters } from "../test/support/filter-slices.ts";
 
 const { values } = parseArgs({

@@ -19,19 +19,16 @@ import { spawnSync } from "node:child_process";
 import { statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
-import { processUsage, processWrittenBytes } from "../src/cli/benchmark/process-usage.ts";
-import { complaint } from "../src/cli/benchmark/report.ts";
-import { Runner, type RunOptions, type RunResult } from "../src/cli/benchmark/runner.ts";
-import {
-  startTemporaryServer,
-  type TemporaryServer,
-} from "../src/cli/benchmark/temporary-server.ts";
-import { type IdOrder, idOrders } from "../src/cli/benchmark/workload.ts";
 import { CommandError } from "../src/cli/command-error.ts";
-import { formatCount, formatJson, formatMilliseconds } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
+import { startTemporaryServer, type TemporaryServer } from "../src/cli/temporary-server.ts";
 import { Prng } from "../src/core/prng.ts";
 import { openIo } from "../src/io/open-io.ts";
+import { processUsage, processWrittenBytes } from "../src/load-generator/process-usage.ts";
+import { complaint } from "../src/load-generator/report.ts";
+import { Runner, type RunOptions, type RunResult } from "../src/load-generator/runner.ts";
+import { type IdOrder, idOrders } from "../src/load-generator/workload.ts";
+import { formatCount, formatJson, formatMilliseconds } from "../src/terminal/output.ts";
 import { IdSample } from "./long-run/id-sample.ts";
 import { lookupIds, type QuestionFigures, Questions } from "./long-run/questions.ts";
 import { type LongRun, runText } from "./long-run/report.ts";

@@ -14,8 +14,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatTable } from "../src/cli/output.ts";
 import { mainScript, projectRoot } from "../src/cli/paths.ts";
+import { formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

@@ -11,9 +11,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { Latencies } from "../src/cli/benchmark/latencies.ts";
-import { formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
 import * as own from "../src/client/index.ts";
+import { Latencies } from "../src/load-generator/latencies.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
 import { makeQueryFilter } from "../test/reference/make.ts";
 import { createAccounts } from "./clients/load.ts";
 

@@ -19,12 +19,17 @@ import { execFile, spawn } from "node:child_process";
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { parseArgs, promisify } from "node:util";
-import { Latencies } from "../src/cli/benchmark/latencies.ts";
-import { processUsage } from "../src/cli/benchmark/process-usage.ts";
-import { formatBytes, formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
 import { createClient, TransferBatch } from "../src/client/index.ts";
 import { blockSize } from "../src/core/limits.ts";
+import { Latencies } from "../src/load-generator/latencies.ts";
+import { processUsage } from "../src/load-generator/process-usage.ts";
+import {
+  formatBytes,
+  formatCount,
+  formatMilliseconds,
+  formatTable,
+} from "../src/terminal/output.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { cleanUp, ServerProcess } from "../test/process/server.ts";
 import { makeAccount } from "../test/reference/make.ts";

@@ -14,8 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Books, type Chart, openBooks } from "../src/books/index.ts";
-import { formatCount, formatTable } from "../src/cli/output.ts";
 import { reconcile } from "../src/import-export/reconcile/reconcile.ts";
+import { formatCount, formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

@@ -13,11 +13,11 @@
  */
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
-import { processUsage } from "../src/cli/benchmark/process-usage.ts";
-import { Runner } from "../src/cli/benchmark/runner.ts";
-import { startTemporaryServer } from "../src/cli/benchmark/temporary-server.ts";
-import { formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
+import { startTemporaryServer } from "../src/cli/temporary-server.ts";
 import { openIo } from "../src/io/open-io.ts";
+import { processUsage } from "../src/load-generator/process-usage.ts";
+import { Runner } from "../src/load-generator/runner.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

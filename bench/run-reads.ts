@@ -6,7 +6,6 @@
  */
 
 import { parseArgs } from "node:util";
-import { formatTable } from "../src/cli/output.ts";
 import { blockSize } from "../src/core/limits.ts";
 import { Prng } from "../src/core/prng.ts";
 import { RingQueue } from "../src/core/ring-queue.ts";
@@ -27,6 +26,7 @@ import { IndexId, runOptions } from "../src/storage/runs/options.ts";
 import { RunBuilder } from "../src/storage/runs/run-builder.ts";
 import { RunWrites } from "../src/storage/runs/run-writes.ts";
 import { SortedIndex } from "../src/storage/runs/sorted-index.ts";
+import { formatTable } from "../src/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

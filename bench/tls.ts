@@ -9,8 +9,8 @@
  *   --quick  a tenth of the transfers: to see that it works, not for figures to be quoted
  */
 import { parseArgs } from "node:util";
-import { formatCount, formatTable } from "../src/cli/output.ts";
 import { createClient } from "../src/client/index.ts";
+import { formatCount, formatTable } from "../src/terminal/output.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { cleanUp, temporaryFolder } from "../test/process/server.ts";
 import { makeAuthority, writeCredentials } from "../test/support/certificates.ts";

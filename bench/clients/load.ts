@@ -2,8 +2,9 @@
  * The load of the benchmarks of clients: accounts, then transfers between them in calls of one size, some of which are under way at a
  * time, so that the client makes one request while the server works on another.
  */
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
+
 import * as own from "../../src/client/index.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
 import { makeAccount } from "../../test/reference/make.ts";
 
 const accounts = 10_000;

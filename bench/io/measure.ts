@@ -4,11 +4,11 @@
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { closeDataFile, openDataFile } from "../../src/io/files.ts";
 import { Completion, type IoStats } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
 import {
   applies,
   type BackendName,

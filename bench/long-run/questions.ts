@@ -3,15 +3,16 @@
  * how long their answers take. The answers are checked as far as they show themselves: figures of
  * wrong answers would mean nothing.
  */
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
-import { processReadBytes, processUsage } from "../../src/cli/benchmark/process-usage.ts";
-import { RequestBuffer } from "../../src/cli/benchmark/request-buffer.ts";
-import { Session } from "../../src/cli/benchmark/session.ts";
+
 import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { recordConstants } from "../../src/ledger/record-constants.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
+import { processReadBytes, processUsage } from "../../src/load-generator/process-usage.ts";
+import { RequestBuffer } from "../../src/load-generator/request-buffer.ts";
+import { Session } from "../../src/load-generator/session.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import {
   AccountFilterFlag,

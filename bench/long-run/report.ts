@@ -5,7 +5,7 @@ import {
   formatFacts,
   formatMilliseconds,
   formatTable,
-} from "../../src/cli/output.ts";
+} from "../../src/terminal/output.ts";
 import type { QuestionFigures } from "./questions.ts";
 import type { Sample, Summary } from "./samples.ts";
 

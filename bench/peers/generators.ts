@@ -2,9 +2,7 @@
  * The load generators for servers that speak TigerBeetle's protocol. One run of the benchmark uses one of them for all
  * servers. Ours also defines the transfers and queries that PostgreSQL gets.
  */
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
-import { Runner } from "../../src/cli/benchmark/runner.ts";
-import type { WorkloadOptions } from "../../src/cli/benchmark/workload.ts";
+
 import {
   AccountFilterFlags,
   AccountFlags,
@@ -14,6 +12,9 @@ import {
 } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
+import { Runner } from "../../src/load-generator/runner.ts";
+import type { WorkloadOptions } from "../../src/load-generator/workload.ts";
 import { Program } from "./processes.ts";
 import {
   accounts,

@@ -4,13 +4,13 @@
  * builds its next batch while the server works on the previous one.
  */
 import type pg from "pg";
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
-import { RequestBuffer } from "../../src/cli/benchmark/request-buffer.ts";
-import { PendingBatch, Workload } from "../../src/cli/benchmark/workload.ts";
 import { writeTransfer } from "../../src/client/codec.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import { PortableIo } from "../../src/io/portable/portable-io.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
+import { RequestBuffer } from "../../src/load-generator/request-buffer.ts";
+import { PendingBatch, Workload } from "../../src/load-generator/workload.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { queryLimit, timeQueries, workloadOptions } from "./generators.ts";
 import { accounts, type Figure, type Load, type LoadFigures, type Session } from "./scenarios.ts";

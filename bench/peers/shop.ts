@@ -8,9 +8,10 @@
  * Half of the orders go to the merchants, a hundredth of the accounts, whose statements therefore fill a page. Building
  * and encoding the objects is timed, because an application pays for both. Every answer is checked.
  */
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
+
 import { id, type Transfer, TransferFlags } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
 import type { Figure, Reading, Session } from "./scenarios.ts";
 
 export const statementLimit = 100;

@@ -32,7 +32,23 @@ const layers = {
   admin: ["client", "consensus"],
   restore: ["embedded", "import-export"],
   gateway: ["import-export", "admin"],
-  cli: ["books/index.ts", "gateway", "demo", "restore", "feeds", "admin"],
+  terminal: ["service"],
+  shell: ["terminal", "import-export"],
+  inspect: ["terminal", "server"],
+  "load-generator": ["terminal", "client", "io", "ledger"],
+  connector: ["client", "service"],
+  cli: [
+    "books/index.ts",
+    "shell",
+    "inspect",
+    "load-generator",
+    "connector",
+    "gateway",
+    "demo",
+    "restore",
+    "feeds",
+    "admin",
+  ],
 };
 
 /** The simulator runs these, so they reach the system only through what they are given. */

@@ -8,7 +8,7 @@ import type { Readable } from "node:stream";
 import { askToStop, childServerOptions } from "../service/child-server.ts";
 import { leftOutText } from "../service/server-output.ts";
 import { endBy, startedByClusterVariable, watchForStop } from "../service/stop-signals.ts";
-import type { Terminal } from "./command.ts";
+import type { Terminal } from "../terminal/terminal.ts";
 import { CommandError } from "./command-error.ts";
 import { mainScript, projectRoot } from "./paths.ts";
 import { shortageText } from "./shortage.ts";

@@ -2,7 +2,7 @@
 import { parse } from "node:path";
 import { isatty } from "node:tty";
 import { neverWait, ServerOutput, written } from "../service/server-output.ts";
-import type { Terminal } from "./command.ts";
+import type { Terminal } from "../terminal/terminal.ts";
 import { explain, run } from "./run.ts";
 
 /** How long to wait for a stalled reader to take a server's last output. Milliseconds. */

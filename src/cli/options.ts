@@ -5,10 +5,10 @@
  * instead, because a mistyped option of a database must not be ignored.
  */
 
+import { nearest } from "../terminal/nearest.ts";
+import { formatSize, parseDecimal, parseSize } from "../terminal/values.ts";
 import { parseAddresses, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
-import { nearest } from "./nearest.ts";
-import { parseDecimal, parseSize } from "./values.ts";
 
 /** One option; T is the type of its parsed value. */
 export interface Option<T> {
@@ -355,17 +355,6 @@ function checkPositionals<Table extends OptionTable>(
   if (written.includes("")) {
     throw new CommandError(`an argument of ${name} is empty; give ${names.join(" ")}.`);
   }
-}
-
-/** Bytes in the largest unit that divides them: `64KiB`, `1GiB`. */
-export function formatSize(bytes: number): string {
-  const units = ["TiB", "GiB", "MiB", "KiB"];
-  let unit = 2 ** 40;
-  for (const name of units) {
-    if (bytes >= unit && bytes % unit === 0) return `${bytes / unit}${name}`;
-    unit /= 1024;
-  }
-  return `${bytes} bytes`;
 }
 
 function listOf(words: readonly string[]): string {

@@ -3,8 +3,8 @@
 import { readU64 } from "../backup/prepares.ts";
 import { isSame } from "../restore/choose.ts";
 import { promote } from "../restore/promote.ts";
+import type { Terminal } from "../terminal/terminal.ts";
 import { developmentPreset, type FormatOptions } from "../wal/data-file.ts";
-import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { checkNewFile, replicaIndex } from "./new-data-file.ts";
 

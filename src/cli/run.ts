@@ -10,7 +10,10 @@ import { BackupError } from "../backup/backup-error.ts";
 import { DataFileError } from "../core/data-file-error.ts";
 import { UserError } from "../core/user-error.ts";
 import { IoBackendError } from "../io/open-io.ts";
-import type { Command, Terminal } from "./command.ts";
+import { nearest } from "../terminal/nearest.ts";
+import type { Terminal } from "../terminal/terminal.ts";
+import { visible } from "../terminal/visible.ts";
+import type { Command } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { amqpCommand } from "./commands/amqp.ts";
 import { backupCommand } from "./commands/backup.ts";
@@ -36,10 +39,8 @@ import { startCommand } from "./commands/start.ts";
 import { statusCommand } from "./commands/status.ts";
 import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
-import { nearest } from "./nearest.ts";
 import { shortageText } from "./shortage.ts";
 import { translate } from "./tigerbeetle/arguments.ts";
-import { visible } from "./visible.ts";
 
 const byTask: Readonly<Record<string, readonly Command[]>> = {
   "Try it, and keep books": [developmentCommand, booksCommand, replCommand],

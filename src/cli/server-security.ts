@@ -15,6 +15,7 @@ import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
 import type { CertificateFigures } from "../server/metrics/certificate-metrics.ts";
 import { Reloader } from "../service/reloader.ts";
+import { visible } from "../terminal/visible.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { type Credentials, certificatesOf } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
@@ -23,7 +24,6 @@ import { readCredentials, readSmallText } from "./credential-files.ts";
 import { userPath } from "./paths.ts";
 import { numericAddress } from "./server-options.ts";
 import type { ServerTlsValues } from "./server-tls-options.ts";
-import { visible } from "./visible.ts";
 
 export interface ReloadableSecurity {
   readonly security: Security;

@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
-import { BatchLog } from "../../src/cli/benchmark/batch-log.ts";
-import { Latencies } from "../../src/cli/benchmark/latencies.ts";
-import { complaint, reportJson, reportText } from "../../src/cli/benchmark/report.ts";
-import { Runner, type RunOptions } from "../../src/cli/benchmark/runner.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { BatchLog } from "../../src/load-generator/batch-log.ts";
+import { Latencies } from "../../src/load-generator/latencies.ts";
+import { complaint, reportJson, reportText } from "../../src/load-generator/report.ts";
+import { Runner, type RunOptions } from "../../src/load-generator/runner.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { TransferFlag, u128Max } from "../reference/records.ts";
 import {

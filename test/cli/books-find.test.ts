@@ -1,10 +1,10 @@
 /** The command and the gateway find the same as the library, whose rules test/books/find.test.ts checks. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
-import type { Terminal } from "../../src/cli/command.ts";
 import { CommandError } from "../../src/cli/command-error.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
+import type { Terminal } from "../../src/terminal/terminal.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
 import { startGateway } from "../gateway/http.ts";
 import { cleanUp, startFresh } from "../process/server.ts";

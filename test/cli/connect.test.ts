@@ -10,9 +10,9 @@ import {
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
-import { Connector, type ConnectorOptions } from "../../src/cli/connector/connector.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { tlsClientOf } from "../../src/client/tls-socket.ts";
+import { Connector, type ConnectorOptions } from "../../src/connector/connector.ts";
 import { writeHello } from "../../src/wire/access-messages.ts";
 import { writeEviction } from "../../src/wire/build.ts";
 import type { Credentials } from "../../src/wire/credentials.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { integrityView, superblockView } from "../../src/cli/inspect/views.ts";
+import { integrityView, superblockView } from "../../src/inspect/views.ts";
 import type { IntegrityReport } from "../../src/storage/checkpoint/integrity-check.ts";
 import type { SuperblockContent } from "../../src/wal/inspect.ts";
 import { tinyFormat } from "../replica/harness.ts";

@@ -1,12 +1,10 @@
 /** The option parser: what it takes, what it refuses, and with which sentence. */
 import { describe, expect, test } from "vitest";
 import { CommandError } from "../../src/cli/command-error.ts";
-import { editDistance, nearest } from "../../src/cli/nearest.ts";
 import {
   addresses,
   choice,
   flag,
-  formatSize,
   integer,
   onOff,
   parseOptions,
@@ -14,7 +12,8 @@ import {
   text,
   u128,
 } from "../../src/cli/options.ts";
-import { parseSize } from "../../src/cli/values.ts";
+import { editDistance, nearest } from "../../src/terminal/nearest.ts";
+import { formatSize, parseSize } from "../../src/terminal/values.ts";
 import { formatAddress, parseAddresses } from "../../src/wire/addresses.ts";
 
 const table = {

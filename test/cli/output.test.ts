@@ -7,7 +7,7 @@ import {
   formatJson,
   formatMilliseconds,
   formatTable,
-} from "../../src/cli/output.ts";
+} from "../../src/terminal/output.ts";
 
 test("JSON keeps what a double cannot hold, and drops digits that say nothing", () => {
   const value = {

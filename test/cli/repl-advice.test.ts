@@ -1,13 +1,13 @@
 /** What newcomers type into the shell: it must not do something else than they mean, and says what to write instead. */
 import { PassThrough, Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Terminal } from "../../src/cli/command.ts";
-import { helpText } from "../../src/cli/repl/help.ts";
-import { History } from "../../src/cli/repl/history.ts";
-import { readScript, readTerminal } from "../../src/cli/repl/input.ts";
-import { parseStatements } from "../../src/cli/repl/parse.ts";
-import { Shell, type ShellMode } from "../../src/cli/repl/shell.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
+import { helpText } from "../../src/shell/help.ts";
+import { History } from "../../src/shell/history.ts";
+import { readScript, readTerminal } from "../../src/shell/input.ts";
+import { parseStatements } from "../../src/shell/parse.ts";
+import { Shell, type ShellMode } from "../../src/shell/shell.ts";
+import type { Terminal } from "../../src/terminal/terminal.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 
 let ledger: Ledger;

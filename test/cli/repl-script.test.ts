@@ -3,10 +3,10 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Terminal } from "../../src/cli/command.ts";
-import { readScript } from "../../src/cli/repl/input.ts";
-import { Shell } from "../../src/cli/repl/shell.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
+import { readScript } from "../../src/shell/input.ts";
+import { Shell } from "../../src/shell/shell.ts";
+import type { Terminal } from "../../src/terminal/terminal.ts";
 import { cleanUp, format, mainScript, ServerProcess, temporaryFolder } from "../process/server.ts";
 
 let ledger: Ledger;

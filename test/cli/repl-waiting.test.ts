@@ -2,10 +2,10 @@
 import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
-import type { Terminal } from "../../src/cli/command.ts";
-import { readTerminal } from "../../src/cli/repl/input.ts";
-import { Shell } from "../../src/cli/repl/shell.ts";
 import { headerSize } from "../../src/core/limits.ts";
+import { readTerminal } from "../../src/shell/input.ts";
+import { Shell } from "../../src/shell/shell.ts";
+import type { Terminal } from "../../src/terminal/terminal.ts";
 import { connect, endAll, requests, start, until } from "../client/harness.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 

@@ -1,6 +1,5 @@
 /** The reference is complete: every field, flag and status is explained, with its number where it has one. */
 import { expect, test } from "vitest";
-import { forms } from "../../src/cli/repl/forms.ts";
 import {
   AccountFilterFlags,
   AccountFlags,
@@ -9,6 +8,7 @@ import {
   QueryFilterFlags,
   TransferFlags,
 } from "../../src/client/records.ts";
+import { forms } from "../../src/shell/forms.ts";
 import { exists, pagesIn } from "./pages.ts";
 
 /** Sections of a page by their title, each with its text. */

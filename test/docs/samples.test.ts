@@ -7,8 +7,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
-import { Shell } from "../../src/cli/repl/shell.ts";
 import { createClient } from "../../src/client/client.ts";
+import { Shell } from "../../src/shell/shell.ts";
 import { cleanUp, type ServerProcess, startFresh, temporaryFolder } from "../process/server.ts";
 import { type Block, type Page, pagesIn } from "./pages.ts";
 

@@ -7,9 +7,9 @@
  * intact files are damaged.
  */
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import { inspectFile } from "../../src/cli/inspect/inspect.ts";
 import { blockSize, headerSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
+import { inspectFile } from "../../src/inspect/inspect.ts";
 import { DataFileLayout, superblockCopies, superblockCopySize } from "../../src/wal/data-file.ts";
 import {
   type Damage,

@@ -1,7 +1,7 @@
 /** The format levels of running replicas and of data files, as an operator sees them. */
 import { askCluster } from "../../src/admin/cluster-status.ts";
-import { inspectFile } from "../../src/cli/inspect/inspect.ts";
-import type { FileLevels } from "../../src/cli/inspect/levels.ts";
+import { inspectFile } from "../../src/inspect/inspect.ts";
+import type { FileLevels } from "../../src/inspect/levels.ts";
 import { until } from "./cluster.ts";
 import { watched } from "./server-watch.ts";
 

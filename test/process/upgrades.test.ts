@@ -8,7 +8,7 @@
  * PACIOLI_UPGRADE_SEED is the seed of the first.
  */
 import { afterAll, expect, test } from "vitest";
-import { formatMilliseconds, formatTable } from "../../src/cli/output.ts";
+import { formatMilliseconds, formatTable } from "../../src/terminal/output.ts";
 import { type Release, releasedMain } from "../releases/released.ts";
 import { releaseTest, sized, sweep } from "../support/sweeps.ts";
 import { cleanUp } from "./server.ts";

@@ -6,13 +6,13 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { Packr } from "msgpackr";
-import type { Terminal } from "../../src/cli/command.ts";
-import { formatJson, formatTable } from "../../src/cli/output.ts";
 import { Progress } from "../../src/cli/progress.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
+import { formatJson, formatTable } from "../../src/terminal/output.ts";
+import type { Terminal } from "../../src/terminal/terminal.ts";
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import { canarySeedsMax, find } from "./canaries/finding.ts";

@@ -1,9 +1,9 @@
 /** The superblock moves to another replica's checkpoint; a lost file's replacement does not vote. */
 import { describe, expect, test } from "vitest";
-import { superblockView } from "../../src/cli/inspect/views.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerWords } from "../../src/core/limits.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
+import { superblockView } from "../../src/inspect/views.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../src/wal/checkpoint-state.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";

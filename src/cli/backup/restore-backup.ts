@@ -9,7 +9,7 @@ import { whenText } from "../../backup/names.ts";
 import { aroundDamage, planRestore } from "../../backup/plan.ts";
 import { laterBooksPath, planLater, writeLater } from "../../restore/later-transfers.ts";
 import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
-import { formatCount } from "../output.ts";
+import { formatCount } from "../../terminal/output.ts";
 import { momentText, problemLines } from "./backup-status.ts";
 import type { RestoreRun } from "./restore-run.ts";
 import { restoreWithout } from "./restore-without.ts";

@@ -3,12 +3,12 @@ import type { OnProgress, Until } from "../../backup/plan.ts";
 import type { Targets } from "../../restore/new-files.ts";
 import { progressOf } from "../../restore/open-backup.ts";
 import type { IdSet } from "../../restore/undo/id-set.ts";
-import type { Terminal } from "../command.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { memberText } from "../../terminal/values.ts";
+import { visible } from "../../terminal/visible.ts";
 import { CommandError } from "../command-error.ts";
 import { replicaIndex } from "../new-data-file.ts";
 import { Progress } from "../progress.ts";
-import { memberText } from "../values.ts";
-import { visible } from "../visible.ts";
 
 export interface Without {
   readonly ids: IdSet;

@@ -3,7 +3,7 @@ import { readCatalog } from "../../backup/catalog.ts";
 import { type Choice, isFolder, type Reach, withChoice } from "../../restore/choose.ts";
 import { resizeFromFile, restoreFromFile, type Targets } from "../../restore/new-files.ts";
 import { riskOfFork } from "../../restore/resize.ts";
-import type { Terminal } from "../command.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";

@@ -5,8 +5,8 @@ import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/
 import type { Change } from "../../restore/undo/change-list.ts";
 import { entryText } from "../../restore/undo/id-set.ts";
 import { type Undo, withUndo } from "../../restore/undo/undo.ts";
+import { formatCount } from "../../terminal/output.ts";
 import { CommandError } from "../command-error.ts";
-import { formatCount } from "../output.ts";
 import type { RestoreRun, Without } from "./restore-run.ts";
 
 /** @returns The timestamp of the last transfer of the old ledger, after which the later transfers begin. */

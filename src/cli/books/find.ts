@@ -3,9 +3,9 @@ import { setImmediate } from "node:timers/promises";
 import type { NamedAccount, Scan } from "../../books/index.ts";
 import type { Sheet } from "../../import-export/export/sheets.ts";
 import { incomplete } from "../../import-export/export/text-forms.ts";
-import type { Terminal } from "../command.ts";
+import { formatCount } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
-import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
 
 export const accountSheet: Sheet<NamedAccount> = {

@@ -11,9 +11,9 @@ import {
   surveyJournal,
 } from "../../import-export/journal/import-journal.ts";
 import type { ProposedChart } from "../../import-export/journal/proposed-chart.ts";
-import type { Terminal } from "../command.ts";
+import { formatCount, formatTable } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
-import { formatCount, formatTable } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import type { BooksValues } from "./syntax.ts";

@@ -2,7 +2,7 @@
 import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
 import { formatTimestamp, readDay, TimeError } from "../../import-export/timestamps.ts";
 import { readZone } from "../../import-export/zones.ts";
-import type { Terminal } from "../command.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { timeOf } from "../time-options.ts";
 import type { BooksValues } from "./syntax.ts";

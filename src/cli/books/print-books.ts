@@ -11,7 +11,7 @@ import {
   jsonText,
   oneLine,
 } from "../../import-export/export/text-forms.ts";
-import type { Terminal } from "../command.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { accountSheet, plainAmount, printScan } from "./find.ts";

@@ -27,7 +27,7 @@ import {
   statementSheet,
 } from "../../import-export/export/sheets.ts";
 import { csvText, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
-import { formatCount } from "../output.ts";
+import { formatCount } from "../../terminal/output.ts";
 import type { BooksValues } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 

@@ -12,8 +12,8 @@ import {
   type Reconciliation,
   reconcile,
 } from "../../import-export/reconcile/reconcile.ts";
+import { formatCount, formatTable } from "../../terminal/output.ts";
 import { CommandError } from "../command-error.ts";
-import { formatCount, formatTable } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { type BookRun, periodOf } from "./option-values.ts";
 

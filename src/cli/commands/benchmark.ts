@@ -4,27 +4,28 @@ import { randomInt } from "node:crypto";
 import { tmpdir } from "node:os";
 import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
 import { openIo } from "../../io/open-io.ts";
-import { eventMax, Operation } from "../../protocol/operations.ts";
-import { BatchLog } from "../benchmark/batch-log.ts";
-import { processUsage } from "../benchmark/process-usage.ts";
+import { BatchLog } from "../../load-generator/batch-log.ts";
+import { processUsage } from "../../load-generator/process-usage.ts";
 import {
   complaint,
   type Report,
   reportJson,
   reportText,
   type ServerFigures,
-} from "../benchmark/report.ts";
-import { Runner, type RunOptions, type RunResult } from "../benchmark/runner.ts";
-import { type SecureTarget, secureIo } from "../benchmark/secure-io.ts";
-import { startTemporaryServer, type TemporaryServer } from "../benchmark/temporary-server.ts";
-import { idOrders } from "../benchmark/workload.ts";
+} from "../../load-generator/report.ts";
+import { Runner, type RunOptions, type RunResult } from "../../load-generator/runner.ts";
+import { type SecureTarget, secureIo } from "../../load-generator/secure-io.ts";
+import { idOrders } from "../../load-generator/workload.ts";
+import { eventMax, Operation } from "../../protocol/operations.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
-import { defineCommand, type Terminal } from "../command.ts";
+import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, choice, flag, integer, type OptionValues, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import { commonOptions, numericAddress } from "../server-options.ts";
+import { startTemporaryServer, type TemporaryServer } from "../temporary-server.ts";
 
 const batchMax = eventMax(Operation.createTransfers, messageBodySizeMax);
 

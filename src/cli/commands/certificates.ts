@@ -2,15 +2,15 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { replicasMax, standbysMax } from "../../core/limits.ts";
+import { formatTable } from "../../terminal/output.ts";
+import { visible } from "../../terminal/visible.ts";
 import { isHostName } from "../../wire/addresses.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import type { Made } from "../certificates/make-certificates.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { integer, text } from "../options.ts";
-import { formatTable } from "../output.ts";
 import { userPath } from "../paths.ts";
-import { visible } from "../visible.ts";
 
 const membersMax = replicasMax + standbysMax;
 const hostsMax = 64;

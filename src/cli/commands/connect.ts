@@ -61,7 +61,7 @@ export const connectCommand = defineCommand({
       throw new CommandError("connect forwards only over TLS; add --tls-ca=FILE.");
     }
     const logging = { level: values["log-level"], format: values.log };
-    const { runConnector } = await import("../connector/run-connector.ts");
+    const { runConnector } = await import("../run-connector.ts");
     const connectionsMax = values["connections-max"];
     return runConnector(
       { routes, connectionsMax, logging, credentials, metrics: values.metrics },

@@ -1,13 +1,13 @@
 /** `pacioli format`: creates the data file of one replica. */
 import { clientsMaxLimit, replicasMax, standbysMax } from "../../core/limits.ts";
 import { formatFile } from "../../server/format-file.ts";
+import { memberText } from "../../terminal/values.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { levelRange } from "../server-options.ts";
-import { memberText } from "../values.ts";
 
 export const formatCommand = defineCommand({
   name: "format",

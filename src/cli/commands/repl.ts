@@ -40,7 +40,7 @@ export const replCommand = defineCommand({
       );
     }
     const credentials = ClientCredentials.read(values);
-    const { runShell } = await import("../repl/run-shell.ts");
+    const { runShell } = await import("../run-shell.ts");
     return runShell({ ...values, keepGoing: values["keep-going"], credentials }, terminal);
   },
 });

@@ -5,15 +5,16 @@
 import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { visible } from "../../terminal/visible.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import type { Without } from "../backup/restore-run.ts";
-import { defineCommand, type Terminal } from "../command.ts";
+import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
 import { flag, initialValues, integer, type OptionValues, text, texts } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
-import { visible } from "../visible.ts";
 
 /** Options that no data file can serve. */
 const backupOnly = ["until", "later-transfers", "without"];

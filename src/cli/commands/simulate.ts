@@ -7,9 +7,10 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { replicasMax } from "../../core/limits.ts";
-import { defineCommand, type Terminal } from "../command.ts";
+import { nearest } from "../../terminal/nearest.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { nearest } from "../nearest.ts";
 import { choice, flag, integer, text, u128 } from "../options.ts";
 import { projectRoot, userPath } from "../paths.ts";
 

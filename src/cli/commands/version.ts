@@ -3,9 +3,9 @@ import { levelFirst, levelLatest } from "../../core/format-level.ts";
 import { version } from "../../core/version.ts";
 import { checksumImplementation } from "../../native/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
+import { formatFacts, formatJson } from "../../terminal/output.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";
-import { formatFacts, formatJson } from "../output.ts";
 
 export const versionCommand = defineCommand({
   name: "version",

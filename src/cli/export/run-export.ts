@@ -6,12 +6,12 @@ import { type AnyExport, exportAny } from "../../import-export/export/export-any
 import type { Exported } from "../../import-export/export/export-file.ts";
 import { refuseExisting } from "../../import-export/export/output-file.ts";
 import { formatTimestamp } from "../../import-export/timestamps.ts";
+import { formatCount, formatJson } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { visible } from "../../terminal/visible.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { formatCount, formatJson } from "../output.ts";
 import { Progress } from "../progress.ts";
-import { visible } from "../visible.ts";
 import { withFile } from "../with-file.ts";
 import { type ClusterValues, withCluster } from "./with-cluster.ts";
 

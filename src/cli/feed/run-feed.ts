@@ -10,7 +10,7 @@ import {
   webhookSink,
 } from "../../feeds/webhook.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
-import type { Terminal } from "../command.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import type { FeedValues } from "../commands/feed.ts";
 import { readSmallText } from "../credential-files.ts";

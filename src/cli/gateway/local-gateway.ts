@@ -4,8 +4,8 @@
  */
 import type { Log } from "../../core/log.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { defaultHost, formatAddress, type SocketAddress } from "../../wire/addresses.ts";
-import type { Terminal } from "../command.ts";
 import { gatewayDefaults } from "./defaults.ts";
 
 export class LocalGateway {

@@ -9,16 +9,16 @@ import type { CertificateFigures } from "../../server/metrics/certificate-metric
 import { beginLog } from "../../service/log-lines.ts";
 import { Reloader } from "../../service/reloader.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { visible } from "../../terminal/visible.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { CertificateDates } from "../../wire/certificate-dates.ts";
 import { readClientSecurity } from "../client-tls-options.ts";
-import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import type { GatewayValues } from "../commands/gateway.ts";
 import { readCredentials } from "../credential-files.ts";
 import { listenForMetrics } from "../metrics-option.ts";
 import { userPath } from "../paths.ts";
-import { visible } from "../visible.ts";
 import { withFile } from "../with-file.ts";
 
 const fileOptions = ["tls-ca", "tls-cert", "tls-key", "https-cert", "https-key"] as const;

@@ -9,14 +9,14 @@ import { importLedger, takesExactImport } from "../../import-export/import/impor
 import { checkLevel } from "../../import-export/import/needed-level.ts";
 import { shown } from "../../import-export/import/table.ts";
 import type { BookChanges } from "../../import-export/import/write-books.ts";
+import { formatCount } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
+import { visible } from "../../terminal/visible.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
-import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
-import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
-import { visible } from "../visible.ts";
 
 interface Run extends Files, ClientTlsValues {
   readonly addresses: readonly SocketAddress[];

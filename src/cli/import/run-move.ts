@@ -7,12 +7,12 @@ import { checkMove } from "../../import-export/move/check.ts";
 import { probeCopies } from "../../import-export/move/copies.ts";
 import { type Counts, movePass } from "../../import-export/move/move.ts";
 import { formatTimestamp } from "../../import-export/timestamps.ts";
+import { formatCount } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { readClientSecurity } from "../client-tls-options.ts";
-import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { type ClusterValues, withCluster } from "../export/with-cluster.ts";
-import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
 
 interface Run extends ClusterValues {

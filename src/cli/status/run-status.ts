@@ -3,8 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { patienceMs, type ReplicaAnswer } from "../../admin/cluster-status.ts";
 import { judge } from "../../admin/judge.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
-import type { Terminal } from "../command.ts";
-import { formatJson } from "../output.ts";
+import { formatJson } from "../../terminal/output.ts";
+import type { Terminal } from "../../terminal/terminal.ts";
 import { statusText } from "./status-text.ts";
 
 type Ask = () => Promise<readonly ReplicaAnswer[]>;

@@ -6,7 +6,7 @@
 import { clusterSize, type ReplicaAnswer, reportedSize } from "../../admin/cluster-status.ts";
 import { asksSome, type ClusterStatus, type ReplicaStatus, votersOf } from "../../admin/judge.ts";
 import { releaseText } from "../../protocol/release.ts";
-import { formatMilliseconds, formatTable } from "../output.ts";
+import { formatMilliseconds, formatTable } from "../../terminal/output.ts";
 
 const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
 const lineWidth = 100;

@@ -2,9 +2,10 @@
  * `pacioli simulate --seed=N --shrink`: finds the parts of a seed that its failure needs. Prints the end of the log,
  * then the shortest command that reproduces the failure.
  */
-import type { Terminal } from "../../../src/cli/command.ts";
+
 import { Progress } from "../../../src/cli/progress.ts";
 import { assert } from "../../../src/core/assert.ts";
+import type { Terminal } from "../../../src/terminal/terminal.ts";
 import { canaries } from "../canaries/all.ts";
 import { LastMoments } from "../last-moments.ts";
 import type { SwarmOverrides } from "../swarm.ts";
