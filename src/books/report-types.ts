@@ -3,8 +3,9 @@ import type { AccountType } from "../protocol/books/account-types.ts";
 import type { Day, Entry, Moment, Money } from "../protocol/books/values.ts";
 
 export interface Period {
-  /** Effective dates, both included. */
+  /** The first effective date to include. */
   from?: Day | undefined;
+  /** The last effective date to include. */
   through?: Day | undefined;
   /** Ignores everything that was recorded later. */
   knownAt?: Moment | undefined;
@@ -18,6 +19,7 @@ export interface OrderedPeriod extends Period {
 export type ReportKind = "trial-balance" | "balance-sheet" | "income";
 
 export interface ReportOptions extends Period {
+  /** Only this name and those below it. */
   under?: string | undefined;
   /** Sums all names with the same first so many parts. */
   depth?: number | undefined;
@@ -45,7 +47,9 @@ export interface ReportOptions extends Period {
 export interface Total {
   type: AccountType;
   opening: Money;
+  /** The sum of the period's debits. */
   debits: Money;
+  /** The sum of the period's credits. */
   credits: Money;
   closing: Money;
   /** The figure to show. In an income statement it is the period's, `closing` less `opening`. Otherwise it is `closing`. */
@@ -134,7 +138,9 @@ export interface StatementRow {
   key: string;
   date: Day;
   memo?: string;
+  /** By how much the entry raised the balance. Negative if it lowered it. */
   change: Money;
+  /** The posted balance after this entry. */
   balance: Money;
   /** Only for a group: its accounts that the entry posted to. */
   accounts?: string[];
@@ -147,14 +153,17 @@ export interface StatementSummary {
   /** False for a group. */
   exact: boolean;
   knownAt: Moment;
+  /** The balance before the period. */
   opening: Money;
   debits: Money;
   credits: Money;
+  /** The balance at the period's end. */
   closing: Money;
 }
 
 export interface StatementPage {
   items: StatementRow[];
+  /** Pass it as `after` to continue. Absent on the last page. */
   next?: string;
   /** Only on the first page. */
   summary?: StatementSummary;
@@ -175,6 +184,7 @@ export interface Posting {
   type: AccountType;
   side: "debit" | "credit";
   amount: Money;
+  /** The account on the line's other side. */
   counterAccount: string;
   /** Of the line. */
   memo?: string;

@@ -37,13 +37,16 @@ export interface BalanceOptions extends Omit<Period, "from"> {
 export interface EntryFilter extends OrderedPeriod {
   /** Entries with a line on this name or one below it. */
   account?: string | undefined;
+  /** Entries with all of these tags. */
   tags?: Tags | undefined;
+  /** Only open holds. */
   state?: "held" | undefined;
 }
 
 export interface AccountFilter {
   /** This name and those below it. */
   under?: string | undefined;
+  /** Names with all of these tags. */
   tags?: Tags | undefined;
 }
 
@@ -55,8 +58,11 @@ export type LimitPart = string | Record<string, string | null> | null;
 
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
 export interface ChartPart {
+  /** An IANA time zone, such as `"Europe/Berlin"`. It decides which day today is. */
   zone?: string | undefined;
+  /** The month and day on which a fiscal year begins, such as `"04-01"`. */
   fiscalYearStart?: string | undefined;
+  /** The decimals of each currency or unit, such as `{ USD: 2 }`. */
   currencies?: Record<string, number> | undefined;
   /** A new name or pattern needs its `type`. */
   accounts?:
@@ -92,7 +98,7 @@ export interface Unlimited {
 /** What `define` has changed, or in a dry run would change. */
 export interface Defined {
   changes: ChartChange[];
-  /** Those that this call causes. */
+  /** The patterns that, because of this call, lack a limit of a wider pattern. */
   unlimited: Unlimited[];
   /** The book's revision, if the given chart was ignored because its own is lower. */
   newerRevision?: number;
@@ -133,6 +139,7 @@ export type BookEvent = {
 export interface EventOptions {
   /** The `cursor` of an event, or `"now"` to leave out the past. Default: the book's beginning. */
   after?: string | undefined;
+  /** Abort it to stop following. */
   signal?: AbortSignal | undefined;
 }
 
@@ -145,6 +152,7 @@ export interface PageOptions {
 
 /** All pages of a list show the books as they were at its first. */
 export interface List<T> extends AsyncIterable<T> {
+  /** Reads one page. To continue, pass its `next` as `after`. The last page has no `next`. */
   page(options?: PageOptions): Promise<{ items: T[]; next?: string }>;
 }
 
@@ -163,6 +171,7 @@ export interface EntrySearch extends EntryFilter {
 export interface AccountSearch extends AccountFilter {
   /** Up to 256 bytes. Each word must occur in the name or the title. Case and accents do not count. */
   text?: string | undefined;
+  /** Ends the scan, which then throws the signal's reason. */
   signal?: AbortSignal | undefined;
 }
 
@@ -202,7 +211,7 @@ export interface Books {
    * removes only a limit that is given as `null`.
    */
   define(chart: ChartPart, options?: { dryRun?: boolean | undefined }): Promise<Defined>;
-  /** Undefined until the book is defined. */
+  /** The chart, and the last locked day. Undefined until the book is defined. */
   chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**
    * Books all lines or none. The same key and content returns the first entry, for ever.
@@ -230,26 +239,28 @@ export interface Books {
     period: { through: Day; reopen?: boolean | undefined },
     options?: { dryRun?: boolean | undefined },
   ): Promise<void>;
+  /** The entry with this key, or undefined if there is none. */
   entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
-  /** By date, then as recorded. */
+  /** Lists entries by date, then as recorded. */
   entries(filter?: EntryFilter): List<Entry>;
   /** Scans the entries that the filter selects, so a period or an account makes it faster. */
   findEntries(search?: EntrySearch): Scan<Entry>;
   /** Scans the names that `accounts` lists. */
   findAccounts(search?: AccountSearch): Scan<NamedAccount>;
-  /** Undefined if the chart does not allow the name. */
+  /** The type and settings of a name. Undefined if the chart does not allow the name. */
   account(name: string): Promise<NamedAccount | undefined>;
   /** The names that were used or updated, in the order of their first use or last update. */
   accounts(filter?: AccountFilter): List<NamedAccount>;
   /**
-   * Of the name and all below it. With `through`, `held` is what was held at the end of that day, without the holds
-   * whose capture or release was dated back to it.
+   * The balance of the name and all below it. With `through`, `held` is what was held at the end of that day, without
+   * the holds whose capture or release was dated back to it.
    */
   balance(account: string, currency: string, at?: BalanceOptions): Promise<Balance>;
   /** One row for each entry that posted to the account or group, by date and then as recorded. */
   statement(account: string, currency: string, options?: StatementOptions): Statement;
+  /** A trial balance, balance sheet or income statement in one currency. */
   report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
-  /** The same report in bounded memory, for any number of rows. */
+  /** Like `report`, but in bounded memory, for any number of rows. */
   streamReport(kind: ReportKind, currency: string, options?: ReportOptions): Promise<ReportStream>;
   /** Every posting with its entry's audit trail, by date and then as recorded. */
   generalLedger(filter?: GeneralLedgerFilter): List<GeneralLedgerEntry>;

@@ -89,8 +89,8 @@ export class RequestError extends Error {
 
 /** What a reader of the feed or of a list has seen may no longer be in the ledger. Retrying does not help. */
 export class HistoryChanged extends RequestError {
-  /** @param resume - The same position in the new history, if that has the same events up to there. */
   constructor(
+    /** The same position in the new history, if that has the same events up to there. */
     readonly resume?: string,
     advice = "read the feed from its beginning",
   ) {

@@ -19,10 +19,12 @@ export interface Limits {
   max?: Limit | undefined;
 }
 
+/** What the chart says about a name or pattern. */
 export interface Rule extends Limits {
   type: AccountType;
 }
 
+/** The chart of accounts: the names and currencies that a book allows. */
 export interface Chart {
   /** An IANA time zone, such as `"Europe/Berlin"`. It decides which day today is. */
   zone: string;
@@ -36,8 +38,11 @@ export interface Chart {
   revision?: number | undefined;
 }
 
+/** What `update` sets for one name. Its limits replace those of the chart. */
 export interface Settings extends Limits {
+  /** A name for people, which reports show. `null` removes it. */
   title?: string | null | undefined;
+  /** `accounts({ tags })` finds the name by them. */
   tags?: Record<string, string> | undefined;
   /** No new line may name the account. Its holds can still be released, and expire. */
   frozen?: boolean | undefined;

@@ -30,12 +30,14 @@ export type RefusalCode =
   | "chart_conflict"
   | "too_many_books";
 
+/** The call changed nothing, because of its input or a rule of the books. */
 export class Refused extends Error {
   override readonly name = "Refused";
   /** Stable. Compare this, not the message. */
   readonly code: RefusalCode;
   /** The position in the entry's `lines`, from 0. */
   declare readonly line?: number;
+  /** The account that caused the refusal, where known. */
   declare readonly account?: string;
 
   constructor(

@@ -7,10 +7,14 @@ export type Money = string;
 export type Day = string;
 /** An ISO time with up to nine decimals, such as `"2026-11-30T12:00:00.000000001Z"`. */
 export type Moment = string;
+/** Names and values by which entries and accounts can be listed, such as `{ order: "1042" }`. */
 export type Tags = Record<string, string>;
 
+/** Debits one account and credits another by the same amount. */
 export interface Line {
+  /** An account's name. A debit raises an asset or expense, and lowers the other types. */
   debit: string;
+  /** An account's name. A credit raises a liability, equity or income, and lowers the other types. */
   credit: string;
   amount: Money;
   /** Needs format level 5. */
@@ -45,6 +49,7 @@ export type HoldAction = "capture" | "release" | "capture-part" | "release-part"
 /** Settings of one account that do not refuse this entry. `"frozen"` also passes a `frozenBelow` above it. */
 export interface Force {
   account: string;
+  /** `"limits"` passes the account's `min` and `max`, and `"frozen"` a freeze. */
   past: ("limits" | "frozen")[];
 }
 
@@ -62,11 +67,15 @@ export interface Expectation {
   exact?: boolean | undefined;
 }
 
+/** An entry as you give it to `post`. */
 export interface NewEntry {
+  /** Up to 1,000. All are booked, or none. */
   lines?: NewLine[] | undefined;
   /** The effective date. Default: today. */
   date?: Day | undefined;
+  /** A description of up to 4 KiB. */
   memo?: string | undefined;
+  /** Up to 32. `entries({ tags })` finds the entry by them. */
   tags?: Tags | undefined;
   /** Stored as `JSON.stringify` gives it. A `Date`, `Map`, `bigint` or `NaN` is refused. It cannot be searched. */
   data?: unknown;
@@ -78,6 +87,7 @@ export interface NewEntry {
   action?: HoldAction | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
+  /** Conditions on balances. If one does not hold, the entry is refused. */
   expect?: Expectation[] | undefined;
   /** For what has happened already, such as a chargeback. Needs format level 5, and the right `force`. */
   force?: Force[] | undefined;
@@ -96,14 +106,19 @@ export type EntryState =
 
 /** Who wrote a record, and when. */
 export interface Recorded {
+  /** When the ledger stored it. Reads compare their `knownAt` with this time. */
   recorded: Moment;
+  /** The caller's identity, or else the option `by` of `openBooks`. */
   by: string;
   /** The server has checked `by` against the caller's certificate or token. */
   verified: boolean;
 }
 
+/** An entry as the ledger has booked it. */
 export interface Entry extends NewEntry, Recorded {
+  /** The key that was given to `post`. */
   key: string;
+  /** The day on which it takes effect. */
   date: Day;
   lines: Line[];
   /** The keys of the entries that settle or reverse it. */
@@ -115,9 +130,11 @@ export interface Entry extends NewEntry, Recorded {
 
 /** In the natural direction of the account's type. */
 export interface Balance {
+  /** The balance without regard to holds. */
   posted: Money;
   /** What open holds may still take. */
   held: Money;
+  /** `posted` less `held`. */
   available: Money;
   /** What open holds may still add. No part of `available`. Only in a present `balance()`, from format level 5 on. */
   incoming?: Money;
@@ -125,6 +142,7 @@ export interface Balance {
   version: Moment;
 }
 
+/** The result of `post`. */
 export interface Posted extends Entry {
   /** The key had this entry already, and nothing was booked now. */
   replayed: boolean;
