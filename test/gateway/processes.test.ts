@@ -42,7 +42,9 @@ test("development serves the manual's curl examples, although its HTTP port is b
       /^book=[^`]*/m.exec(readFileSync(page, "utf8"))![0].replace(/http:\/\/[^/]+/, served.url),
     );
   expect(run("README.md")).toContain('"available":"12.50 USD"');
-  expect(run("docs/gateway.md")).toMatch(/order,-49.99,50.01,USD,\n.*refund,49.99,100.00,USD,\n$/);
+  expect(run("docs/gateway.md")).toMatch(
+    /order,-49.99,50.01,USD,,100.00,,"wallets:bob, fees"\n.*refund,49.99,100.00,USD,,50.01,,"wallets:bob, fees"\n$/,
+  );
   expect(await served.stop()).toBe(0);
   const demo = await pacioliHere(["development", "--demo", "--port=0", `--file=${file}`]);
   expect(demo.stderr).toContain("--demo would add generated entries");
