@@ -1,7 +1,7 @@
 /**
  * Whether a large ledger is as fast as a new one. One server takes a long load of full batches. Then it takes turns with
  * a fresh server, so that the drift of the machine and its disk affects both alike. The main thread's processor time
- * per batch shows how even the server's own work is. `disk-drift` shows what the disk does without a server.
+ * per batch shows how even the server's own work is.
  *
  * Usage: node scripts/bench.mjs aging [--transfers=100000000] [--turns=20] [--directory=PATH]
  */
