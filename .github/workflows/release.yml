@@ -13,7 +13,7 @@ jobs:
     uses: ./.github/workflows/ci.yml
 
   package:
-    # An addon that is built on a newer system may need a newer glibc than docs/guide/install.md says.
+    # An addon that is built on a newer system may need a newer glibc than docs/guide/start.md says.
     runs-on: ubuntu-24.04
     container: node:24-bookworm
     timeout-minutes: 20

@@ -9,18 +9,21 @@ import {
   TransferFlags,
 } from "../../src/client/records.ts";
 import { forms } from "../../src/shell/forms.ts";
-import { exists, pagesIn } from "./pages.ts";
+import { pagesIn } from "./pages.ts";
 
-/** Sections of a page by their title, each with its text. */
-function sectionsOf(name: string): Map<string, string> {
-  const [page] = pagesIn(`docs/reference/${name}.md`);
-  const parts = page!.prose.split(/^#{3,4} (?=\S+$)/m).slice(1);
-  return new Map(
-    parts.map((part) => {
-      const end = part.indexOf("\n");
-      return [part.slice(0, end), part.slice(end).trim()];
-    }),
-  );
+/** The text of a page, or with `page#Title` that of one of its main sections. */
+function proseOf(place: string): string {
+  const [name, title] = place.split("#");
+  const { prose } = pagesIn(`docs/reference/${name}.md`)[0]!;
+  return title === undefined ? prose : prose.split(`\n## ${title}\n`)[1]!.split("\n## ")[0]!;
+}
+
+/** The names that have a section or a table row of their own, each with its text. */
+function explanationsIn(place: string): Map<string, string> {
+  const prose = proseOf(place);
+  const sections = prose.matchAll(/^#{3,4} (\S+)\n\n([^#\n].*)/gm);
+  const rows = prose.matchAll(/^\| `(\w+)` \| ([^|\n]+) \|$/gm);
+  return new Map([...sections, ...rows].map(([, name, text]) => [name!, text!]));
 }
 
 /** Names of an enum with their numbers, without those for nothing. */
@@ -34,16 +37,19 @@ const balances = ["debits_pending", "debits_posted", "credits_pending", "credits
 test.each([
   ["account", [...Object.keys(forms["create_accounts"]!.fields), "reserved"]],
   ["transfer", Object.keys(forms["create_transfers"]!.fields)],
-  ["filters", Object.keys(forms["get_account_transfers"]!.fields)],
-  ["filters", Object.keys(forms["query_transfers"]!.fields)],
-  ["filters", numbersOf({ ...AccountFilterFlags, ...QueryFilterFlags }).map(([name]) => name)],
-  ["balance", [...balances, "timestamp"]],
-  ["results", ["status", "timestamp"]],
+  ["queries#Filters", Object.keys(forms["get_account_transfers"]!.fields)],
+  ["queries#Filters", Object.keys(forms["query_transfers"]!.fields)],
+  [
+    "queries#Filters",
+    numbersOf({ ...AccountFilterFlags, ...QueryFilterFlags }).map(([name]) => name),
+  ],
+  ["queries#AccountBalance", [...balances, "timestamp"]],
+  ["README#Results", ["status", "timestamp"]],
   ["get_change_events", Object.keys(forms["get_change_events"]!.fields)],
   ["get_change_events", ["timestamp", "type", "ledger"]],
-])("%s has a section for each of %j", (name, fields) => {
-  const sections = sectionsOf(name);
-  expect(fields.filter((field) => !sections.get(field))).toEqual([]);
+])("%s explains each of %j", (name, fields) => {
+  const explanations = explanationsIn(name);
+  expect(fields.filter((field) => !explanations.get(field))).toEqual([]);
 });
 
 test.each([
@@ -52,20 +58,23 @@ test.each([
   ["account", "Value", AccountFlags],
   ["transfer", "Value", TransferFlags],
 ])("%s explains every name with its number", (name, word, values) => {
-  const sections = sectionsOf(name);
+  const explanations = explanationsIn(name);
   // Statuses that differ only in a field share a sentence.
-  const { prose } = pagesIn(`docs/reference/${name}.md`)[0]!;
+  const prose = proseOf(name);
   const shared = new Map(
     [...prose.matchAll(/`(\w+)`\s\((\d+)\)/g)].map(([, title, code]) => [title, Number(code)]),
   );
   const wrong = numbersOf(values).filter(
     ([title, number]) =>
-      shared.get(title) !== number && !sections.get(title)?.startsWith(`${word} ${number}. `),
+      shared.get(title) !== number && !explanations.get(title)?.startsWith(`${word} ${number}. `),
   );
   expect(wrong).toEqual([]);
 });
 
-test("every operation has a page", () => {
-  const operations = Object.keys(forms);
-  expect(operations.filter((name) => !exists(`docs/reference/${name}.md`))).toEqual([]);
+test("every operation has a page or a section, and is in the overview", () => {
+  const headings = pagesIn("docs/reference").flatMap(({ prose }) => prose.match(/(?<=^##? ).+/gm));
+  for (const name of Object.keys(forms)) {
+    expect(headings).toContain(name);
+    expect(proseOf("README#Operations")).toContain(`[\`${name}\`]`);
+  }
 });
