@@ -2,11 +2,15 @@
  * Server processes for tests: data files in a temporary folder on a real disk, `pacioli` run from
  * the build in dist/, started, killed, stopped and always cleaned up. What a server prints is kept
  * and becomes part of every error, so that a failure explains itself.
+ *
+ * A test may see no more of a dead server than a refused connection or a timeout. So when a server ends unasked, its exit
+ * code or signal and its last output go to the console, which vitest reports under the name of the running test.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript as builtScript } from "../../src/cli/paths.ts";
 import { copyTemplate } from "./data-file-template.ts";
 
@@ -16,9 +20,13 @@ export const mainScript = process.env["PACIOLI_MAIN"] ?? builtScript;
 /** For each start, stop and command: only for those that hang, on a machine as busy as can be. */
 const hangLimitMs = 600_000;
 const logCharsMax = 64 * 1024;
+const reportedLinesMax = 50;
+/** A server's connections end before its exit is known. Milliseconds. */
+const exitNoticeMs = 100;
 
 const folders = new Set<string>();
 const running = new Set<ChildProcess>();
+const killed = new WeakSet<ChildProcess>();
 const lastOnPort = new Map<number, ServerProcess>();
 
 process.on("exit", () => {
@@ -38,18 +46,24 @@ export function temporaryFolder(parent: string = tmpdir()): string {
 
 /** For `afterAll`: ends every server and removes every folder of this test file. */
 export async function cleanUp(): Promise<void> {
+  // Otherwise a SIGKILL from elsewhere, which has just failed the test, would pass for the one below.
+  if (running.size > 0) await sleep(exitNoticeMs);
   await Promise.all(
     [...running].map(
       (child) =>
         new Promise<void>((resolve) => {
           child.on("close", () => resolve());
-          child.kill("SIGKILL");
+          killOnPurpose(child);
         }),
     ),
   );
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
   folders.clear();
   lastOnPort.clear();
+}
+
+function killOnPurpose(child: ChildProcess): void {
+  if (child.kill("SIGKILL")) killed.add(child);
 }
 
 /** Makes `cleanUp` kill this child if it is still running. */
@@ -152,6 +166,8 @@ export class ServerProcess {
   port = 0;
   private text = "";
   private endRequested = false;
+  /** A caller waits for the exit, and judges it. */
+  private exitAwaited = false;
   private readonly ended: Promise<Exit>;
   exit: Exit | null = null;
 
@@ -165,9 +181,18 @@ export class ServerProcess {
     this.ended = new Promise((resolve) => {
       child.on("close", (code, signal) => {
         this.exit = { code, signal };
+        const asked = this.exitAwaited || (signal === "SIGKILL" && killed.has(child));
+        if (!asked) this.reportExit();
         resolve(this.exit);
       });
     });
+  }
+
+  private reportExit(): void {
+    const { pid, spawnargs } = this.child;
+    const lines = this.text.trimEnd().split("\n").slice(-reportedLinesMax);
+    const head = `server ${pid} ended unasked (${JSON.stringify(this.exit)}): ${spawnargs.join(" ")}`;
+    console.error([head, ...lines].join("\n"));
   }
 
   /** Resolves when the server says that it listens. */
@@ -199,7 +224,7 @@ export class ServerProcess {
   untilListening(): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        this.child.kill("SIGKILL");
+        killOnPurpose(this.child);
         reject(new Error(`the server did not start in time; it said:\n${this.text}`));
       }, hangLimitMs);
       const look = (): void => {
@@ -241,7 +266,8 @@ export class ServerProcess {
   /** Throws with the log when the server has ended by itself. */
   assertAlive(): void {
     if (!this.alive) {
-      throw new Error(`the server ended (${JSON.stringify(this.exit)}); it said:\n${this.text}`);
+      const exit: Exit = { code: this.child.exitCode, signal: this.child.signalCode };
+      throw new Error(`the server ended (${JSON.stringify(exit)}); it said:\n${this.text}`);
     }
   }
 
@@ -256,6 +282,7 @@ export class ServerProcess {
 
   /** Resolves when it has ended by itself. */
   untilEnded(): Promise<Exit> {
+    this.exitAwaited = true;
     return this.ended;
   }
 
@@ -268,7 +295,7 @@ export class ServerProcess {
   async kill(): Promise<void> {
     this.assertAlive();
     this.endRequested = true;
-    this.child.kill("SIGKILL");
+    killOnPurpose(this.child);
     await this.ended;
   }
 
@@ -278,7 +305,7 @@ export class ServerProcess {
     this.endRequested = true;
     const timer = setTimeout(() => this.child.kill("SIGKILL"), hangLimitMs);
     this.child.kill("SIGTERM");
-    const exit = await this.ended;
+    const exit = await this.untilEnded();
     clearTimeout(timer);
     if (exit.code !== 0) {
       throw new Error(`the server did not stop cleanly (${JSON.stringify(exit)}):\n${this.text}`);
