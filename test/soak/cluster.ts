@@ -3,11 +3,10 @@
  * loopback. A faulty link lies between any two replicas, and between the clients and each replica. Only the soak's own
  * questions pass the links by.
  */
-import { appendFileSync, renameSync } from "node:fs";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { askCluster } from "../../src/admin/cluster-status.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { StatusReport } from "../../src/wire/status-message.ts";
 import { tlsArguments } from "../process/connector.ts";
 import { ClusterCredentials, type Identity } from "../process/fault-credentials.ts";
 import { FaultyLink, Way } from "../process/fault-proxy.ts";
@@ -15,6 +14,7 @@ import { freePorts } from "../support/ports.ts";
 import { pick } from "./draw.ts";
 import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";
+import { WatchedCluster } from "./watched-cluster.ts";
 
 export type Service = "backup" | "connector";
 
@@ -28,8 +28,7 @@ function identitiesOf(isReleased: boolean): Identity[] {
   ];
 }
 
-export class Cluster {
-  readonly indexes: readonly number[];
+export class Cluster extends WatchedCluster {
   readonly replicas: Program[] = [];
   readonly services = new Map<Service, Program>();
   /** The replicas that still run the earlier release. */
@@ -37,21 +36,17 @@ export class Cluster {
   readonly clientLinks: FaultyLink[] = [];
   /** By "i-j": replica i dials replica j above it. */
   readonly peerLinks = new Map<string, FaultyLink>();
-  /** The highest that any replica has reported. */
-  view = 0;
-  commit = 0;
-  private lastStatus = "";
 
   private constructor(
-    readonly folder: string,
-    readonly watch: Watch,
+    folder: string,
+    watch: Watch,
     readonly random: Prng,
     private readonly commands: Commands,
     readonly credentials: ClusterCredentials,
     readonly ports: readonly number[],
     readonly connectorPorts: readonly number[],
   ) {
-    this.indexes = [...ports.keys()];
+    super(folder, watch, [...ports.keys()]);
   }
 
   /** Starts no process yet. */
@@ -97,16 +92,6 @@ export class Cluster {
     return { link, way: from < to ? Way.forth : Way.back };
   }
 
-  fileOf(replica: number): string {
-    return join(this.folder, `${replica}.pacioli`);
-  }
-
-  /** Adds a line to events.log, with the clocks of both the logs and the history. */
-  note(event: string): void {
-    const line = `${new Date().toISOString()} ${Math.round(performance.now())} ms ${event}\n`;
-    appendFileSync(join(this.folder, "events.log"), line);
-  }
-
   private run(name: string, args: readonly string[], replica = -1): Program {
     const command = this.commands[this.released.has(replica) ? "released" : "current"];
     return new Program(this.watch, join(this.folder, `${name}.log`), [...command, ...args]);
@@ -150,37 +135,12 @@ export class Cluster {
     this.services.set(name, this.run(name, args));
   }
 
-  /** The reports of those that answer. */
-  async ask(replicas = this.indexes): Promise<StatusReport[]> {
+  protected answersOf(replicas: readonly number[]) {
     const addresses = replicas.map((replica) => ({
       host: "127.0.0.1",
       port: this.ports[replica]!,
     }));
-    const answers = await askCluster(addresses, 0n, { tls: this.credentials.read("auditor") });
-    const reports = answers.flatMap(({ report }) => report ?? []);
-    this.view = Math.max(this.view, ...reports.map(({ view }) => view));
-    this.commit = Math.max(this.commit, ...reports.map(({ commit }) => commit));
-    const status = reports
-      .map(
-        (each) => `${each.replica} is ${each.condition} in view ${each.view} at op ${each.commit}`,
-      )
-      .join(", ");
-    if (status !== "" && status !== this.lastStatus) this.note(`  ${status}`);
-    this.lastStatus = status;
-    return reports;
-  }
-
-  /** Waits until these replicas vote in the latest view, and have executed what was known to be committed. */
-  untilReady(replicas = this.indexes, levelMin = 0): Promise<void> {
-    let commitMin: number | undefined;
-    const what = `replicas ${replicas} to be ready${levelMin > 0 ? ` at level ${levelMin}` : ""}`;
-    return this.watch.until(what, async () => {
-      const reports = await this.ask(replicas);
-      commitMin ??= this.commit;
-      const isReady = ({ condition, view, commit, level }: StatusReport): boolean =>
-        condition === "ready" && view === this.view && commit >= commitMin! && level >= levelMin;
-      return reports.filter(isReady).length === replicas.length;
-    });
+    return askCluster(addresses, 0n, { tls: this.credentials.read("auditor") });
   }
 
   private get backupFolder(): string {

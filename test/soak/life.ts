@@ -5,7 +5,7 @@
  *
  * The restored cluster continues the same history, so the backup must hold exactly the state of the model.
  */
-import { checkpointOf, lostPlaces } from "../process/file-damage.ts";
+import { lostPlaces } from "../process/file-damage.ts";
 import { Anomaly, Checker } from "./checker.ts";
 import { Clients } from "./clients.ts";
 import type { Cluster } from "./cluster.ts";
@@ -89,12 +89,9 @@ export class Life {
   }
 
   private async compareFiles(): Promise<void> {
-    const ids = new Map<number, string>();
+    this.cluster.compareCheckpoints();
     for (const replica of this.cluster.indexes) {
       const file = this.cluster.fileOf(replica);
-      const { op, id } = checkpointOf(file);
-      if ((ids.get(op) ?? id) !== id) throw new Anomaly(`the checkpoints at op ${op} differ`);
-      ids.set(op, id);
       // The scrubber may need minutes to reach the latest damage.
       const lost = replica === this.faults.wounded?.replica ? [] : await lostPlaces(file);
       if (lost.length > 0) throw new Anomaly(`${file} is damaged: ${lost.join(", ")}`);

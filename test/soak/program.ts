@@ -4,29 +4,28 @@ import { appendFileSync, cpSync, existsSync } from "node:fs";
 import { basename, join } from "node:path";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
-import { releasedMain } from "../releases/released.ts";
+import { type Release, releasedMain } from "../releases/released.ts";
 import type { Watch } from "./watch.ts";
 
 const here = join(projectRoot, "test", "soak");
 
-/** Node's arguments that run `pacioli`. */
+/** The commands that run `pacioli`. */
 export interface Commands {
   readonly current: readonly string[];
   readonly released: readonly string[];
 }
 
 /** Copies the build, so that the clone may be built again during a run. @param bug - One of planted.mjs. */
-export function installCommands(bug: string | undefined): Commands {
+export function installCommands(release: Release, bug: string | undefined): Commands {
   const copy = temporaryFolder(join(projectRoot, "build"));
   for (const part of ["package.json", "dist", "build/pacioli.node"]) {
     const from = join(projectRoot, part);
     if (existsSync(from)) cpSync(from, join(copy, part), { recursive: true });
   }
   const dist = join(copy, "dist");
-  return {
-    current: bug ? [join(here, "planted.mjs"), dist, bug] : [join(dist, "command", "main.js")],
-    released: [releasedMain("c05a9a5")],
-  };
+  const node = [process.execPath, "--require", join(here, "preload.cjs")];
+  const main = bug ? [join(here, "planted.mjs"), dist, bug] : [join(dist, "command", "main.js")];
+  return { current: [...node, ...main], released: [...node, releasedMain(release)] };
 }
 
 export class Program {
@@ -40,13 +39,17 @@ export class Program {
   constructor(
     private readonly watch: Watch,
     logPath: string,
-    args: readonly string[],
+    command: readonly string[],
   ) {
     watch.assertSound();
     this.name = basename(logPath, ".log");
-    const log = (text: string): void => appendFileSync(logPath, text);
-    log(`--- ${new Date().toISOString()} ${args.join(" ")}\n`);
-    this.child = spawn(process.execPath, ["--require", join(here, "preload.cjs"), ...args]);
+    const log = (text: string): void => {
+      this.lastWords = (this.lastWords + text).slice(-1500);
+      appendFileSync(logPath, text);
+    };
+    const note = (text: string): void => log(`--- ${new Date().toISOString()} ${text}\n`);
+    note(command.join(" "));
+    this.child = spawn(command[0]!, command.slice(1));
     killAtCleanUp(this.child);
     this.child.on("error", (error) => watch.fail(error));
     this.child.stdin!.on("error", () => {}); // "close" follows.
@@ -54,12 +57,10 @@ export class Program {
       this.stdout += chunk;
       log(chunk);
     });
-    this.child.stderr!.on("data", (chunk) => {
-      this.lastWords = (this.lastWords + chunk).slice(-1500);
-      log(chunk);
-    });
+    this.child.stderr!.on("data", log);
     this.ended = new Promise((resolve) => {
       this.child.on("close", (code, signal) => {
+        note(`ended with ${code ?? signal}`);
         if (!this.endExpected) watch.fail(this.failure(code ?? signal!));
         resolve(code ?? signal!);
       });
@@ -74,18 +75,22 @@ export class Program {
     this.child.kill(name);
   }
 
+  tell(line: string): void {
+    this.child.stdin!.write(`${line}\n`);
+  }
+
   setClockError(ms: number): void {
-    this.child.stdin!.write(`${ms}\n`);
+    this.tell(`${ms}`);
   }
 
   /** Resolves with the exit code or the signal. */
-  untilEnded(): Promise<number | string> {
+  untilEnded(limitMs?: number): Promise<number | string> {
     this.endExpected = true;
-    return this.watch.within(`${this.name} to end`, this.ended);
+    return this.watch.within(`${this.name} to end`, this.ended, limitMs);
   }
 
-  async succeed(expected: number | string = 0): Promise<void> {
-    const how = await this.untilEnded();
+  async succeed(expected: number | string = 0, limitMs?: number): Promise<void> {
+    const how = await this.untilEnded(limitMs);
     if (how !== expected) throw this.failure(how);
   }
 

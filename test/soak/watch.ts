@@ -34,12 +34,12 @@ export class Watch {
     });
   }
 
-  until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  until(what: string, holds: () => boolean | Promise<boolean>, limitMs?: number): Promise<void> {
     const poll = async (): Promise<void> => {
       for (let ms = pollMsMin; !(await holds()); ms = Math.min(1.2 * ms, pollMsMax))
         await this.pause(ms);
     };
-    return this.within(what, poll());
+    return this.within(what, poll(), limitMs);
   }
 
   pause(ms: number): Promise<void> {

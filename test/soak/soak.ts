@@ -1,0 +1,75 @@
+/**
+ * `npm run soak`: one small cluster after another lives through rounds of faults (life.ts). A cluster's life is
+ * limited, and with it the disk space and the size of the model.
+ */
+import { mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { Prng } from "../../src/core/prng.ts";
+import { Cluster } from "./cluster.ts";
+import { Life } from "./life.ts";
+import type { SmallOptions } from "./options.ts";
+import { installCommands } from "./program.ts";
+import type { Run, Soak } from "./run.ts";
+import { Tally } from "./tally.ts";
+
+const lifeMsMax = 15 * 60_000;
+const overtimeMsMax = 10 * 60_000;
+const [roundMsMin, roundMsMax] = [4000, 45_000];
+
+export class SmallSoak implements Soak {
+  private readonly tally = new Tally();
+  readonly summary = this.tally;
+  private life: Life | null = null;
+
+  constructor(
+    private readonly run: Run,
+    private readonly options: SmallOptions,
+  ) {}
+
+  get shortfalls(): string[] {
+    return this.tally.shortfalls(this.options.kinds, this.options.faultsMin);
+  }
+
+  /** With a reserve for the starts and restores, which have no faults. */
+  private get isBehind(): boolean {
+    const { durationMs, faultsMin } = this.options;
+    return this.tally.faults.total * durationMs <= 1.4 * faultsMin * this.run.elapsedMs;
+  }
+
+  async perform(): Promise<void> {
+    const { durationMs, sizes, seed, kinds, bug } = this.options;
+    const { tally, run } = this;
+    const commands = installCommands("c05a9a5", bug);
+    const lives = sizes.length * Math.max(1, Math.ceil(durationMs / lifeMsMax / sizes.length));
+    for (let index = 0; index < lives; index += 1) {
+      const size = sizes[index % sizes.length]!;
+      const name = `cluster ${index + 1} of ${lives}, ${size} replicas`;
+      const folder = join(run.folder, `cluster-${index + 1}`);
+      mkdirSync(folder);
+      const cluster = await Cluster.make(size, folder, run.watch, new Prng(seed + index), commands);
+      // Only the first cluster of each size begins on the earlier release.
+      const ownKinds = kinds.filter((kind) => kind !== "upgrade" || index < sizes.length);
+      this.life = await Life.begin(cluster, ownKinds, tally);
+      const leftMs = (): number => (durationMs * (index + 1)) / lives - run.elapsedMs;
+      const needsMore = (): boolean =>
+        index === lives - 1 && this.shortfalls.length > 0 && leftMs() > -overtimeMsMax;
+      let roundMs = roundMsMin;
+      do {
+        await this.life.round(roundMs, this.isBehind);
+        run.say(
+          `${name}: ${tally.faults.total} faults and ${tally.methods.total} calls checked so far`,
+        );
+        // The first rounds are short, so that a plain bug shows at once.
+        roundMs = Math.max(roundMsMin, Math.min(3 * roundMs, roundMsMax, leftMs()));
+      } while (leftMs() > 0 || cluster.released.size > 0 || needsMore());
+      await this.life.end();
+      this.life = null;
+      run.say(`${name}: the backup restores to the state of the model`);
+      rmSync(folder, { recursive: true });
+    }
+  }
+
+  async explain(failure: Error): Promise<Error> {
+    return this.life?.explain(failure) ?? failure;
+  }
+}
