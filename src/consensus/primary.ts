@@ -264,8 +264,18 @@ export class Primary {
       !item.closed &&
       this.queue.length === 1 &&
       item.bodySize < groupableSizeMax &&
-      this.pipeline.length >= gatherAboveInFlight;
+      this.pipeline.length >= gatherAboveInFlight &&
+      !this.waitsOnlyForNetwork;
     return !gathers && this.parts.clock.wallNs(this.wall, 0);
+  }
+
+  /**
+   * A tick has passed since the last prepare, and this replica has nothing left to write or execute. Gathering then
+   * saves no work that matters, and between distant replicas it would add up to a round trip to each request.
+   */
+  private get waitsOnlyForNetwork(): boolean {
+    const { commitMin, commitMax, journal, op } = this.state;
+    return this.ticksSincePrepare > 0 && commitMin === commitMax && journal.hasPrepare(op);
   }
 
   /** True when the next op may be numbered; its checkpoint id is then in `fields`. */

@@ -127,7 +127,7 @@ export class Node {
       memory: tinyMemory,
       levels: this.levels,
       standbyCount: this.cluster.options.standbyCount ?? 0,
-      grouping: false,
+      grouping: this.cluster.options.grouping ?? false,
       sessionsMax: sessionsMax === undefined ? undefined : () => sessionsMax,
       longPrepareSize: this.cluster.options.longPrepareSize ?? 2 ** 20,
       allocateWords: (count) => regionBuffer(count * 4).words,
@@ -191,6 +191,7 @@ export interface ClusterOptions {
   readonly format?: Partial<FormatOptions>;
   /** Default: none is long. */
   readonly longPrepareSize?: number;
+  readonly grouping?: boolean;
   readonly standbyCount?: number;
   /** What every node starts with. Default: the cluster rises to the latest level. */
   readonly levels?: LevelOptions;

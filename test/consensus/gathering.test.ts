@@ -1,0 +1,48 @@
+/** Small requests gather behind prepares in flight, but do not wait for a distant quorum. */
+import { expect, test } from "vitest";
+import { Command } from "../../src/wire/header.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { TestClient } from "../replica/test-client.ts";
+import { Cluster, fromClient } from "./cluster.ts";
+
+/** Four clients send a request each, and no acknowledgement arrives. */
+function gathering() {
+  const cluster = new Cluster(3, { grouping: true, format: { clientsMax: 8 } });
+  cluster.askTimes(2);
+  const primary = cluster.primary!;
+  for (let id = 2; id < 6; id += 1) {
+    const client = new TestClient(id);
+    cluster.others.push(client);
+    primary.receive(client.register(), fromClient);
+    expect(cluster.until(() => client.inFlight === null)).toBe(true);
+  }
+  cluster.until(() => false, 3);
+  cluster.lost.add(Command.prepareOk);
+  const before = primary.replica.op;
+  const body = encodeRequest(Operation.createAccounts, [new Uint8Array(128)]);
+  for (const client of cluster.others) {
+    primary.receive(client.request(Operation.createAccounts, body), fromClient);
+    primary.replica.flush();
+  }
+  return { cluster, primary, prepares: () => primary.replica.op - before };
+}
+
+test("requests that wait only for the network share a prepare at the next tick", () => {
+  const { cluster, primary, prepares } = gathering();
+  primary.io.run();
+  primary.replica.flush();
+  expect(prepares()).toBe(2);
+  cluster.tick();
+  expect(prepares()).toBe(3);
+
+  cluster.lost.clear();
+  expect(cluster.until(() => cluster.others.every(({ inFlight }) => inFlight === null))).toBe(true);
+  expect(prepares()).toBe(3);
+});
+
+test("requests keep gathering while the primary's own disk is busy", () => {
+  const { primary, prepares } = gathering();
+  primary.replica.tick();
+  primary.replica.flush();
+  expect(prepares()).toBe(2);
+});
