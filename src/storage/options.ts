@@ -32,6 +32,8 @@ export interface DamagedBlock {
 
 /** Gets blocks from other replicas. Declared here, implemented by consensus/repair/block-repair.ts. */
 export interface BlockRepairer {
+  /** From `repairsMin`, the default, to `repairsMax`. No block is added while this many are wanted or being written. */
+  readonly window?: number;
   /**
    * This block is wanted, until `StorageEngine.offerBlock` has taken it or `forget` is called. At most
    * `repairsMax` blocks are wanted at a time, each address once.

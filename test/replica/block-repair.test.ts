@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { blocksInFlightMax } from "../../src/consensus/repair/block-serving.ts";
 import { blockSize, headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { repairsMax, repairsMin } from "../../src/storage/grid/repair-queue.ts";
 import { Scrubber } from "../../src/storage/grid/scrubber.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame } from "../../src/wire/header.ts";
@@ -61,6 +62,40 @@ function denial(bytes: Uint8Array, from: number): Uint8Array {
   );
   return lie.bytes;
 }
+
+/** Fetches a checkpoint with fast disks. Returns how many blocks were requested in each round trip. */
+function roundTrips(ticksOf: (trip: number) => number): number[] {
+  const net = new RepairNet(load, 1);
+  net.run(160);
+  const trips: number[] = [];
+  net.advance = () => {
+    const answers: Uint8Array[] = [];
+    net.fate = ({ to, bytes }) => {
+      if (to === 2) answers.push(bytes);
+      return to === 2 ? [] : [bytes];
+    };
+    for (let left = ticksOf(trips.length); left > 0; left -= 1) net.sites[2]!.repair.tick();
+    while (net.packets.length > 0) {
+      net.deliver();
+      for (const { world } of net.sites) while (!world.file.idle) world.file.tick();
+    }
+    trips.push(answers.length);
+    for (const bytes of answers) net.sites[2]!.receive(bytes);
+    return true;
+  };
+  const world = moveSite2(net);
+  settled(net);
+  sound(world);
+  return trips;
+}
+
+test("more blocks are in flight while answers are prompt, and fewer once they are late", () => {
+  const full = roundTrips(() => 3).indexOf(repairsMax);
+  expect(full).toBeGreaterThan(0);
+  const slowed = roundTrips((trip) => (trip < full ? 3 : 30));
+  expect(slowed[full]).toBe(repairsMax);
+  expect(Math.max(...slowed.slice(full + 1))).toBe(repairsMin);
+});
 
 describe("blocks", () => {
   test("of a whole checkpoint come from the others, over a bad network", sweep, () => {
@@ -423,13 +458,13 @@ describe("blocks", () => {
 
   test("wait in a line of limited length while a peer does not take what it asked for", () => {
     const net = new RepairNet(load, 11);
-    net.run(16);
+    net.run(64);
     settled(net);
     const [, b] = net.sites;
     const addresses = b!.world.liveAddresses();
     const request = memoryBuffer(headerSize + 32);
     const grid = b!.world.engine.grid;
-    for (let round = 0; round < 100; round += 1) {
+    for (let round = 0; round < 200; round += 1) {
       const address = addresses[round % addresses.length]!;
       const content = b!.world.file.content(grid.fileOffset(address), 16);
       request.words.fill(0);
@@ -449,6 +484,6 @@ describe("blocks", () => {
       delivered += 1;
       while (b!.world.file.tick());
     }
-    expect(delivered).toBe(32 + blocksInFlightMax);
+    expect(delivered).toBe(repairsMax + blocksInFlightMax);
   });
 });

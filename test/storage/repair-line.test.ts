@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { BlockType, blockWords } from "../../src/storage/format.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
-import { RepairQueue, RepairWaiter, repairsMax } from "../../src/storage/grid/repair-queue.ts";
+import { RepairQueue, RepairWaiter, repairsMin } from "../../src/storage/grid/repair-queue.ts";
 import { damagedBlock } from "../../src/storage/grid/verified-read.ts";
 import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
@@ -65,8 +65,8 @@ function damagedRun() {
 
 test("handing out an address calls nobody back, and who stands in line is served later", () => {
   const { grid, file, refs, repairs, schedule, wait, offer } = damagedRun();
-  for (let block = 0; block < repairsMax; block += 1) expect(schedule(block)).toBe(true);
-  expect(schedule(repairsMax)).toBe(false);
+  for (let block = 0; block < repairsMin; block += 1) expect(schedule(block)).toBe(true);
+  expect(schedule(repairsMin)).toBe(false);
   // Two readers wait for block 33, another one between them for block 34.
   const served: number[] = [];
   for (const [waiter, block] of [33, 34, 33].entries()) {
@@ -90,7 +90,7 @@ test("handing out an address calls nobody back, and who stands in line is served
 test("who waits for a block whose address is handed out is told that it will not come", () => {
   for (const inLine of [false, true]) {
     const { grid, file, refs, repairs, forgotten, schedule, wait, offer } = damagedRun();
-    if (inLine) for (let block = 1; block <= repairsMax; block += 1) schedule(block);
+    if (inLine) for (let block = 1; block <= repairsMin; block += 1) schedule(block);
     const told: string[] = [];
     for (const [name, block] of [
       ["first", 0] as const,

@@ -4,7 +4,7 @@ import { blockSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { BlockRead } from "../../src/storage/grid/peer-reads.ts";
-import { repairsMax } from "../../src/storage/grid/repair-queue.ts";
+import { repairsMin } from "../../src/storage/grid/repair-queue.ts";
 import { Scrubber } from "../../src/storage/grid/scrubber.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
@@ -177,13 +177,13 @@ describe("a block that is repaired while the log goes on", () => {
     flipAll(world, new Prng(3));
     world.file.onIdle = () => false;
     const scrubber = new Scrubber(world.engine, () => {});
-    while (donor.wanted.size < repairsMax) {
+    while (donor.wanted.size < repairsMin) {
       scrubber.tick();
       while (world.file.tick());
     }
     world.file.onIdle = () => donor.deliver();
     world.checkAll();
-    expect(donor.wantedMax).toBe(repairsMax);
+    expect(donor.wantedMax).toBe(repairsMin);
   });
 });
 

@@ -5,7 +5,7 @@ import { RefCursor, Visit } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { Grid } from "../../src/storage/grid/grid.ts";
-import { repairsMax } from "../../src/storage/grid/repair-queue.ts";
+import { repairsMin } from "../../src/storage/grid/repair-queue.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { Donor } from "./donor.ts";
@@ -54,7 +54,7 @@ describe("a state sync", () => {
     const other = run(new World(load, machine(50)), 16);
     const { donor, world } = synced(other, 7);
     world.reopenSynced();
-    expect(donor.wantedMax).toBe(repairsMax);
+    expect(donor.wantedMax).toBe(repairsMin);
     expect(donor.wants).toBe(world.liveAddresses().length);
     world.file.crash(); // All of it is durable.
     expect(world.integrity()).toMatchObject({ damaged: [], problems: [] });

@@ -15,6 +15,10 @@
  * Peers are not trusted: an unrequested block is dropped, and the storage accepts only the block that the reference
  * names.
  *
+ * One *window* of blocks arrives per round trip, so a distant peer needs a large one. But on a slow link, a large window
+ * only makes a queue, in which heartbeats wait and requests expire. So the window grows with each prompt answer, and
+ * shrinks with each late or missing one. That also suits peers up to release 0.2.0, which drop what exceeds 48 requests.
+ *
  * Bounds: the storage wants at most `repairsMax` blocks, and all of them may be in flight.
  */
 
@@ -27,7 +31,7 @@ import type { Prng } from "../../core/prng.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import type { StorageEngine } from "../../storage/engine.ts";
-import { repairsMax } from "../../storage/grid/repair-queue.ts";
+import { repairsMax, repairsMin } from "../../storage/grid/repair-queue.ts";
 import type { BlockRepairer, DamagedBlock } from "../../storage/options.ts";
 import { Command, frame } from "../../wire/header.ts";
 import {
@@ -46,6 +50,8 @@ import { ReplyRepair } from "./reply-repair.ts";
 
 /** Ticks until an unanswered block request is repeated: 500 ms. */
 const expiryTicks = 50;
+/** A prompt answer takes at most this many ticks: 100 ms. */
+const promptTicks = 10;
 
 /** The log names at most `namedMax` damaged blocks, until repair has been idle for `quietTicks`: 1 s. */
 const namedMax = 4;
@@ -94,6 +100,7 @@ class Wanted {
   denied = false;
   /** It should have been in the file: no checkpoint fetch asked for it. */
   damaged = false;
+  wantedTick = 0;
   askedTick = 0;
   name = "";
 }
@@ -102,6 +109,7 @@ export class BlockRepair implements BlockRepairer {
   /** Stored replies that are missing here. */
   readonly replies: ReplyRepair;
   readonly counters: Counters["blockRepair"];
+  window = repairsMin;
   private readonly options: BlockRepairOptions;
   private readonly wanted: Wanted[] = [];
   /** Not free, and of those: not asked for yet. */
@@ -173,6 +181,7 @@ export class BlockRepair implements BlockRepairer {
     wanted.state = State.waiting;
     wanted.address = block.address;
     wanted.checksum.set(block.checksum);
+    wanted.wantedTick = this.ticks;
     wanted.peer = -1;
     wanted.deniedBy = 0;
     wanted.denied = false;
@@ -342,6 +351,7 @@ export class BlockRepair implements BlockRepairer {
       if (wanted.damaged) this.counters.repaired += 1;
       this.progressTick = this.ticks;
       this.taken += 1;
+      this.resizeWindow(this.ticks - wanted.wantedTick <= promptTicks ? 1 : -1);
       this.release(wanted);
     } else {
       this.counters.wrong += 1;
@@ -352,6 +362,10 @@ export class BlockRepair implements BlockRepairer {
       }
     }
     this.ask(false);
+  }
+
+  private resizeWindow(blocks: number): void {
+    this.window = Math.max(repairsMin, Math.min(repairsMax, this.window + blocks));
   }
 
   /** The peer that was asked lacks the block: asks another peer at once. */
@@ -378,6 +392,7 @@ export class BlockRepair implements BlockRepairer {
       const wanted = this.wanted[index]!;
       if (wanted.state !== State.asked || this.ticks - wanted.askedTick < expiryTicks) continue;
       this.counters.expired += 1;
+      this.resizeWindow(-1);
       // Peers that denied the block earlier may have it by now.
       wanted.deniedBy = 0;
       this.putBack(wanted);

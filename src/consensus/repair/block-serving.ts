@@ -16,6 +16,7 @@ import { u64ReadNumber, u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import type { StorageEngine } from "../../storage/engine.ts";
 import { BlockRead, mayHold } from "../../storage/grid/peer-reads.ts";
+import { repairsMax } from "../../storage/grid/repair-queue.ts";
 import { writeBlock, writeNoBlock } from "../../wire/replica-messages.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 
@@ -25,14 +26,14 @@ import type { ReplicaBus } from "../replica-bus.ts";
  */
 export const blocksInFlightMax = 16;
 
-/** Denials in flight to one peer: one for each block that it may be waiting for. */
+/** Denials in flight to one peer: as many messages as its connection queues. */
 const denialsMax = 32;
 
 /** A block is read at an offset of one sector, because Direct I/O cannot read to the end of the header. */
 const blockRoom = sectorSize + blockSize;
 
 /** Blocks that one peer may be waiting for: as many as it asks for at once. More are dropped. */
-const lineMax = 32;
+const lineMax = repairsMax;
 
 /**
  * Ticks to keep retrying a block that the connection has no room for: 250 ms. Prepares fill the connection under

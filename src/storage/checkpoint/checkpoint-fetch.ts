@@ -15,10 +15,12 @@
  * - When the fetch of another checkpoint starts, no read or write for the previous one is in flight.
  */
 import { assert } from "../../core/assert.ts";
+import { blockSize } from "../../core/limits.ts";
 import { BlockReader } from "../grid/block-reader.ts";
 import { FreeSet } from "../grid/free-set.ts";
 import type { Grid } from "../grid/grid.ts";
 import { KnownBlocks } from "../grid/known-blocks.ts";
+import { repairsMax } from "../grid/repair-queue.ts";
 import { IndexesState } from "../runs/index-state.ts";
 import type { RunConstants } from "../runs/options.ts";
 import { CheckpointReader } from "./checkpoint-reader.ts";
@@ -37,7 +39,7 @@ export class CheckpointFetch {
     private readonly constants: RunConstants,
   ) {
     assert(grid.repairs !== null, "others have what is missing");
-    this.reader = new BlockReader(grid, grid.staging, grid.repairs);
+    this.reader = new BlockReader(grid, grid.io.allocate(repairsMax * blockSize), grid.repairs);
   }
 
   /** True while blocks are read and fetched: then it may be abandoned. */

@@ -16,7 +16,7 @@
  * writes in flight (checkpoint-writer.ts).
  *
  * Invariants:
- * - At most `repairsMax` blocks are wanted or being written; further requests queue.
+ * - At most `repairsMax` blocks are wanted or being written. Requests beyond the repairer's window queue.
  * - An address has one repair at a time, and none while another block is written there. Addresses are reused only after
  *   a freeze, and the repair of the old block is then abandoned.
  */
@@ -28,8 +28,9 @@ import type { BlockRepairer, DamagedBlock } from "../options.ts";
 import type { BlockRequest } from "./block-reader.ts";
 import type { Grid, GridClient } from "./grid.ts";
 
-/** Blocks wanted or being written at the same time. */
-export const repairsMax = 32;
+/** The bounds of the repairer's window: 2 and 8 MiB. */
+export const repairsMin = 32;
+export const repairsMax = 128;
 
 /** A reader that waits for a block. Its owner creates it once and reuses it. */
 export class RepairWaiter {
@@ -178,7 +179,7 @@ export class RepairQueue implements GridClient {
   }
 
   private start(request: BlockRequest, damage: DamagedBlock): Repair | null {
-    if (this.used === repairsMax) return null;
+    if (this.used >= (this.repairer.window ?? repairsMin)) return null;
     const repair = this.repairs.find((candidate) => candidate.state === State.free);
     assert(repair !== undefined, "fewer are used than exist");
     this.used += 1;
