@@ -1,9 +1,9 @@
 /** Short runs of `npm run soak` (test/soak/): it passes, finds planted bugs, and leaves nothing behind. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { releaseTest } from "../support/sweeps.ts";
 import { until } from "./cluster.ts";
@@ -69,6 +69,46 @@ test("an interrupt ends every process and removes every file", async () => {
   child.kill("SIGINT");
   expect(await ended).toMatchObject({ code: 130, files: [] });
   expect(processesIn(folder)).toEqual([]);
+});
+
+const isolation = ["--net", "--map-root-user", "sh", "-c", "ip link set lo up && : </dev/net/tun"];
+
+describe.runIf(spawnSync("unshare", isolation).status === 0)("--large, with a small book", () => {
+  const large = (...args: string[]) =>
+    soak("--large", "--entries=40000", "--minutes=0", "--rate=500", "--delays=10", ...args);
+
+  test("passes the upgrade, a silent crash and a lost file", async () => {
+    const { folder, ended } = large("--only=silent-crash,lost-file");
+    const { code, output, files } = await ended;
+    expect(code, output).toBe(0);
+    expect(output).toMatch(/5 faults.*timed holds expired.*every data file is intact/s);
+    expect(files).toEqual([]);
+    expect(processesIn(folder)).toEqual([]);
+  });
+
+  test("reports the signal and last output of a replica that vanishes", async () => {
+    const { child, folder, ended } = large();
+    await once(child.stdout, "data");
+    const run = join(folder, readdirSync(folder).find((name) => name.includes("soak"))!);
+    const log = join(run, "replica-1.log");
+    await until(
+      () =>
+        child.exitCode !== null || (existsSync(log) && readFileSync(log).includes("listening on")),
+      () => "the replica to start",
+    );
+    for (const id of processesIn(join(run, "1.pacioli"))) process.kill(Number(id), "SIGKILL");
+    const { code, output } = await ended;
+    expect(output).toMatch(/replica-1 ended with SIGKILL; its log ends:.*listening on/s);
+    expect(code).toBe(1);
+    expect(processesIn(folder)).toEqual([]);
+  });
+
+  releaseTest("finds a planted early acknowledgement", async () => {
+    const { code, output } = await large("--plant=early-ack", "--only=silent-crash", "--minutes=10")
+      .ended;
+    expect(output).toMatch(/soak: anomaly/);
+    expect(code).toBe(1);
+  });
 });
 
 /** A recursive listing would fail on a folder that the soak removes meanwhile. */

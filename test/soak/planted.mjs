@@ -25,14 +25,14 @@ const bugs = {
     };
   },
 
-  /** The primary acknowledges transfers once its own disk has them. Only a failover shows it. */
+  /** The primary acknowledges writes once its own disk has them. Only a failover shows it. */
   async "early-ack"() {
     const { prototype } = (await load("consensus/primary.js")).Primary;
     const { prepareHeader } = await load("wire/header.js");
     const { onDurable } = prototype;
     prototype.onDurable = function (prepare) {
       const operation = prepare.bytes[prepareHeader.at.operation];
-      if (operation === Operation.createTransfers || operation === Operation.group) {
+      if ([Operation.createTransfers, Operation.changeBook, Operation.group].includes(operation)) {
         for (let op = prepare.words[prepareHeader.word.op]; op > this.state.commitMax; op -= 1) {
           const entry = this.pipeline.find(op);
           if (entry !== null) entry.ackBits = (1 << this.state.replicaCount) - 1;

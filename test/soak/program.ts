@@ -1,6 +1,6 @@
 /** The processes of a soak. Each appends to a log file, and one that ends unasked fails the soak. */
 import { type ChildProcess, spawn } from "node:child_process";
-import { appendFileSync, cpSync, existsSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
@@ -69,6 +69,11 @@ export class Program {
 
   get serves(): boolean {
     return !this.endExpected && this.stdout.includes("listening on");
+  }
+
+  get peakMemoryMiB(): number {
+    const status = readFileSync(`/proc/${this.child.pid}/status`, "utf8");
+    return Number(/VmHWM:\s*(\d+)/.exec(status)?.[1]) / 1024;
   }
 
   signal(name: NodeJS.Signals): void {

@@ -33,6 +33,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/releases/",
     "test/restore/",
     "test/simulator/",
+    "test/soak/large/",
     ...files("src/import-export/reconcile", "limits"),
     ...files("src/locks", "data-file-lock lock-renewal"),
     ...files("src/storage/runs", "row-cursor"),

@@ -15,7 +15,7 @@ export class Figures {
 
   toString(): string {
     const line = (name: string, cells: readonly string[]): string =>
-      name.padEnd(32) + cells.map((cell) => cell.padStart(18)).join("");
+      name.padEnd(38) + cells.map((cell) => cell.padStart(18)).join("");
     return [
       line(
         "round trip between replicas",

@@ -52,6 +52,13 @@ export class LargeSoak implements Soak {
     await this.upgrade();
     await this.fill(options.entries);
     const { delaysMs, kinds } = options;
+    // The journals are full of large ops now, so this is the slowest restart.
+    this.load.rate = options.rate;
+    if (kinds.includes("kill-all")) {
+      await this.suffer("kill-all after full load", delaysMs[0]!, () =>
+        largeFaults["kill-all"](this.cluster),
+      );
+    }
     for (const delayMs of delaysMs) await this.round(delayMs, kinds, Number.POSITIVE_INFINITY);
     const brief = kinds.filter((kind) => kind !== "lost-file");
     for (let turn = 0; run.elapsedMs < options.durationMs; turn += 1) {
@@ -179,6 +186,9 @@ export class LargeSoak implements Soak {
       summary.add("expiry after a fault: late, s", delayMs, (await this.audit.expiry()) / 1000);
     });
     this.faults += 1;
+    for (const { peakMemoryMiB } of cluster.replicas) {
+      summary.add("a replica's peak memory, MiB", delayMs, peakMemoryMiB);
+    }
     summary.add(`${name}: pause, s`, delayMs, pauseMs / 1000);
     summary.add(`${name}: recovery, s`, delayMs, recoveryS);
     this.run.say(
