@@ -47,6 +47,8 @@ const groupableSizeMax = 64 * 1024;
 
 /** Prepares in flight above which small requests gather instead of starting a prepare. */
 const gatherAboveInFlight = 2;
+/** Small requests leave the pipeline's last places to pulses and large requests. */
+const gatherAlwaysAboveInFlight = pipelinePrepareMax - 2;
 
 /** Ticks without a prepare after which the clock alone may call for a pulse: 100 ms. */
 const pulseTicks = 10;
@@ -265,7 +267,7 @@ export class Primary {
       this.queue.length === 1 &&
       item.bodySize < groupableSizeMax &&
       this.pipeline.length >= gatherAboveInFlight &&
-      !this.waitsOnlyForNetwork;
+      (this.pipeline.length >= gatherAlwaysAboveInFlight || !this.waitsOnlyForNetwork);
     return !gathers && this.parts.clock.wallNs(this.wall, 0);
   }
 

@@ -5,12 +5,12 @@ import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient } from "./cluster.ts";
 
-/** Four clients send a request each, and no acknowledgement arrives. */
-function gathering() {
+/** Seven clients send a request each, and no acknowledgement arrives. */
+function gathering(ticksApart = 0) {
   const cluster = new Cluster(3, { grouping: true, format: { clientsMax: 8 } });
   cluster.askTimes(2);
   const primary = cluster.primary!;
-  for (let id = 2; id < 6; id += 1) {
+  for (let id = 2; id < 9; id += 1) {
     const client = new TestClient(id);
     cluster.others.push(client);
     primary.receive(client.register(), fromClient);
@@ -23,6 +23,7 @@ function gathering() {
   for (const client of cluster.others) {
     primary.receive(client.request(Operation.createAccounts, body), fromClient);
     primary.replica.flush();
+    for (let tick = 0; tick < ticksApart; tick += 1) cluster.tick();
   }
   return { cluster, primary, prepares: () => primary.replica.op - before };
 }
@@ -38,6 +39,10 @@ test("requests that wait only for the network share a prepare at the next tick",
   cluster.lost.clear();
   expect(cluster.until(() => cluster.others.every(({ inFlight }) => inFlight === null))).toBe(true);
   expect(prepares()).toBe(3);
+});
+
+test("small requests leave two places of the pipeline free", () => {
+  expect(gathering(1).prepares()).toBe(6);
 });
 
 test("requests keep gathering while the primary's own disk is busy", () => {

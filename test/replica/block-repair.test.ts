@@ -97,6 +97,10 @@ test("more blocks are in flight while answers are prompt, and fewer once they ar
   expect(Math.max(...slowed.slice(full + 1))).toBe(repairsMin);
 });
 
+test("few blocks are in flight after a request has expired, although answers are prompt again", () => {
+  expect(Math.max(...roundTrips((trip) => (trip === 0 ? 60 : 3)))).toBe(repairsMin);
+});
+
 describe("blocks", () => {
   test("of a whole checkpoint come from the others, over a bad network", sweep, () => {
     for (let seed = 1; seed <= sized(1, 5); seed += 1) {

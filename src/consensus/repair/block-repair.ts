@@ -17,7 +17,8 @@
  *
  * One *window* of blocks arrives per round trip, so a distant peer needs a large one. But on a slow link, a large window
  * only makes a queue, in which heartbeats wait and requests expire. So the window grows with each prompt answer, and
- * shrinks with each late or missing one. That also suits peers up to release 0.2.0, which drop what exceeds 48 requests.
+ * shrinks with each late one. A missing answer makes it small for a while: peers up to release 0.2.0 drop what exceeds
+ * 48 requests.
  *
  * Bounds: the storage wants at most `repairsMax` blocks, and all of them may be in flight.
  */
@@ -52,6 +53,8 @@ import { ReplyRepair } from "./reply-repair.ts";
 const expiryTicks = 50;
 /** A prompt answer takes at most this many ticks: 100 ms. */
 const promptTicks = 10;
+/** Ticks for which the window stays small after a request has expired: 5 s. */
+const cautiousTicks = 500;
 
 /** The log names at most `namedMax` damaged blocks, until repair has been idle for `quietTicks`: 1 s. */
 const namedMax = 4;
@@ -110,6 +113,7 @@ export class BlockRepair implements BlockRepairer {
   readonly replies: ReplyRepair;
   readonly counters: Counters["blockRepair"];
   window = repairsMin;
+  private cautiousUntilTick = 0;
   private readonly options: BlockRepairOptions;
   private readonly wanted: Wanted[] = [];
   /** Not free, and of those: not asked for yet. */
@@ -365,6 +369,7 @@ export class BlockRepair implements BlockRepairer {
   }
 
   private resizeWindow(blocks: number): void {
+    if (this.ticks < this.cautiousUntilTick) return;
     this.window = Math.max(repairsMin, Math.min(repairsMax, this.window + blocks));
   }
 
@@ -392,7 +397,8 @@ export class BlockRepair implements BlockRepairer {
       const wanted = this.wanted[index]!;
       if (wanted.state !== State.asked || this.ticks - wanted.askedTick < expiryTicks) continue;
       this.counters.expired += 1;
-      this.resizeWindow(-1);
+      this.window = repairsMin;
+      this.cautiousUntilTick = this.ticks + cautiousTicks;
       // Peers that denied the block earlier may have it by now.
       wanted.deniedBy = 0;
       this.putBack(wanted);
