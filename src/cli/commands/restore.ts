@@ -96,8 +96,10 @@ export const undoCommand = defineCommand({
   summary: "Rebuild a cluster from its backup, without some transfers or entries",
   description:
     "Creates new data files, one FILE for each replica, in which the mistakes never happened and " +
-    "everything later is kept. If that changes anything else, it lists the changes and stops. " +
-    "Stop all replicas, and start them on the new files. To take back an entry on the record " +
+    "the rest of the backup is kept. If that changes anything else, it lists the changes and " +
+    "stops. What the backup lacks is lost. So stop your applications first, and wait until " +
+    "'latest' in 'pacioli backup status' is later than that. Then stop " +
+    "all replicas, and start them on the new files. To take back an entry on the record " +
     "and without downtime, use 'pacioli books reverse'.",
   options: {
     from: { ...options.from, help: "A folder of 'pacioli backup'; may be repeated" },
