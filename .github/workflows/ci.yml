@@ -17,7 +17,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -38,6 +38,8 @@ jobs:
       # For scripts/psql.mjs.
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update
+      # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.part }}
 
   workflows:

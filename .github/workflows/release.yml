@@ -31,9 +31,13 @@ jobs:
           npm run build
           mkdir build/release
           npm pack --pack-destination build/release
-          # A build without the addon succeeds, because the addon is optional.
-          tar -tzf build/release/*.tgz package/prebuilt/linux-x64/pacioli.node
           node scripts/release-files.mjs build/release/*.tgz
+      # A build without the addon succeeds, because the addon is optional.
+      - name: Install the package, and check that its addon loads
+        run: |
+          cd "$(mktemp -d)"
+          npm install --ignore-scripts "$GITHUB_WORKSPACE"/build/release/*.tgz
+          node_modules/.bin/pacioli version | grep 'checksum *native'
       - uses: actions/upload-artifact@v4
         with:
           name: release
