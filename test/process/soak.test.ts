@@ -104,7 +104,7 @@ describe.runIf(spawnSync("unshare", isolation).status === 0)("--large, with a sm
   });
 
   releaseTest("finds a planted early acknowledgement", async () => {
-    const { code, output } = await large("--plant=early-ack", "--only=silent-crash", "--minutes=10")
+    const { code, output } = await large("--plant=early-ack", "--only=cut-primary", "--minutes=10")
       .ended;
     expect(output).toMatch(/soak: anomaly/);
     expect(code).toBe(1);

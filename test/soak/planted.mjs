@@ -32,7 +32,7 @@ const bugs = {
     const { onDurable } = prototype;
     prototype.onDurable = function (prepare) {
       const operation = prepare.bytes[prepareHeader.at.operation];
-      if ([Operation.createTransfers, Operation.changeBook, Operation.group].includes(operation)) {
+      if ([Operation.createTransfers, Operation.postEntries, Operation.group].includes(operation)) {
         for (let op = prepare.words[prepareHeader.word.op]; op > this.state.commitMax; op -= 1) {
           const entry = this.pipeline.find(op);
           if (entry !== null) entry.ackBits = (1 << this.state.replicaCount) - 1;

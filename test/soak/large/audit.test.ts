@@ -19,7 +19,9 @@ async function audited(count: number, changes: Record<number, NewEntry | null> =
     return changes[n] === null ? [] : { key: order.key, entry: changes[n] ?? order.entry };
   });
   while (posts.length > 0) await books.postMany(posts.splice(0, 10_000));
-  nowMs += 60_000;
+  nowMs += 2000;
+  await books.balance("bank", "USD");
+  nowMs += 58_000;
   return { audit: new Audit(books, orders, new Watch()), balances };
 }
 
@@ -29,14 +31,14 @@ test("a right book with captures passes", async () => {
   const { audit, balances } = await audited(count);
   await audit.key(count - 199);
   await audit.sums(balances);
-  expect(await audit.records(count)).toBe(count / 100);
+  expect(await audit.records(count, 60_000)).toMatchObject({ expiries: count / 100 });
 });
 
 test("a lost entry is found by key, by sums and in the records", async () => {
   const { audit, balances } = await audited(1000, { 77: null });
   await expect(audit.key(77)).rejects.toThrow("lost write: order-77");
   await expect(audit.sums(balances)).rejects.toThrow("the credit sum of fees");
-  await expect(audit.records(1000)).rejects.toThrow("no record of order-77");
+  await expect(audit.records(1000, 60_000)).rejects.toThrow("no record of order-77");
 });
 
 test("exchanged entries are found although the sums are right", async () => {
@@ -46,12 +48,12 @@ test("exchanged entries are found although the sums are right", async () => {
   });
   await audit.sums(balances);
   await expect(audit.key(78)).rejects.toThrow("order-78 is");
-  await expect(audit.records(200)).rejects.toThrow("order-77 is");
+  await expect(audit.records(200, 60_000)).rejects.toThrow("order-77 is");
 });
 
 test("an entry that nobody sent is found", async () => {
   const { audit } = await audited(200);
-  await expect(audit.records(199)).rejects.toThrow("unexpected entry of order-199");
+  await expect(audit.records(199, 60_000)).rejects.toThrow("unexpected entry of order-199");
 });
 
 test.each([
@@ -60,5 +62,12 @@ test.each([
 ])("a hold that %s is found", async (_, n, hold, message) => {
   const { audit, balances } = await audited(200, { [n]: { ...orders.at(n).entry, hold } });
   await expect(audit.sums(balances)).rejects.toThrow("the held amount of all wallets");
-  await expect(audit.records(200)).rejects.toThrow(message);
+  await expect(audit.records(200, 60_000)).rejects.toThrow(message);
+});
+
+test("a hold that expires early or late is found", async () => {
+  const early = await audited(100, { 50: { ...orders.at(50).entry, hold: { seconds: 1 } } });
+  await expect(early.audit.records(100, 60_000)).rejects.toThrow(/order-50 expired -\d+ ms after/);
+  const late = await audited(100);
+  await expect(late.audit.records(100, 50_000)).rejects.toThrow(/order-50 expired 5\d{4} ms after/);
 });

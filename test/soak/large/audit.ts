@@ -30,17 +30,15 @@ export class Audit {
 
   /**
    * Posts a hold and waits until its amount is free again. Holds expire in the order of their deadlines, so those of all
-   * acknowledged orders have then expired too. Resolves with how late it was, in milliseconds.
+   * acknowledged orders have then expired too.
    */
-  expiry(): Promise<number> {
-    const probe = async (): Promise<number> => {
+  expiry(): Promise<void> {
+    const probe = async (): Promise<void> => {
       this.probes += 1;
       const lines = [{ debit: "probe", credit: "bank", amount: "1 USD" }];
       await this.books.post(`probe-${this.probes}`, { hold: { seconds: holdSeconds }, lines });
-      const dueMs = performance.now() + 1000 * holdSeconds;
       while ((await this.books.balance("probe", "USD")).held !== "0 USD")
         await this.watch.pause(100);
-      return Math.max(0, performance.now() - dueMs);
     };
     return this.watch.within("a hold to expire", probe());
   }
@@ -65,11 +63,11 @@ export class Audit {
     same("the held amount of all wallets", wallets.held, `${held} USD`);
   }
 
-  /** The book has each of the first `count` orders once and no other, and the right ones have expired. */
-  async records(count: number): Promise<number> {
-    const [absent, awaitsExpiry, complete] = [0, 1, 2];
-    const states = new Uint8Array(count);
-    let expiries = 0;
+  /** The book has each of the first `count` orders once and no other, and the right ones have expired in time. */
+  async records(count: number, lateMsMax: number): Promise<{ expiries: number; lateMs: number }> {
+    const found = new Uint8Array(count);
+    const deadlinesMs = new Map<string, number>();
+    let [expiries, lateMs] = [0, 0];
     let after: string | undefined;
     do {
       const page = this.books.records().page({ limit: 10_000, ...(after && { after }) });
@@ -77,23 +75,31 @@ export class Audit {
       after = next;
       for (const record of items) {
         if (!("key" in record) || record.key.startsWith("probe-")) continue;
-        const n = numberOf(record.key);
-        if (states[n] !== (record.type === "entry" ? absent : awaitsExpiry)) {
-          throw new Anomaly(`the book has an unexpected ${record.type} of ${record.key}`);
+        const { key, type, recorded } = record;
+        const n = numberOf(key);
+        if (type === "entry" ? found[n] !== 0 : !deadlinesMs.has(key)) {
+          throw new Anomaly(`the book has an unexpected ${type} of ${key}`);
         }
-        states[n] = complete;
-        if (record.type === "expiry") {
+        if (type === "expiry") {
+          const ms = Date.parse(recorded) - deadlinesMs.get(key)!;
+          // Both times are cut to milliseconds.
+          if (!(ms >= -1 && ms <= lateMsMax))
+            throw new Anomaly(`${key} expired ${ms} ms after its deadline`);
+          deadlinesMs.delete(key);
           expiries += 1;
+          lateMs = Math.max(lateMs, ms);
           continue;
         }
+        found[n] = 1;
         const { kind, lines } = this.orders.at(n);
-        same(record.key, text(record.lines), text(lines));
-        if (kind === "expiring") states[n] = awaitsExpiry;
+        same(key, text(record.lines), text(lines));
+        if (kind === "expiring") deadlinesMs.set(key, Date.parse(recorded) + 1000 * holdSeconds);
       }
     } while (after !== undefined);
-    const [lost, stuck] = [states.indexOf(absent), states.indexOf(awaitsExpiry)];
+    const lost = found.indexOf(0);
     if (lost !== -1) throw new Anomaly(`lost write: the book has no record of ${keyOf(lost)}`);
-    if (stuck !== -1) throw new Anomaly(`the hold ${keyOf(stuck)} has not expired`);
-    return expiries;
+    const [stuck] = deadlinesMs.keys();
+    if (stuck !== undefined) throw new Anomaly(`the hold ${stuck} has not expired`);
+    return { expiries, lateMs };
   }
 }

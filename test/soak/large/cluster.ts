@@ -11,7 +11,7 @@ import { addressOf, type Network, replicas } from "./network.ts";
 const port = 3001;
 const addresses = replicas.map((replica) => `${addressOf(replica)}:${port}`);
 /** Together about a hundredth of a file with 10 million entries. */
-const caches = ["--cache-grid=64MiB", "--cache-accounts=8MiB", "--cache-filters=64MiB"];
+const caches = ["--cache-grid=64MiB", "--cache-accounts=4MiB", "--cache-filters=64MiB"];
 /** For what reads or fetches a whole file. */
 export const wholeFileMsMax = 30 * 60_000;
 

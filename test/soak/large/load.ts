@@ -33,6 +33,8 @@ export class Load {
   sent = 0;
   /** The order that was acknowledged last. */
   newest = 0;
+  /** Of the whole run. */
+  longestPauseMs = 0;
   private acknowledged = 0;
   private calls = 0;
   /** The first order of each open call, ascending. */
@@ -52,6 +54,7 @@ export class Load {
       const nowMs = performance.now();
       owed = Math.min(callOrdersMax, owed + (this.rate * (nowMs - lastMs)) / 1000);
       lastMs = nowMs;
+      if (this.rate === 0 || this.sent === this.limit) owed = 0;
       const count = Math.min(Math.floor(owed), this.limit - this.sent);
       if (count <= 0 || this.sent + count > this.settled + window) return;
       owed -= count;
@@ -102,6 +105,7 @@ export class Load {
     this.latenciesMs.push(nowMs - sentMs);
     const waitedMs = nowMs - Math.max(sentMs, this.answeredMs.get(client) ?? 0);
     this.pauseMs = Math.max(this.pauseMs, waitedMs);
+    this.longestPauseMs = Math.max(this.longestPauseMs, waitedMs);
     this.answeredMs.set(client, nowMs);
     for (const [index, order] of orders.entries()) {
       const status = index < count ? "booked" : "replayed";

@@ -4,7 +4,7 @@
  *   fill half on 0.2.0 ─▶ upgrade ─▶ fill the rest ─▶ (measure ─▶ each fault ─▶ check sums)* ─▶ check all ─▶ inspect
  *
  * Invariants:
- * - Every delay gets one whole round, however long that takes. Only that round loses a file.
+ * - Every delay gets one whole round, however long that takes. Only that round has the full load and loses a file.
  * - The load stops only while sums are checked. Lookups of the newest and of old keys never do.
  * - After every fault, all replicas must be ready again and a hold must expire, both under load.
  */
@@ -17,7 +17,7 @@ import { installCommands } from "../program.ts";
 import type { Run, Soak } from "../run.ts";
 import { Audit } from "./audit.ts";
 import { LargeCluster, wholeFileMsMax } from "./cluster.ts";
-import { type LargeFaultKind, largeFaults } from "./faults.ts";
+import { largeFaults } from "./faults.ts";
 import { Figures, figure } from "./figures.ts";
 import { fullRate, Load } from "./load.ts";
 import { Network, replicas } from "./network.ts";
@@ -25,6 +25,8 @@ import { chart, Orders } from "./orders.ts";
 
 const writers = 4;
 const measureMs = 10_000;
+/** Holds cannot expire while the cluster pauses. Beyond the longest pause, they may be this late. */
+const lateMsMax = 10_000;
 
 export class LargeSoak implements Soak {
   readonly shortfalls = [];
@@ -34,6 +36,7 @@ export class LargeSoak implements Soak {
   private load!: Load;
   private audit!: Audit;
   private faults = 0;
+  private memoryMiB = 0;
 
   constructor(
     private readonly run: Run,
@@ -59,17 +62,18 @@ export class LargeSoak implements Soak {
         largeFaults["kill-all"](this.cluster),
       );
     }
-    for (const delayMs of delaysMs) await this.round(delayMs, kinds, Number.POSITIVE_INFINITY);
-    const brief = kinds.filter((kind) => kind !== "lost-file");
-    for (let turn = 0; run.elapsedMs < options.durationMs; turn += 1) {
-      await this.round(delaysMs[turn % delaysMs.length]!, brief, options.durationMs);
+    for (let turn = 0; turn < delaysMs.length || run.elapsedMs < options.durationMs; turn += 1) {
+      await this.round(delaysMs[turn % delaysMs.length]!, turn < delaysMs.length);
     }
     goesOn = false;
     run.say(`${this.faults} faults, and ${await lookups} lookups of acknowledged keys`);
+    run.say(`a replica used at most ${figure(this.memoryMiB)} MiB of memory`);
 
     this.cluster.network.heal(0);
-    const expiries = await this.audit.records(this.load.sent);
-    run.say(`the book has each of ${this.size}, and all ${figure(expiries)} timed holds expired`);
+    const { sent, longestPauseMs } = this.load;
+    const { expiries, lateMs } = await this.audit.records(sent, longestPauseMs + lateMsMax);
+    run.say(`the book has each of ${this.size}`);
+    run.say(`all ${figure(expiries)} timed holds expired, at most ${figure(lateMs / 1000)} s late`);
     await this.cluster.stopAndInspect();
     run.say("every data file is intact");
   }
@@ -139,27 +143,27 @@ export class LargeSoak implements Soak {
     await this.checkSums();
   }
 
-  private async round(
-    delayMs: number,
-    kinds: readonly LargeFaultKind[],
-    endMs: number,
-  ): Promise<void> {
+  private async round(delayMs: number, isFirst: boolean): Promise<void> {
     const { cluster, load, run, summary } = this;
     cluster.network.heal(delayMs);
     load.rate = this.options.rate;
     const steady = await load.measure(() => run.watch.pause(measureMs));
     // A write needs a round trip to a follower. This also proves that the delay is real.
-    if (!(steady.p50Ms >= delayMs)) throw new Error(`writes took only ${steady.p50Ms} ms`);
-    load.rate = fullRate;
-    const full = await load.measure(() => run.watch.pause(measureMs));
-    load.rate = this.options.rate;
-    summary.add("full load: entries/s", delayMs, full.perSecond);
+    if (!(steady.p50Ms >= delayMs) && !this.options.bug)
+      throw new Error(`writes took only ${steady.p50Ms} ms`);
     summary.add("steady load: entries/s", delayMs, steady.perSecond);
     summary.add("steady load: p50, ms", delayMs, steady.p50Ms);
     summary.add("steady load: p99, ms", delayMs, steady.p99Ms);
-    run.say(`${delayMs} ms: p50 ${figure(steady.p50Ms)} ms, or ${figure(full.perSecond)} a second`);
-    for (const kind of kinds) {
-      if (run.elapsedMs > endMs) break;
+    run.say(`${delayMs} ms: p50 ${figure(steady.p50Ms)} ms, p99 ${figure(steady.p99Ms)} ms`);
+    if (isFirst) {
+      load.rate = fullRate;
+      const { perSecond } = await load.measure(() => run.watch.pause(measureMs));
+      load.rate = this.options.rate;
+      summary.add("full load: entries/s", delayMs, perSecond);
+      run.say(`${delayMs} ms: at most ${figure(perSecond)} entries a second`);
+    }
+    for (const kind of this.options.kinds) {
+      if (!isFirst && (kind === "lost-file" || run.elapsedMs > this.options.durationMs)) continue;
       await this.suffer(kind, delayMs, () => largeFaults[kind](cluster, this.random));
     }
     await this.checkSums();
@@ -183,12 +187,13 @@ export class LargeSoak implements Soak {
       const liftedMs = performance.now();
       await cluster.untilReady(replicas, levelMin, wholeFileMsMax);
       recoveryS = (performance.now() - liftedMs) / 1000;
-      summary.add("expiry after a fault: late, s", delayMs, (await this.audit.expiry()) / 1000);
+      await this.audit.expiry();
     });
     this.faults += 1;
-    for (const { peakMemoryMiB } of cluster.replicas) {
-      summary.add("a replica's peak memory, MiB", delayMs, peakMemoryMiB);
-    }
+    this.memoryMiB = Math.max(
+      this.memoryMiB,
+      ...cluster.replicas.map((each) => each.peakMemoryMiB),
+    );
     summary.add(`${name}: pause, s`, delayMs, pauseMs / 1000);
     summary.add(`${name}: recovery, s`, delayMs, recoveryS);
     this.run.say(
@@ -207,11 +212,15 @@ export class LargeSoak implements Soak {
   }
 }
 
-/** Fails at once where the disk would fill up an hour later. */
-export function checkSpace(folder: string, { entries, rate, durationMs }: LargeOptions): void {
+/** Fails at once where the disk would probably fill up an hour later. */
+export function checkSpace(
+  folder: string,
+  { entries, rate, durationMs, delaysMs }: LargeOptions,
+): void {
   const [emptyFileBytes, entryBytes] = [2e9, 1100];
-  const needed =
-    replicas.length * (emptyFileBytes + entryBytes * (entries + (rate * durationMs) / 1000));
+  const atFullLoad = 500_000 * delaysMs.length;
+  const total = entries + atFullLoad + (rate * durationMs) / 1000;
+  const needed = replicas.length * (emptyFileBytes + entryBytes * total);
   const { bavail, bsize } = statfsSync(folder);
   if (bavail * bsize >= needed) return;
   throw new Error(
