@@ -2,7 +2,7 @@
  * The requests of level 4 for lockstep.test.ts: books, the feed and copies, among plain requests. Some follow from
  * earlier replies, as a client's do. Scripted cases come first and last, and random days lie between them.
  *
- * Never change what this file generates: the pinned digest of level 4 depends on it. That is also why it uses neither
+ * Never change what this file generates: the digests of levels 4 and 5 depend on it. That is also why it uses neither
  * the library nor the simulator's workload.
  *
  * It leaves out two answers that were wrong in 0.2.0. No reversal is of zero. Holds and captures are backdated only in
@@ -41,12 +41,12 @@ import { TransferFlag } from "../reference/records.ts";
 import { lockstepRequests, type TimedRequest } from "./lockstep-requests.ts";
 
 /** Yields requests, and gets the reply to each. */
-type Steps<T = void> = Generator<TimedRequest, T, Uint8Array>;
+export type Steps<T = void> = Generator<TimedRequest, T, Uint8Array>;
 
 export const Level4Operation = { readFeed: 243, copyAccounts: 244, copyTransfers: 245 } as const;
 const [listBooks, feedAtPosition, feedAtEnd] = [40, 48, 49];
-const [held, exact, newest] = [1, 2, 4];
-const [usd, jpy, eth] = [0, 1, 2];
+export const [held, exact, newest] = [1, 2, 4];
+export const [usd, jpy, eth] = [0, 1, 2];
 
 /** So many plain requests come first. The level must be 4 by then. */
 export const plainRequestsFirst = 30;
@@ -63,9 +63,9 @@ const firstChart = {
     "tills:*:cash": { type: "asset", min: "-50.505", max: { USD: "1.50" } },
   },
 };
-const laterChart = { ...firstChart, currencies: { ...firstChart.currencies, ETH: 18 } };
+export const laterChart = { ...firstChart, currencies: { ...firstChart.currencies, ETH: 18 } };
 
-function line(debit: string, credit: string, amount: bigint, currency = usd): Line {
+export function line(debit: string, credit: string, amount: bigint, currency = usd): Line {
   return { debit: `${currency} ${debit}`, credit: `${currency} ${credit}`, amount };
 }
 
@@ -75,31 +75,31 @@ function entryOf(key: string, fields: Partial<Entry>): Entry {
   return { ...entry, accounts: [...new Set([...accountsOf(entry.lines), ...expected])] };
 }
 
-function post(key: string, fields: Partial<Entry>, kind: number = Kind.entry): Item {
+export function post(key: string, fields: Partial<Entry>, kind: number = Kind.entry): Item {
   const content = encodeEntry(entryOf(key, fields));
   if (kind !== Kind.paddedEntry) return { kind, content };
   // Three words of padding. The first repeats the flags `settles` and `reverses`.
   return { kind, content: [(3 << 8) | (content[0]! & 12), 0, 0, ...content] };
 }
 
-function chartItem(version: number, chart: object): Item {
+export function chartItem(version: number, chart: object): Item {
   return { kind: Kind.chart, content: [version, ...text(JSON.stringify(chart))] };
 }
 
-function settingsItem(version: number, name: string, settings: object): Item {
+export function settingsItem(version: number, name: string, settings: object): Item {
   const content = [version, ...text(name), ...text(JSON.stringify(settings))];
   return { kind: Kind.settings, content };
 }
 
-function lockItem(day: number, reopen = false): Item {
+export function lockItem(day: number, reopen = false): Item {
   return { kind: Kind.lock, content: [day, +reopen] };
 }
 
-function queryItem(kind: number, query: Partial<Query> = {}): Item {
+export function queryItem(kind: number, query: Partial<Query> = {}): Item {
   return { kind, content: encodeQuery({ ...blankQuery, ...query }) };
 }
 
-function repeat<T>(length: number, make: (index: number) => T): T[] {
+export function repeat<T>(length: number, make: (index: number) => T): T[] {
   return Array.from({ length }, (_, index) => make(index));
 }
 
@@ -113,18 +113,26 @@ export class BookRequests {
     newestFirst: new Set<number>(),
     feedKinds: new Set<number>(),
   };
-  private readonly random = new Prng(4);
-  private readonly plain = lockstepRequests(4, plainRequestsFirst + 40);
-  private nowNs = 0n;
+  protected readonly random = new Prng(4);
+  protected readonly plain = lockstepRequests(4, plainRequestsFirst + 40);
+  protected nowNs = 0n;
   private readonly chartVersions = new Map<string, number>();
   private readonly settingsVersions = new Map<string, number>();
   /** The random entries that were sent, whatever became of them. */
-  private readonly sent: Entry[] = [];
-  private readonly moments: bigint[] = [];
+  protected readonly sent: Entry[] = [];
+  protected readonly moments: bigint[] = [];
   /** Positions in the feed, each with its check. */
   private readonly positions: number[][] = [repeat(9, () => 0)];
 
   *all(): Steps {
+    yield* this.opening();
+    for (let round = 0; this.plain.length > 0; round += 1) yield* this.round(round);
+    yield* this.refusals();
+    yield* this.limits();
+    yield* this.everyRead();
+  }
+
+  protected *opening(): Steps {
     for (const request of this.plain.splice(0, plainRequestsFirst)) {
       this.nowNs = request.nowNs;
       yield request;
@@ -132,26 +140,22 @@ export class BookRequests {
     yield* this.copies();
     yield* this.changes();
     yield* this.firstEntries();
-    for (let round = 0; this.plain.length > 0; round += 1) yield* this.round(round);
-    yield* this.refusals();
-    yield* this.limits();
-    yield* this.everyRead();
   }
 
-  private get today(): number {
+  protected get today(): number {
     return dayAt(this.nowNs);
   }
 
-  private any<T>(list: readonly T[]): T {
+  protected any<T>(list: readonly T[]): T {
     return list[this.random.below(list.length)]!;
   }
 
-  private *request(operation: number, body: Uint8Array): Steps<Uint8Array> {
+  protected *request(operation: number, body: Uint8Array): Steps<Uint8Array> {
     this.nowNs += second / 4n;
     return yield { operation, body, nowNs: this.nowNs };
   }
 
-  private *send(
+  protected *send(
     operation: number,
     items: Item[],
     head: Partial<BookRequest> = {},
@@ -172,7 +176,7 @@ export class BookRequests {
   }
 
   /** Sends the items in one request, and checks that each has its status. */
-  private *cases(
+  protected *cases(
     operation: number,
     cases: readonly (readonly [Status, Item])[],
     head: Partial<BookRequest> = {},
@@ -268,7 +272,7 @@ export class BookRequests {
     );
   }
 
-  private *refusals(): Steps {
+  protected *refusals(): Steps {
     const { today } = this;
     const lines = [line("bank", "wallets:ada", 900n), line("wallets:ada", "income:fees", 30n)];
     const one = (debit: string, credit: string, amount: bigint) =>
@@ -317,7 +321,7 @@ export class BookRequests {
     yield* this.cases(BookOperation.change, [["ok", chartItem(2, laterChart)]]);
   }
 
-  private *limits(): Steps {
+  protected *limits(): Steps {
     const head = { rows: rowsMax };
     // 8,192 of the largest amounts still fit a total.
     const largest = repeat(1000, () => line("bank", "capital", 2n ** 112n - 1n, eth));
@@ -350,7 +354,7 @@ export class BookRequests {
     }
   }
 
-  private *everyRead(): Steps {
+  protected *everyRead(): Steps {
     const { read } = BookOperation;
     yield* this.cases(read, [["ok", queryItem(listBooks)]], { book: "" });
     yield* this.cases(read, [["unknown_book", queryItem(Kind.readBook)]], { book: "none" });
@@ -380,7 +384,7 @@ export class BookRequests {
 
   // Random days.
 
-  private *round(round: number): Steps {
+  protected *round(round: number): Steps {
     const { random } = this;
     // The clock stays far from midnight, so no request crosses it.
     if (round % 4 === 3) this.nowNs += 86_400n * second;
@@ -403,7 +407,7 @@ export class BookRequests {
     return this.random.chance(0.9) ? "main" : "side";
   }
 
-  private name(): string {
+  protected name(): string {
     const some = this.random.below(this.any([2, 40]));
     return this.any([
       "bank",
@@ -422,7 +426,7 @@ export class BookRequests {
     return names.map((name) => [name, this.any(["", "é"])]);
   }
 
-  private day(): number {
+  protected day(): number {
     return this.today - this.random.below(this.any([3, 10, 70, 800]));
   }
 
@@ -434,7 +438,7 @@ export class BookRequests {
     return post(entry.key, entry, kind);
   }
 
-  private entry(): Entry {
+  protected entry(): Entry {
     const { random, sent } = this;
     const currency = this.any([usd, usd, jpy]);
     const entry = entryOf(`k${sent.length}`.padEnd(random.chance(0.03) ? 256 : 0, "."), {
@@ -513,7 +517,7 @@ export class BookRequests {
   }
 
   /** Reads up to three pages. */
-  private *list(kind: number, fields: Partial<Query>): Steps {
+  protected *list(kind: number, fields: Partial<Query>): Steps {
     let query = { ...blankQuery, ...fields };
     const backwards = (query.flags & newest) !== 0;
     if (backwards) query = { ...query, from: query.through, through: query.from, row: 2 ** 48 - 1 };

@@ -4,6 +4,7 @@
  * Never change what this file generates: the pinned digests of released levels depend on it. That is also why it does
  * not use the simulator's workload. The requests depend on nothing but the seed, so they are the same at every level.
  */
+import type { FormatSettings } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import {
   accountCodec,
@@ -29,6 +30,8 @@ export interface TimedRequest {
   readonly body: Uint8Array;
   /** The clock when it arrives. Nanoseconds. */
   readonly nowNs: bigint;
+  /** An `upgrade` op that precedes it. */
+  readonly upgrade?: FormatSettings;
 }
 
 const startNs = 1_700_000_000_000_000_000n;

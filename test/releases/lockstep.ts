@@ -10,7 +10,11 @@ import { assert } from "../../src/core/assert.ts";
 import type { FormatSettings } from "../../src/core/format-level.ts";
 import { messageSizeMax } from "../../src/core/limits.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
-import { type StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
+import {
+  type StateMachine,
+  type StateMachineOptions,
+  unanswered,
+} from "../../src/ledger/state-machine.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import { BookOperation } from "../reference/books/wire.ts";
@@ -37,6 +41,13 @@ export interface LockstepOptions {
   readonly upgrades?: ReadonlyMap<number, FormatSettings>;
   /** Sees each engine before it opens the file. */
   readonly onEngine?: (engine: StorageEngine) => void;
+  /** Options in which replicas may differ, such as kernels. They must not show in the transcript. */
+  readonly machine?: Partial<StateMachineOptions>;
+  readonly engine?: Partial<ConstructorParameters<typeof StorageEngine>[0]>;
+  /** Rows between two cuts of the indexes. It does show. */
+  readonly cutRows?: number;
+  /** Clears the bytes of a reply from books in which replicas may differ. */
+  readonly maskRead?: (reply: Uint8Array) => void;
 }
 
 const checkpointInterval = 8;
@@ -57,7 +68,7 @@ export function transcript(
   const run = new Run(options);
   const source = requests[Symbol.iterator]();
   for (let index = 0, next = source.next(); !next.done; index += 1) {
-    const settings = options.upgrades?.get(index);
+    const settings = next.value.upgrade ?? options.upgrades?.get(index);
     if (settings !== undefined) run.upgrade(settings);
     next = source.next(run.request(next.value));
   }
@@ -121,6 +132,7 @@ class Run {
     // A page of books ends early after many reads from disk. Warm caches keep that out of the transcript.
     if (operation === BookOperation.read) ask();
     const answer = ask().slice();
+    if (operation === BookOperation.read) this.options.maskRead?.(answer);
     this.endOp(`operation ${operation}, reply of ${answer.length} bytes ${digestOf(answer)}`);
     return answer;
   }
@@ -157,7 +169,7 @@ class Run {
   }
 
   private start(): void {
-    const { releases, onEngine } = this.options;
+    const { releases, onEngine, cutRows = runs.cutRows } = this.options;
     const code = releases[this.starts % releases.length]!;
     this.starts += 1;
     const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
@@ -179,7 +191,8 @@ class Run {
       extend: null,
       onDamaged: ({ name, reason }) => assert(false, `nothing is damaged: ${name}, ${reason}`),
       onFatal: (text) => assert(false, text),
-      runs,
+      runs: { ...runs, cutRows },
+      ...this.options.engine,
     });
     onEngine?.(engine);
     this.wait((onDone) => {
@@ -188,7 +201,10 @@ class Run {
         onDone();
       });
     });
-    const machine = new code.StateMachine(engine, { batchSizeLimit: bodySizeMax });
+    const machine = new code.StateMachine(engine, {
+      batchSizeLimit: bodySizeMax,
+      ...this.options.machine,
+    });
     if (this.op > 0) assert(machine.restore(engine.trailer(0).words, 0), "the snapshot is read");
     this.wait((onDone) => machine.open(onDone));
     this.code = code;

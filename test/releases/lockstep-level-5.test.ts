@@ -1,0 +1,157 @@
+/**
+ * Books at level 5, compared as in lockstep.test.ts. A digest protects only what its requests reach, so these tests check
+ * that reach, and that neither kernels nor restarts show in the transcript.
+ */
+import { beforeAll, describe, expect, test } from "vitest";
+import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
+import { StateMachine } from "../../src/ledger/state-machine.ts";
+import { loadAddon } from "../../src/native/addon.ts";
+import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { BookStatus, ItemKind } from "../../src/protocol/books/format.ts";
+import { TotalsFlag } from "../../src/protocol/books/items.ts";
+import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
+import { StorageEngine } from "../../src/storage/engine.ts";
+import { byDifferences } from "../../src/storage/format.ts";
+import { transcript } from "./lockstep.ts";
+import { plainRequestsFirst } from "./lockstep-books.ts";
+import { Level5Requests, maskRead, type Stage } from "./lockstep-level-5.ts";
+
+const logs = {
+  all: { upgrades: new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]) },
+  fresh: { cutRows: 4096 },
+};
+
+function stateOf({ books, indexes }: StorageEngine, { hasBacklog, awaitsCopies }: StateMachine) {
+  return {
+    hasBacklog,
+    awaitsCopies,
+    unenrolled: books.accounts.count - books.members.count,
+    seals: books.seals.count,
+    uncoveredCells: books.uncoveredCells,
+    padding: indexes.group.padding,
+  };
+}
+type State = ReturnType<typeof stateOf>;
+
+/** Runs a log, and notes what it has reached. */
+function run(log: keyof typeof logs, how: "twins" | "kernels and restarts") {
+  let engine!: StorageEngine;
+  let machine!: StateMachine;
+  let kernelEntries = 0;
+  const merged = new Set<number>();
+  const stages = new Map<Stage, State>();
+  const checkpoints: State[] = [];
+  const restarts: State[] = [];
+  class Watched extends StateMachine {
+    override snapshot(target: Uint32Array, at: number): void {
+      super.snapshot(target, at);
+      checkpoints.push(stateOf(engine, this));
+    }
+    override open(onDone: () => void) {
+      machine = this;
+      restarts.push(...checkpoints.slice(-1));
+      return super.open(onDone);
+    }
+  }
+  const onEngine = (opened: StorageEngine): void => {
+    engine = opened;
+    for (const [id, index] of opened.indexes.group.indexes.entries()) {
+      const completeMerge = index.completeMerge.bind(index);
+      index.completeMerge = (...merge) => {
+        if (opened.settings.level.number === 5) merged.add(id);
+        return completeMerge(...merge);
+      };
+    }
+  };
+  const addon = how === "twins" ? null : loadAddon();
+  const bookEntries: NonNullable<typeof addon>["bookEntries"] = (...call) => {
+    const booked = addon!.bookEntries(...call);
+    if (engine.settings.level.number === 5) kernelEntries += booked;
+    return booked;
+  };
+  const requests = new Level5Requests((stage) => stages.set(stage, stateOf(engine, machine)));
+  const lines = transcript(requests[log](), {
+    ...logs[log],
+    releases: [{ StorageEngine, StateMachine: Watched }],
+    restartCheckpoints: how === "twins" ? Number.POSITIVE_INFINITY : 13,
+    machine: { kernels: addon && Object.create(addon, { bookEntries: { value: bookEntries } }) },
+    engine: { opRowsMax: 8192, rowKernels: addon ?? portableRowKernels },
+    onEngine,
+    maskRead,
+  });
+  return { lines, requests, engine, merged, stages, checkpoints, restarts, kernelEntries };
+}
+
+describe("books that are raised from level 4", () => {
+  let twins: ReturnType<typeof run>;
+
+  beforeAll(() => {
+    twins = run("all", "twins");
+  });
+
+  test("the requests reach every kind of item, status, event and total", () => {
+    const { kinds, statuses, feedKinds } = twins.requests.reached;
+    expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
+    expect(statuses.size).toBe(Object.values(BookStatus).length);
+    expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
+    const incoming = [0, TotalsFlag.hasIncoming, TotalsFlag.lacksIncoming];
+    expect(twins.requests.totalsFlags).toEqual(
+      new Set(incoming.flatMap((flag) => [flag, flag | TotalsFlag.isSum])),
+    );
+  });
+
+  test("every table has rows, every index merges, and blocks store differences", () => {
+    const { engine, merged } = twins;
+    expect(engine.summary().tables.filter(({ rows }) => rows === 0)).toEqual([]);
+    expect(merged).toEqual(new Set(engine.indexes.group.indexes.keys()));
+    for (const { refs } of [engine.transfers, engine.books.cells, engine.books.postings]) {
+      const forms = Array.from({ length: refs.length }, (_, sheet) =>
+        refs.omittedFrom(refs.firstOf(sheet)),
+      );
+      expect(forms[0]).not.toBe(byDifferences);
+      expect(forms).toContain(byDifferences);
+    }
+  });
+
+  test("pulses build the totals, and idle ones pad the indexes", () => {
+    const { stages } = twins;
+    expect(stages.get("built")).toMatchObject({ hasBacklog: false, unenrolled: 0, padding: 0 });
+    expect(stages.get("busy")!.uncoveredCells).toBeGreaterThan(0);
+    expect(stages.get("idle")!.uncoveredCells).toBe(0);
+    expect(stages.get("idle")!.padding).toBeGreaterThan(stages.get("busy")!.padding);
+  });
+
+  test("kernels and restarts do not show, even while the totals are built", () => {
+    const { lines, restarts, kernelEntries } = run("all", "kernels and restarts");
+    expect(lines).toEqual(twins.lines);
+    if (loadAddon() !== null) expect(kernelEntries).toBeGreaterThan(600);
+    const behind = restarts.filter(({ hasBacklog }) => hasBacklog);
+    expect(behind.some(({ unenrolled }) => unenrolled > 0 && unenrolled < 2048)).toBe(true);
+    expect(behind.some(({ seals }) => seals > 0)).toBe(true);
+  });
+});
+
+describe("a ledger that begins at level 5", () => {
+  let twins: ReturnType<typeof run>;
+
+  beforeAll(() => {
+    twins = run("fresh", "twins");
+  });
+
+  test("the requests reach an unfinished copy, the threshold of padding and the limit on groups", () => {
+    const { checkpoints, engine } = twins;
+    expect(checkpoints[0]!.awaitsCopies).toBe(true);
+    expect(checkpoints.at(-1)).toMatchObject({ awaitsCopies: false, hasBacklog: false });
+    expect(checkpoints.find(({ padding }) => padding > 0)!.uncoveredCells).toBeGreaterThanOrEqual(
+      32,
+    );
+    // 1,000 groups are kept for the remaining accounts of each book, and the last book has taken one.
+    expect(engine.books.groups.count).toBe(2 ** 16 - 1000 + 1);
+  });
+
+  test("kernels and restarts do not show", () => {
+    const { lines, restarts } = run("fresh", "kernels and restarts");
+    expect(lines).toEqual(twins.lines);
+    expect(restarts).not.toEqual([]);
+  });
+});
