@@ -155,6 +155,7 @@ export class Level5Requests extends BookRequests {
           post(`${request}-${index}`, { lines: sale }),
         ]),
       );
+    yield* this.manySeals();
     yield* this.manyGroups();
   }
 
@@ -470,6 +471,18 @@ export class Level5Requests extends BookRequests {
     for (let entry = 0; entry < 90; entry += 1) {
       yield* this.entries(["ok", post(`wide-${entry}`, { lines: largest })]);
       if (entry % 30 === 29) yield* this.sums({ currency: eth, tags: ["sums:1"] });
+    }
+  }
+
+  /** Each request has more days than its four seals take, and leaves enough rows for a fifth. */
+  private *manySeals(): Steps {
+    const lines = [usd, jpy].flatMap((currency) => [
+      line("bank", "capital", 1n, currency),
+      line("costs:rent", "income:rent", 1n, currency),
+    ]);
+    for (const first of [1000, 1550]) {
+      const entry = (date: number): Case => ["ok", post(`day-${date}`, { lines, date })];
+      yield* this.entries(...repeat(550, (index) => entry(first + index)));
     }
   }
 
