@@ -81,7 +81,10 @@ export interface NewEntry {
   data?: unknown;
   /** The lines only reserve their amounts, until they are settled or the seconds have passed. */
   hold?: { seconds?: number | undefined } | undefined;
-  /** Ends the hold with this key. Without `lines` it captures all, with `[]` it releases, with `hold` it holds anew. */
+  /**
+   * The key of a hold. `action` says what happens to it. Without `action` the hold ends: it is captured, or released if
+   * `lines` is `[]`, or held anew with `hold`.
+   */
   settles?: string | undefined;
   /** With `settles`. Absent and empty `lines` then mean the same. Needs format level 5. */
   action?: HoldAction | undefined;
