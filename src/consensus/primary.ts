@@ -498,7 +498,10 @@ export class Primary {
     if (!this.state.isNormalPrimary || this.pulsesPaused) return;
     const upgrade = this.upgradeInFlight ? null : this.parts.levels.due;
     if (upgrade !== null) this.prepareOwn(upgrade);
-    if (this.pulseWanted(this.state.lastTimestamp)) this.prepareOwn(null);
+    if (!this.pulseWanted(this.state.lastTimestamp)) return;
+    // The pulses of a backlog can follow each other for minutes. Without the clock, no hold would fall due meanwhile.
+    const useClock = this.options.stateMachine.hasBacklog && this.parts.clock.wallNs(this.wall, 0);
+    this.prepareOwn(null, useClock);
   }
 
   /** Prepares a pulse to fill an op. It follows the clock: followers were told that no op will be earlier. */
