@@ -9,6 +9,7 @@
  * - Without a target, the restore goes to the latest moment only if nothing suggests that there was a later one.
  */
 import { formatLevel } from "../core/format-level.ts";
+import { opGapNs } from "../protocol/books/format.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import type { Memory } from "../wal/headers.ts";
 import { prepareHeader } from "../wire/header.ts";
@@ -22,8 +23,8 @@ import { checkEnd, walkLog } from "./log-files.ts";
 import { isBeginning, type Moment, type SegmentName, timeText, whenText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
 
-/** How far a pulse's timestamp is from the previous op's if the clock was not read. */
-const pulseStepNs = BigInt(1 + pulseExpiryMax);
+/** How far a pulse's timestamp can be from the previous op's if the clock was not read. */
+const pulseStepNsMax = BigInt(opGapNs + pulseExpiryMax);
 
 export type Until = { readonly op: number } | { readonly time: bigint };
 
@@ -79,7 +80,7 @@ export async function planRestore(
     if (!includes(position)) return;
     const operation = operationOf(prepare);
     const isUndatedPulse =
-      operation === Operation.pulse && position.time === last.time + pulseStepNs;
+      operation === Operation.pulse && position.time <= last.time + pulseStepNsMax;
     const isUndated = operation === Operation.upgrade || (isUndatedPulse && dated.last !== last);
     last = position;
     level = prepareLevel(prepare.words, 0);
