@@ -67,7 +67,7 @@ export class LargeSoak implements Soak {
     }
     goesOn = false;
     run.say(`${this.faults} faults, and ${await lookups} lookups of acknowledged keys`);
-    run.say(`a replica used at most ${figure(this.memoryMiB)} MiB of memory`);
+    run.say(`between faults, a replica used up to ${figure(this.memoryMiB)} MiB of memory`);
 
     this.cluster.network.heal(0);
     const { sent, longestPauseMs } = this.load;
