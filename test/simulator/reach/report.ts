@@ -1,5 +1,5 @@
 /**
- * Judges what many seeds have reached: 250 seeds must reach each situation so often that a change which
+ * Judges what many seeds have reached: 350 seeds must reach each situation so often that a change which
  * keeps them from it shows. What is too rare for that has a test of its own (rare.ts).
  */
 import type { Counts } from "../trace.ts";
