@@ -314,8 +314,10 @@ class Ring {
   }
 
   async result(slot, waitMs) {
-    for (let turn = 0; !this.results.has(slot); turn += 1) {
-      assert.ok(turn < 10_000, "the operation ends");
+    // A turn may not wait at all, so a count of turns would leave a busy disk almost no time.
+    const endMs = performance.now() + 120_000;
+    while (!this.results.has(slot)) {
+      assert.ok(performance.now() < endMs, "the operation ends");
       this.turn(waitMs);
       await wait();
     }
