@@ -267,6 +267,15 @@ test.each([
   },
 );
 
+test("the advice mentions payments in transit only if they could explain every finding", async () => {
+  await pay("deposit", "03-31", 80);
+  const adviceFor = async (row: string) =>
+    (await reconciled(usual + row, [...march, "--closing-balance=1270.50"])).stderr;
+  expect(await adviceFor("")).toMatch(/what is listed .* in transit/);
+  expect(await adviceFor("2024-04-02,80")).toMatch(/outside the period .* in transit/);
+  expect(await adviceFor("2024-03-30,-2")).toContain("check what is listed.");
+});
+
 test("an old cheque is matched only if the opening balances show that it was outstanding", async () => {
   await pay("cheque-7", "01-20", -50);
   const closing = (balance: number) =>

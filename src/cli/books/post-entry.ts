@@ -174,7 +174,7 @@ async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted>
     if (error instanceof Refused && error.code === "period_locked")
       error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
     if (error instanceof Refused && error.code === "key_reused")
-      error.message += "; see it with 'pacioli books entries', or give a new entry another key";
+      error.message += "; see the booked one with 'pacioli books entries'";
     throw error;
   });
   const notes = newAccounts.map(

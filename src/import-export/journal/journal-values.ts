@@ -151,7 +151,7 @@ function currencyReader(
     if (unknown !== undefined) {
       throw new CellError(
         "amount",
-        `the chart has no currency ${shown(unknown)}; correct it, or add it to the chart.`,
+        `the chart has no currency ${shown(unknown)}; correct it, or add it with 'pacioli books define'.`,
       );
     }
     const [first = all, second] = units.map((unit) => meanings.get(unit)!);
