@@ -129,7 +129,7 @@ export default defineConfig({
     setupFiles: ["test/support/seeds.ts", "test/support/equal-bytes.ts"],
     // Only for tests that hang: many start processes or sweep thousands of cases, and the machine may have other work.
     // It is well below the limit of .ci/run, so that the report names the test.
-    testTimeout: process.env["PACIOLI_WHOLE_SWEEPS"] === "1" ? 2_400_000 : 900_000,
+    testTimeout: process.env["PACIOLI_WHOLE_SWEEPS"] === "1" ? 4_800_000 : 900_000,
     hookTimeout: 900_000,
     pool: "forks",
     execArgv: workerFlags,

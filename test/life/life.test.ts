@@ -33,6 +33,8 @@ test("a seed repeats its calls and steps", async () => {
   expect(await choices()).toEqual(first);
 });
 
-releaseTest("a ledger equals its model in a hundred random lives", async () => {
-  for (let seed = 1; seed <= 100; seed += 1) expect((await runLife(seed)).failure).toBeNull();
-});
+for (let seed = 1; seed <= 100; seed += 1) {
+  releaseTest(`a ledger equals its model in the random life of seed ${seed}`, async () => {
+    expect((await runLife(seed)).failure).toBeNull();
+  });
+}
