@@ -170,13 +170,18 @@ function ordinaryItem(pair: Pair): Item {
   return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
 }
 
-const runs = everyNthSeed(10, 20).map((seed, index) => [seed + (index % 2), 4 + (index % 2)]);
+const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 5]);
 
 test.each(runs)("valid and damaged requests of seed %i, from level %i", sweep, (seed, level) => {
   const pair = new Pair(seed, level);
   const { rig } = pair;
   const { random, workload } = rig;
-  for (let count = 1; count <= 240; count += 1) {
+  const rarest = (): number => {
+    const { late, untouched, settling } = pair.byKernel;
+    return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
+  };
+  // Some seeds need more requests to reach every path often enough.
+  for (let count = 1; count <= (rarest() > 20 ? 240 : 720); count += 1) {
     if (count < 10 || random.chance(0.4)) {
       const { operation, body } = workload.next();
       pair.submit(operation, body);
@@ -195,9 +200,8 @@ test.each(runs)("valid and damaged requests of seed %i, from level %i", sweep, (
     if (count === 160 && level === 4) rig.raise(5);
   }
   pair.compare();
-  const { all, late, untouched, settling } = pair.byKernel;
-  expect(all).toBeGreaterThan(rig.model.booked.length / 4);
-  expect(Math.min(late, untouched, settling, rig.model.seen.get("malformed")!)).toBeGreaterThan(20);
+  expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
+  expect(rarest()).toBeGreaterThan(20);
 });
 
 /** Its accounts "0 a" and "0 b" are open. */
