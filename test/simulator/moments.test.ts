@@ -21,7 +21,7 @@ function simulate(
   return new Simulation(options).run().digest;
 }
 
-const seeds = [4n, 29n, 60n, 14n, 5n, 26n, 178n];
+const seeds = [4n, 29n, 60n, 15n, 5n, 26n, 181n];
 /** Only a single server stops cleanly. */
 const stoppingSeed = 13n;
 
