@@ -1,9 +1,12 @@
 /**
  * Books at level 5, compared as in lockstep.test.ts. A digest protects only what its requests reach, so these tests check
  * that reach, and that neither kernels nor restarts show in the transcript.
+ *
+ * If a digest differs, do not update it: put the change behind a property of a new level.
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
+import { sealRowsMin } from "../../src/ledger/books/totals/upkeep.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
@@ -12,9 +15,14 @@ import { TotalsFlag } from "../../src/protocol/books/items.ts";
 import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { byDifferences } from "../../src/storage/format.ts";
-import { transcript } from "./lockstep.ts";
+import { digestOf, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
 import { Level5Requests, maskRead, type Stage } from "./lockstep-level-5.ts";
+
+const pinned = {
+  all: "9bb374373e0ac31cc8a38960c04dbc53",
+  fresh: "017d46a56ceb4182dd3251b4572fdde7",
+};
 
 const logs = {
   all: { upgrades: new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]) },
@@ -89,6 +97,10 @@ describe("books that are raised from level 4", () => {
     twins = run("all", "twins");
   });
 
+  test("the log has its pinned digest", () => {
+    expect(digestOf(twins.lines.join("\n"))).toBe(pinned.all);
+  });
+
   test("the requests reach every kind of item, status, event and total", () => {
     const { kinds, statuses, feedKinds } = twins.requests.reached;
     expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
@@ -138,6 +150,10 @@ describe("a ledger that begins at level 5", () => {
     twins = run("fresh", "twins");
   });
 
+  test("the log has its pinned digest", () => {
+    expect(digestOf(twins.lines.join("\n"))).toBe(pinned.fresh);
+  });
+
   test("the requests reach an unfinished copy, the threshold of padding and the limit on groups", () => {
     const { checkpoints, engine } = twins;
     expect(checkpoints[0]!.awaitsCopies).toBe(true);
@@ -154,4 +170,9 @@ describe("a ledger that begins at level 5", () => {
     expect(lines).toEqual(twins.lines);
     expect(restarts).not.toEqual([]);
   });
+});
+
+// Neither log has an op whose seals write so many sums, so the digests would not notice a change.
+test("the room that an op needs for another seal is pinned", () => {
+  expect(sealRowsMin).toBe(4095);
 });

@@ -30,6 +30,7 @@ const pinned: readonly (readonly [level: number, digest: string])[] = [
   [2, "916938a85b83d264bd52f9254a495873"],
   [3, "cdd6de71f0f60f11f5a9f00114413464"],
   [4, "47d852f98a28aa8534ff65ffd113c09a"],
+  [5, "d5cadddbd20ad7224110425b87ab70af"],
 ];
 /** Of the requests that only level 4 knows. */
 const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";

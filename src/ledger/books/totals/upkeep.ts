@@ -22,7 +22,7 @@ const pulseSealsMax = 1;
 /** Entries on many different days cut seals short. */
 const requestSealsMax = 4;
 /** With less room left in its op, a seal would take too few postings. */
-const sealRowsMin = roomMax / 2;
+export const sealRowsMin = roomMax / 2;
 
 /** A read adds up to so many postings. Closer borders would write the same days more often. */
 const borderStepMax = 4096;
