@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Command, frame } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, fromClient } from "./cluster.ts";
+import { Cluster, fromClient, type Node } from "./cluster.ts";
 
 test("a cluster goes on when the disk of its primary neither ends a write nor fails", () => {
   // As many ops as the journal writes at a time fit between two checkpoints.
@@ -15,6 +15,38 @@ test("a cluster goes on when the disk of its primary neither ends a write nor fa
   primary.io.step = () => false;
   cluster.askTimes(40);
   expect(cluster.primary!.replica.view).toBeGreaterThan(view);
+});
+
+/** Why the node gave up as the primary. */
+function reasonOf(cluster: Cluster, node: Node): string | undefined {
+  const line = () => node.notes.find((note) => note.includes("giving up as the primary"));
+  cluster.until(() => line() !== undefined);
+  return line();
+}
+
+test.each(["is down", "joins after the stall"])(
+  "a primary with a stalled disk blames its own storage when a follower %s",
+  (follower) => {
+    const cluster = new Cluster(3);
+    cluster.nodes[2]!.stop();
+    cluster.askTimes(3);
+    const primary = cluster.primary!;
+    primary.io.step = () => false;
+    if (follower !== "is down") cluster.nodes[2]!.start();
+    primary.receive(new TestClient(2).register(), fromClient);
+    expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
+  },
+);
+
+test("a primary with a healthy disk blames the missing acknowledgements", () => {
+  const cluster = new Cluster(3);
+  cluster.askTimes(3);
+  const primary = cluster.primary!;
+  cluster.lost.add(Command.prepareOk);
+  primary.receive(new TestClient(2).register(), fromClient);
+  expect(reasonOf(cluster, primary)).toContain(
+    `on the disk of replica ${primary.index}, and the rest have not acknowledged it`,
+  );
 });
 
 test("a primary that gets on again takes back its vote to leave the view", () => {
