@@ -16,6 +16,7 @@ const replicas = [0, 1, 2];
 interface Scene {
   readonly cluster: ClusterProcesses;
   readonly primary: number;
+  readonly view: number;
   readonly followers: readonly number[];
   /** Between the primary and the followers. */
   readonly links: readonly FaultyLink[];
@@ -40,22 +41,24 @@ async function withCluster(args: string[], fail: (scene: Scene) => Promise<void>
   );
   try {
     await client.lookupAccounts([1n]);
-    let primary = -1;
+    let view = -1;
     await until(
       async () => {
         const answers = await askCluster(
           ports.map((port) => ({ host: "127.0.0.1", port })),
           0n,
         );
-        primary = leaderOf(answers)?.replica ?? -1;
-        return primary !== -1 && answers.every(({ report }) => report?.condition === "ready");
+        view = leaderOf(answers)?.view ?? -1;
+        return view !== -1 && answers.every(({ report }) => report?.condition === "ready");
       },
       () => cluster.logs,
     );
+    const primary = view % replicas.length;
     const followers = replicas.filter((replica) => replica !== primary);
     await fail({
       cluster,
       primary,
+      view,
       followers,
       links: links.filter(({ name }) => name.includes(`${primary}`)),
     });
@@ -67,42 +70,64 @@ async function withCluster(args: string[], fail: (scene: Scene) => Promise<void>
   }
 }
 
+/**
+ * If a busy machine delays a replica or a link for half a second, followers vote to replace the primary. The view can
+ * then end before every replica has noticed the fault. `fail` returns false for such a run, and gets a new cluster.
+ * A failed assertion ends the test at once.
+ */
+async function untilFaultShows(args: string[], fail: (scene: Scene) => Promise<boolean>) {
+  let shown = false;
+  let logs = "";
+  for (let runs = 0; runs < 10 && !shown; runs += 1) {
+    await withCluster(args, async (scene) => {
+      shown = await fail(scene);
+      logs = scene.cluster.logs;
+    });
+  }
+  expect(shown, logs).toBe(true);
+}
+
 test.concurrent("a killed primary, in JSON and with debug events", () =>
-  withCluster(["--log=json", "--log-level=debug"], async ({ cluster, primary, followers }) => {
+  untilFaultShows(["--log=json", "--log-level=debug"], async (scene) => {
+    const { cluster, primary, view, followers } = scene;
     await cluster.kill(primary);
     for (const replica of followers) {
-      await cluster.untilLog(replica, /primary_disconnected.*changing from view.*primary now/s);
+      await cluster.untilLog(replica, new RegExp(`changing from view ${view} .*primary now`, "s"));
       const { log } = cluster.servers[replica]!;
       const lines = log.match(/^\{.*\}$/gm)!.map((line) => JSON.parse(line));
+      const lost = lines.find((line) => line.code === "primary_disconnected" && line.view === view);
+      if (lost === undefined) return false;
+      expect(log).toMatch(/primary_disconnected.*changing from view.*primary now/s);
       expect(lines[0].message).toContain(`pacioli ${version}`);
-      const lost = lines.findLast(({ code }) => code === "primary_disconnected");
       expect(lost).toMatchObject({ level: "warn", replica });
-      expect(lost.view % 3).toBe(primary);
+      expect(lost.message).toContain(`the primary, replica ${primary},`);
       expect(lost.op).toBeTypeOf("number");
       expect(log).toContain('"level":"debug","message":"view: ');
       await cluster.untilLog(replica, /"session: \d+ begins|moving to the cluster's/);
     }
+    return true;
   }));
 
 test.concurrent("a stalled disk", () =>
-  withCluster([], async ({ cluster, primary }) => {
+  untilFaultShows([], async ({ cluster, primary, view }) => {
     cluster.servers[primary]!.signal("SIGUSR2");
-    await cluster.untilLog(primary, /\[disk_stalled\]/);
-    // On a busy machine, the followers may replace the primary before it gives up.
-    await cluster.untilLog(
-      primary,
-      /own storage \[primary_stalled\].*changing from view|replica_paused/s,
-    );
+    await cluster.untilLog(primary, new RegExp(`changing from view ${view} `));
+    const { log } = cluster.servers[primary]!;
+    if (!log.includes("[primary_stalled]")) return false;
+    expect(log).toMatch(/\[disk_stalled\].*own storage \[primary_stalled\].*changing from view/s);
     expect(cluster.logs).not.toMatch(/primary_disconnected| debug /);
+    return true;
   }));
 
 test.concurrent("a cut link", () =>
-  withCluster([], async ({ cluster, primary, followers, links }) => {
+  untilFaultShows([], async ({ cluster, primary, view, followers, links }) => {
     for (const link of links) for (const way of Object.values(Way)) link.set(way, { held: true });
     for (const replica of followers) {
-      await cluster.untilLog(replica, /\[primary_silent\].*primary now/s);
+      await cluster.untilLog(replica, new RegExp(`changing from view ${view} .*primary now`, "s"));
+      if (!/\[primary_silent\].*primary now/s.test(cluster.servers[replica]!.log)) return false;
       await cluster.untilLog(replica, new RegExp(`replica ${primary} .*peer_silent`));
       await cluster.untilLog(primary, new RegExp(`replica ${replica} .*peer_silent`));
     }
     expect(cluster.logs).not.toContain("primary_disconnected");
+    return true;
   }));
