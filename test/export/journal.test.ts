@@ -92,7 +92,7 @@ test("what is unclear is named, and nothing is booked", async () => {
     [amount("-5"), "negative"],
     [amount("(5.00)"), "negative"],
     [amount("1.2E+15"), "no amount"],
-    [amount("5 €"), "no currency '€'"],
+    [amount("5 €"), "no currency '€'; correct it, or add it with 'pacioli books define'"],
     [amount("12,50").replace("007", ""), "more values"],
     [amount("5 JPY").replace("amount", "amount (USD)"), "two currencies"],
     [sample, "JPY or USD", { currency: undefined }],
