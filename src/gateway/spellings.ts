@@ -13,6 +13,7 @@ import { isObject } from "../protocol/books/chart.ts";
 export interface Shape {
   readonly type?: string;
   readonly enum?: readonly unknown[];
+  readonly examples?: readonly string[];
   readonly anyOf?: readonly Shape[];
   readonly items?: Shape;
   readonly properties?: Readonly<Record<string, Shape>>;

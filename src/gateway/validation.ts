@@ -31,6 +31,14 @@ function faultOf(part: string, schema: TSchema, value: unknown): Problem {
       return malformed(`${place} is an unknown field`, about);
     case "enum":
       return malformed(`${place} must be one of ${error.params.allowedValues.join(", ")}`, about);
+    case "required": {
+      const fields = path === "" ? (schema as Shape).properties : undefined;
+      const missing = error.params.requiredProperties.map((name) => {
+        const example = fields?.[name]?.examples?.[0];
+        return example === undefined ? `'${name}'` : `'${name}' (such as ${example})`;
+      });
+      return malformed(`${place} needs ${missing.join(" and ")}`, about);
+    }
     default:
       return malformed(`${place} ${error.message}`, about);
   }

@@ -120,6 +120,16 @@ test("keys and names keep every character", async () => {
   }
 });
 
+test("a missing parameter or field is named", async () => {
+  const { api, book } = await shop();
+  const balance = await api.get(`${book}/accounts/bank/balance`);
+  expect(balance.outcome).toBe("400 malformed");
+  expect(balance.body.detail).toContain("the query needs 'currency' (such as USD)");
+  const entry = await api.put(`${book}/entries/a`, { lines: [{ amount: "1 USD" }] });
+  expect(entry.body).toMatchObject({ code: "malformed", line: 0 });
+  expect(entry.body.detail).toContain("lines/0 in the body needs 'debit' and 'credit'");
+});
+
 test("a bulk has a result for each entry, in order", async () => {
   const { api, book } = await shop();
   const pay = { key: "pay", lines: [line(ada, bob, 60)] };
