@@ -20,7 +20,14 @@ import { type Catalog, type Range, readCatalog } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
-import { isBeginning, type Moment, type SegmentName, timeText, whenText } from "./names.ts";
+import {
+  isBeginning,
+  type Moment,
+  type SegmentName,
+  type StoredMoment,
+  timeText,
+  whenText,
+} from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
 
 /** How far a pulse's timestamp can be from the previous op's if the clock was not read. */
@@ -55,11 +62,8 @@ export async function planRestore(
   const includes = (moment: Moment): boolean => until === null || isUpTo(moment, until);
   const bases = run.bases.filter(includes);
   const untilTime = until !== null && "time" in until ? until.time : null;
-  if (untilTime !== null && bases.length > 1) {
-    const { state } = await readBase(folder, identity, bases.at(-1)!);
-    if (operationOf(state) === Operation.upgrade) bases.pop();
-  }
-  const base = await checkBase(catalog, bases.at(-1)!, (_, done, all) => {
+  const baseFile = untilTime === null ? bases.at(-1)! : await lastDatedBase(catalog, bases);
+  const base = await checkBase(catalog, baseFile, (_, done, all) => {
     onProgress("checking", done, all);
     return true;
   });
@@ -124,6 +128,24 @@ export async function aroundDamage(
       catalog = await readCatalog(first.folder, { id: first.identity.backupId, damaged });
     }
   }
+}
+
+/** Steps back over bases that may lie on a raise, or on the undated pulses after it. The log then dates that raise. */
+async function lastDatedBase(
+  { folder, identity }: Catalog,
+  bases: readonly StoredMoment[],
+): Promise<StoredMoment> {
+  let chosen = bases.length - 1;
+  for (let at = chosen; at > 0; at -= 1) {
+    const base = await readBase(folder, identity, bases[at]!);
+    const operation = operationOf(base.state);
+    if (operation !== Operation.upgrade && operation !== Operation.pulse) break;
+    const before = await readBase(folder, identity, bases[at - 1]!);
+    const isRaised = prepareLevel(base.state.words, 0) > prepareLevel(before.state.words, 0);
+    if (isRaised || operation === Operation.upgrade) chosen = at - 1;
+    else if (base.time > before.time + BigInt(base.op - before.op) * pulseStepNsMax) break;
+  }
+  return bases[chosen]!;
 }
 
 function operationOf({ bytes }: Memory): number {
