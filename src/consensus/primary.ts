@@ -445,10 +445,11 @@ export class Primary {
   }
 
   private obstacle(clockKnown: boolean): string {
-    const next = this.pipeline.find(this.state.commitMax + 1);
+    const { commitMax, journal, superblock } = this.state;
+    const next = this.pipeline.find(commitMax + 1);
     // The followers may be healthy: an acknowledgement counts only once its sender's file id is stored here.
-    if (next !== null && !this.state.journal.hasPrepare(next.op))
-      return `op ${next.op} lacks a quorum, and this replica waits for its own storage`;
+    if (superblock.busy || (next !== null && !journal.hasPrepare(next.op)))
+      return "this replica waits for its own storage";
     if (next !== null)
       return `op ${next.op} lacks a quorum: it is known to be on the disk of ${replicasText(next.ackBits)}, and the rest have not acknowledged it`;
     if (!clockKnown) return "no quorum answers, or their clocks disagree";

@@ -38,6 +38,20 @@ test.each(["is down", "joins after the stall"])(
   },
 );
 
+test("a primary that has stored the op, but not its follower's file id, blames its own storage", () => {
+  const cluster = new Cluster(3);
+  cluster.nodes[2]!.stop();
+  cluster.askTimes(3);
+  const primary = cluster.primary!;
+  cluster.nodes[1 - primary.index]!.stop();
+  primary.receive(new TestClient(2).register(), fromClient);
+  const op = primary.replica.commitMax + 1;
+  expect(cluster.until(() => primary.replica.journal.hasPrepare(op))).toBe(true);
+  primary.io.step = () => false;
+  cluster.nodes[2]!.start();
+  expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
+});
+
 test("a primary with a healthy disk blames the missing acknowledgements", () => {
   const cluster = new Cluster(3);
   cluster.askTimes(3);
