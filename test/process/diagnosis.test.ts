@@ -77,14 +77,13 @@ async function withCluster(args: string[], fail: (scene: Scene) => Promise<void>
  */
 async function untilFaultShows(args: string[], fail: (scene: Scene) => Promise<boolean>) {
   let shown = false;
-  let logs = "";
   for (let runs = 0; runs < 10 && !shown; runs += 1) {
     await withCluster(args, async (scene) => {
       shown = await fail(scene);
-      logs = scene.cluster.logs;
+      if (!shown) console.log(`The fault did not show in this run:\n${scene.cluster.logs}`);
     });
   }
-  expect(shown, logs).toBe(true);
+  expect(shown).toBe(true);
 }
 
 test.concurrent("a killed primary, in JSON and with debug events", () =>
@@ -113,21 +112,23 @@ test.concurrent("a stalled disk", () =>
     cluster.servers[primary]!.signal("SIGUSR2");
     await cluster.untilLog(primary, new RegExp(`changing from view ${view} `));
     const { log } = cluster.servers[primary]!;
+    expect(cluster.logs).not.toMatch(/primary_disconnected| debug /);
     if (!log.includes("[primary_stalled]")) return false;
     expect(log).toMatch(/\[disk_stalled\].*own storage \[primary_stalled\].*changing from view/s);
-    expect(cluster.logs).not.toMatch(/primary_disconnected| debug /);
     return true;
   }));
 
 test.concurrent("a cut link", () =>
   untilFaultShows([], async ({ cluster, primary, view, followers, links }) => {
+    const logged = cluster.servers.map((server) => server!.log.length);
     for (const link of links) for (const way of Object.values(Way)) link.set(way, { held: true });
     for (const replica of followers) {
       await cluster.untilLog(replica, new RegExp(`changing from view ${view} .*primary now`, "s"));
-      if (!/\[primary_silent\].*primary now/s.test(cluster.servers[replica]!.log)) return false;
       await cluster.untilLog(replica, new RegExp(`replica ${primary} .*peer_silent`));
       await cluster.untilLog(primary, new RegExp(`replica ${replica} .*peer_silent`));
     }
     expect(cluster.logs).not.toContain("primary_disconnected");
-    return true;
+    return followers.every((replica) =>
+      /\[primary_silent\].*primary now/s.test(cluster.servers[replica]!.log.slice(logged[replica])),
+    );
   }));
