@@ -274,6 +274,8 @@ test("the advice mentions payments in transit only if they could explain every f
   expect(await adviceFor("")).toMatch(/what is listed .* in transit/);
   expect(await adviceFor("2024-04-02,80")).toMatch(/outside the period .* in transit/);
   expect(await adviceFor("2024-03-30,-2")).toContain("check what is listed.");
+  await pay("stray", "01-10", 7);
+  expect(await adviceFor("")).toMatch(/they differed by .*7.00 USD before this period/);
 });
 
 test("an old cheque is matched only if the opening balances show that it was outstanding", async () => {

@@ -98,9 +98,9 @@ function adviceOf(
   const inTransit = "a payment that was only in transit needs no correction";
   const unmatched = findings.filter(({ kind }) => kind !== "other_period");
   if (unmatched.some(({ kind }) => kind !== "only_in_books")) return "check what is listed";
-  if (unmatched.length > 0) return `check what is listed (${inTransit})`;
   if (unitsOf(explanation.earlier) !== 0n)
     return `they differed by ${explanation.earlier} before this period, so reconcile the one before`;
+  if (unmatched.length > 0) return `check what is listed (${inTransit})`;
   return `check the dates of what was matched outside the period (${inTransit})${compared === "changes" ? ", or give --closing-balance" : ", and that --through is the statement's last day"}`;
 }
 
