@@ -54,7 +54,7 @@ export function refusalOf(
     [BookStatus.malformed]: ["malformed", "the ledger cannot read the entry"],
     [BookStatus.keyReused]: [
       "key_reused",
-      `the key ${JSON.stringify(key)} belongs to an entry with other content; a retry must be identical, and a new entry needs another key`,
+      `the key ${JSON.stringify(key)} belongs to an entry with other content, or to one that was undone; look at that entry before you post under another key`,
     ],
     [BookStatus.clockSkew]: [
       "clock_skew",

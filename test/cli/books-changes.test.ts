@@ -175,7 +175,7 @@ test("a dry run is refused in the same words as the command, and neither changes
     [`post x ${move(ada, bob, 1)} --amount=1,200`, "thousands"],
     [`post x ${move(ada, bob, 1)} --amount=5`, "--currency"],
     [`post x ${move(ada, bob, 1.001)}`, "more decimals"],
-    [`post order ${move(ada, bob, 1)}`, "a new entry needs another key; see the booked one"],
+    [`post order ${move(ada, bob, 1)}`, "other content, or to one that was undone; look at"],
     ["reverse order --amount=5", "each line needs"],
     ["reverse order --currency=JPY", "leave it out"],
     ["reverse order top-up", "extra argument"],

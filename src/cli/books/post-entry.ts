@@ -174,7 +174,7 @@ async function post(run: BookRun, key: string, entry: NewEntry): Promise<Posted>
     if (error instanceof Refused && error.code === "period_locked")
       error.message += "; give a later --date, or reopen them with 'pacioli books lock --reopen'";
     if (error instanceof Refused && error.code === "key_reused")
-      error.message += "; see the booked one with 'pacioli books entries'";
+      error.message += " ('pacioli books entries' lists it)";
     throw error;
   });
   const notes = newAccounts.map(
