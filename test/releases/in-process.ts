@@ -23,8 +23,8 @@ export function loadRelease(name: ReleaseName): Release {
     {},
     ...modules.map((module) => releasedModule<object>(name, `${module}.js`)),
   );
-  // `flush` had another name.
+  // In feb387d, `flush` had another name.
   const { prototype } = release.Replica;
-  prototype.flush = prototype.turn;
+  prototype.flush ??= prototype.turn;
   return release;
 }

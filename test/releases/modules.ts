@@ -11,7 +11,10 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export type ReleaseName = "feb387d" | "29dae8f3";
+export type ReleaseName = "feb387d" | "29dae8f3" | "0514db22";
+
+/** The highest format level of each release. */
+export const releasedLevel = { feb387d: 1, c05a9a5: 3, "29dae8f3": 4, "0514db22": 5 } as const;
 
 const folders = new Map<ReleaseName, string>();
 
@@ -30,7 +33,7 @@ export interface Library {
 }
 
 /** Loaded through the package's exports, as an application does. */
-export function releasedLibrary(release: "29dae8f3"): Library {
+export function releasedLibrary(release: Exclude<ReleaseName, "feb387d">): Library {
   const require = createRequire(join(releasedFolder(release), "package.json"));
   const [{ openBooks }, { createClient }] = [require("pacioli/books"), require("pacioli/client")];
   return { openBooks, createClient };

@@ -9,10 +9,9 @@ import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { temporaryFolder } from "../process/server.ts";
 
-export type Release = "feb387d" | "c05a9a5" | "29dae8f3";
+export type Release = "feb387d" | "c05a9a5" | "29dae8f3" | "0514db22";
 
-/** The highest format level of each release. */
-export const releasedLevel = { feb387d: 1, c05a9a5: 3, "29dae8f3": 4 } as const;
+export { releasedLevel } from "./modules.ts";
 
 const releases = join(projectRoot, "test", "releases");
 
