@@ -1,8 +1,9 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and, from a lower level, a raise. CI runs one from the latest release. The whole sweep adds one from c05a9a5
- * and two from the first release, one with a standby. In CI, first-release.test.ts and levels.test.ts in test/consensus/
- * cover those cases without processes, and test/interop/client-releases.test.ts raises a cluster of c05a9a5.
+ * a return and, from a lower level, a raise. CI runs one from the latest release. The whole sweep adds one each from
+ * c05a9a5 and 29dae8f3, and two from the first release, one with a standby. In CI, first-release.test.ts and
+ * levels.test.ts in test/consensus/ cover those cases without processes. test/interop/client-releases.test.ts raises a
+ * cluster of c05a9a5, and test/releases/book-upgrade.test.ts one of 29dae8f3.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
@@ -53,8 +54,13 @@ releaseTest(
   () => upgradeOnce("c05a9a5"),
 );
 
-test("a cluster of 29dae8f3 upgrades, returns and raises its level without losing anything", () =>
-  upgradeOnce("29dae8f3"));
+releaseTest(
+  "a cluster of 29dae8f3 upgrades, returns and raises its level without losing anything",
+  () => upgradeOnce("29dae8f3"),
+);
+
+test("a cluster of 0514db22 upgrades, returns and upgrades again without losing anything", () =>
+  upgradeOnce("0514db22"));
 
 async function upgradeOnce(release: Release): Promise<void> {
   const oldMain = releasedMain(release);
