@@ -5,7 +5,7 @@
  *   a file gets a later version            a primary has asked for that, or a single server was told to
  *   an upgrade op is journaled             every member's file has been ready for it
  *   a later level reaches a disk           earlier releases refuse that disk, even if the power fails now
- *   the first release refuses a disk       a raise has begun on it, and the release has written nothing
+ *   an old release refuses a disk          a raise has begun on it, and the release has written nothing
  *   an op executes                         with the settings that the log has set, on every replica
  */
 import type { FormatSettings } from "../../../src/core/format-level.ts";
@@ -98,21 +98,23 @@ export class FormatLevels {
   }
 
   /**
-   * The first release has given up before it opened the superblock.
+   * An old release has given up before it opened the superblock.
+   * @param levelMax - The highest level of that release.
    * @returns Whether the file's version explains it.
    */
-  refused(replica: number, diskFails: boolean): boolean {
+  refused(replica: number, levelMax: number, diskFails: boolean): boolean {
     const { version, writes } = this.member(replica);
-    const begun = version > first;
+    const begun = version > levelMax;
     // After a raise that reached too few copies, it accepts the file and repairs them. That write may fail.
-    if (diskFails && writes > 0 && !this.isReady(replica)) return false;
+    if (diskFails && writes > 0 && !this.isReady(replica, levelMax + 1)) return false;
     if (begun && writes > 0) this.fail(`r${replica} refuses its file, but has written to it`);
     return begun;
   }
 
-  /** The first release has opened the superblock. */
-  openedByFirstRelease(replica: number): void {
-    if (this.isReady(replica)) this.fail(`r${replica} runs the first release on a raised file`);
+  /** An old release, whose highest level is `levelMax`, has opened the superblock. */
+  openedByOldRelease(replica: number, levelMax: number): void {
+    if (this.isReady(replica, levelMax + 1))
+      this.fail(`r${replica} runs an old release on a raised file`);
   }
 
   // ── Agreement ────────────────────────────────────────────────────────────────────────────────
@@ -134,7 +136,7 @@ export class FormatLevels {
   // ── Disks ────────────────────────────────────────────────────────────────────────────────────
 
   /** Whether releases without this level would refuse the disk after a power cut. Versions equal levels. */
-  isReady(replica: number, level = first + 1): boolean {
+  isReady(replica: number, level: number): boolean {
     const { disk } = this.machines[replica]!;
     let copies = 0;
     for (let copy = 0; copy < superblockCopies; copy += 1) {

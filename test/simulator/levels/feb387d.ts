@@ -7,10 +7,7 @@
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import type { Replica } from "../../../src/consensus/replica.ts";
 import { settingsFirst } from "../../../src/core/format-level.ts";
-import { portableRunKernels } from "../../../src/native/sorted-runs/kernels.ts";
-import type { RunKernels } from "../../../src/native/sorted-runs/run-kernels.ts";
-import { releasedModule } from "../../releases/modules.ts";
-import { crowdFilters, originOf } from "../kernels.ts";
+import { loadFrozen } from "./frozen.ts";
 import type { Release } from "./release.ts";
 
 /** The members of the old objects that have another name today. */
@@ -25,11 +22,6 @@ interface OldParts {
   readonly sessions: { replyKept(slot: number): boolean };
 }
 
-interface OldKernels {
-  readonly portableRunKernels: RunKernels;
-  runKernels(): RunKernels;
-}
-
 let loaded: Release | null = null;
 
 /** Loaded on first use, because many seeds do without it. */
@@ -39,30 +31,8 @@ export function feb387d(): Release {
 }
 
 function load(): Release {
-  const module = <T = Release>(path: string): T => releasedModule<T>("feb387d", path);
-  const { composeReplica } = module("server/compose.js");
-  const { checkFrame, headerRule } = module("wire/frame-check.js");
-  const kernels = module<OldKernels>("native/sorted-runs/kernels.js");
-  return {
-    name: "feb387d",
-    Superblock: module("wal/superblock.js").Superblock,
-    MessageBus: module("io/message-bus.js").MessageBus,
-    composeReplica: (options) => {
-      const runs = { ...options.runs, kernels: sameKind(options.runs!.kernels!, kernels) };
-      return adapt(composeReplica({ ...options, runs }));
-    },
-    openReplica: module("consensus/open-replica.js").openReplica,
-    formatDataFile: module("wal/format.js").formatDataFile,
-    checkFrame,
-    headerRule,
-  };
-}
-
-/** The old kernels that correspond to those that the seed drew. */
-function sameKind(drawn: RunKernels, old: OldKernels): RunKernels {
-  const origin = originOf(drawn);
-  const own = origin === portableRunKernels ? old.portableRunKernels : old.runKernels();
-  return origin === drawn ? own : crowdFilters(own);
+  const release = loadFrozen("feb387d", "io/message-bus.js");
+  return { ...release, composeReplica: (options) => adapt(release.composeReplica(options)) };
 }
 
 function adapt(parts: ReplicaParts): ReplicaParts {

@@ -9,7 +9,7 @@ import type { Prng } from "../../../src/core/prng.ts";
 import { type CutPosition, positionZero } from "../../../src/storage/runs/cut-position.ts";
 import { logarithmicRange } from "../streams.ts";
 
-/** No mixed seed can reach it: the old release numbers its rows from 0. */
+/** No mixed seed can reach it: a trial numbers its rows from 0. */
 export const largeRowsSituation =
   "levels: a checkpoint has transfers on both sides of 2^31 or 2^32";
 

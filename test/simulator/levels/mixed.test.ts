@@ -1,4 +1,4 @@
-/** Seeds with mixed releases run the real feb387d, and find what only it can. */
+/** Seeds with mixed releases run the real feb387d or 0514db22, and find what only those can. */
 import { expect, test } from "vitest";
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { SwarmOverrides } from "../swarm.ts";
@@ -8,12 +8,7 @@ function run(seed: bigint, overrides: SwarmOverrides, canary?: string): SeedRepo
   return runSeed(seed, { overrides: { replicas: 3, ...overrides }, canary, twice: false });
 }
 
-test("a cluster follows primaries of both releases, goes back, and is raised", () => {
-  const without = ["night", "themes", "lost-head", "rebuild-gap", "echo", "books"];
-  const { failure, result, coverage } = run(2n, { mixed: true, without });
-  expect(failure).toBe(null);
-  expect(result!.replicas["ops at level 1"]).toBeGreaterThan(10);
-  expect(result!.replicas["ops at level 5"]).toBeGreaterThan(10);
+function expectMixing({ coverage }: SeedReport): void {
   for (const situation of [
     "this release executes an op of an old primary",
     "the old release executes an op of a new primary",
@@ -23,16 +18,37 @@ test("a cluster follows primaries of both releases, goes back, and is raised", (
   }
   // A mixed seed cannot reach it, so it must not report it as missed.
   expect(Object.keys(coverage)).not.toContain(largeRowsSituation);
+}
+
+const without = ["night", "themes", "lost-head", "rebuild-gap", "echo"];
+
+test("a cluster follows primaries of feb387d and this release, goes back, and is raised", () => {
+  const report = run(4n, { mixed: true, without: [...without, "books"] });
+  expect(report.failure).toBe(null);
+  const { replicas } = report.result!;
+  expect(replicas["starts of feb387d"]).toBeGreaterThan(0);
+  expect(replicas["ops at level 1"]).toBeGreaterThan(10);
+  expect(replicas["ops at level 5"]).toBeGreaterThan(10);
+  expectMixing(report);
+});
+
+test("a cluster follows primaries of 0514db22 and this release at level 5, and goes back", () => {
+  const report = run(2n, { mixed: true, without });
+  expect(report.failure).toBe(null);
+  const { replicas } = report.result!;
+  expect(replicas["starts of 0514db22"]).toBeGreaterThan(0);
+  expect(replicas["ops at level 5"]).toBeGreaterThan(10);
+  expectMixing(report);
 });
 
 test("a layout that changes without a new level is found, and only with the old release", () => {
   const canary = "layout-without-level";
-  // In some seeds a replica refuses the changed checkpoint before two checkpoints are compared.
+  // These seeds run feb387d. In some, a replica refuses the changed checkpoint before two checkpoints are compared.
   const differs = (seed: bigint): boolean =>
     /has checkpoint \w+ at op \d+, others have/.test(
       run(seed, { mixed: true }, canary).failure?.message ?? "",
     );
-  expect([1n, 2n, 3n, 4n, 5n].some(differs)).toBe(true);
+  expect([3n, 4n, 6n, 8n, 11n].some(differs)).toBe(true);
 
   // This seed stays at level 1 for a while, held by `--level-max` alone.
   const alone = run(21n, { without: ["night"] }, canary);

@@ -3,7 +3,7 @@
  * tells the faults about each step of a raise, and counts the situations that seeds reach.
  */
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
-import { levelFirst, levelLatest } from "../../../src/core/format-level.ts";
+import { levelFirst } from "../../../src/core/format-level.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
 import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
 import type { StorageEngine } from "../../../src/storage/engine.ts";
@@ -78,7 +78,10 @@ export class RaiseWatch {
 
   onStart(place: Place): void {
     this.checker.started(place.index, this.simulation.rollout.levelAllowed(place.index));
-    if (place.launch.release !== thisRelease) this.count("starts of the old release");
+    const { release } = place.launch;
+    if (release === thisRelease) return;
+    this.count("starts of the old release");
+    this.count(`starts of ${release.name}`);
   }
 
   onCrash(place: Place): void {
@@ -90,8 +93,9 @@ export class RaiseWatch {
 
   /** @returns Whether the process has given up because it is too old for its file. */
   isRefusal(place: Place): boolean {
-    if (place.launch.release === thisRelease || place.parts !== null) return false;
-    if (!this.checker.refused(place.index, place.disk.failing)) return false;
+    const { release } = place.launch;
+    if (release === thisRelease || place.parts !== null) return false;
+    if (!this.checker.refused(place.index, release.levelMax, place.disk.failing)) return false;
     hit(reached.refused);
     this.simulation.rollout.onRefused(place);
     return true;
@@ -100,14 +104,16 @@ export class RaiseWatch {
   onComposed(place: Place, { replica, storage }: ReplicaParts): void {
     const { checker, simulation, upgraded } = this;
     const { index } = place;
-    if (place.launch.release !== thisRelease) {
+    const { release } = place.launch;
+    if (release === thisRelease) {
+      watchStorage(storage);
+    } else {
       if (upgraded[index]) hit(reached.returned);
-      upgraded[index] = false;
-      checker.openedByFirstRelease(index);
-      return;
+      checker.openedByOldRelease(index, release.levelMax);
     }
-    upgraded[index] = true;
-    watchStorage(storage);
+    upgraded[index] = release === thisRelease;
+    // The first release knows nothing of levels.
+    if (release.levelMax === levelFirst.number) return;
     const { peers } = replica;
     const { levels } = peers;
     peers.levels = (to, fields) => {
@@ -204,8 +210,8 @@ export class RaiseWatch {
   /** What a healed core that includes every member still has to do, or null. */
   get owed(): string | null {
     const { rollout, committedOps } = this.simulation;
-    const wanted = rollout.staysAtFirstLevel ? levelFirst : levelLatest;
+    const wanted = rollout.finalLevel;
     const { level } = this.checker.settingsAt(committedOps);
-    return level === wanted.number ? null : `the level is ${level}, not ${wanted.number}`;
+    return level === wanted ? null : `the level is ${level}, not ${wanted}`;
   }
 }

@@ -1,6 +1,7 @@
-/** The code that a simulated replica runs: today's, or that of an earlier release (feb387d.ts). */
+/** The code that a simulated replica runs: today's, or that of an earlier release (feb387d.ts, 0514db22.ts). */
 import { MessageBus } from "../../../src/bus/message-bus.ts";
 import { openReplica } from "../../../src/consensus/open-replica.ts";
+import { levelLatest } from "../../../src/core/format-level.ts";
 import { composeReplica } from "../../../src/server/compose.ts";
 import { formatDataFile } from "../../../src/wal/format.ts";
 import { Superblock } from "../../../src/wal/superblock.ts";
@@ -8,6 +9,8 @@ import { checkFrame, headerRule } from "../../../src/wire/frame-check.ts";
 
 export interface Release {
   readonly name: string;
+  /** The highest format level that it can run. */
+  readonly levelMax: number;
   readonly Superblock: typeof Superblock;
   readonly MessageBus: typeof MessageBus;
   readonly composeReplica: typeof composeReplica;
@@ -19,6 +22,7 @@ export interface Release {
 
 export const thisRelease: Release = {
   name: "this release",
+  levelMax: levelLatest.number,
   Superblock,
   MessageBus,
   composeReplica,

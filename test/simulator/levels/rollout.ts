@@ -3,25 +3,34 @@
  *
  *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
- *              A start may still try the old release or `--level-max=1`, before, during and after the raise.
+ *              A start may still try the old release or `--level-max`, before, during and after the raise.
  *              In some seeds, members first allow only level 2, 3 or 4. A second round of restarts raises it again.
- *   healed     Every member runs this release without a limit, unless the seed stays at level 1.
+ *   healed     Every member runs this release without a limit, unless the seed stays in its trial.
+ *
+ * A seed has at most one old release. A trial holds the cluster at that release's highest level, or at level 1 if there
+ * is none. If that is the latest level, the cluster reaches it at once, and the rollout only replaces the code.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
  */
-import { levelFirst, levelLatest } from "../../../src/core/format-level.ts";
+import { formatLevel, levelFirst, levelLatest } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import { releasedLevel } from "../../releases/modules.ts";
 import { type Place, PlaceState } from "../place.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
+import { release0514db22 } from "./0514db22.ts";
 import { feb387d } from "./feb387d.ts";
 import { type Launch, type Release, thisRelease } from "./release.ts";
 
-/** `held` is this release, but not allowed to raise the level. */
+const oldReleases = { feb387d, "0514db22": release0514db22 };
+
+/** `held` is this release, but not allowed to raise the level beyond that of the trial. */
 type Stance = "old" | "held" | "willing";
 
 export interface RolloutPlan {
   /** Share of the members that hold the level down by running the old release. The others use `--level-max`. */
   readonly oldShare: number;
+  /** The release that those members run. Null exactly if `oldShare` is 0. */
+  readonly oldRelease: keyof typeof oldReleases | null;
   /** The rollout begins at this share of the seed's ops or time. 0: there is no trial. Infinity: it never begins. */
   readonly beginShare: number;
   /** Mean ops between two restarts of the trial. */
@@ -38,6 +47,7 @@ export interface RolloutPlan {
 /** All members run this release from the start, so the raise is among the first ops. */
 const noTrial = {
   oldShare: 0,
+  oldRelease: null,
   beginShare: 0,
   restartOps: 0,
   returnShare: 0,
@@ -51,8 +61,9 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
   const tries = random.chance(0.6);
   const old = random.chance(0.6) || trial === "mixed";
   const stays = random.chance(0.2);
-  const plan: RolloutPlan = {
+  let plan: RolloutPlan = {
     oldShare: old ? random.range(2, 4) / 4 : 0,
+    oldRelease: old ? "feb387d" : null,
     beginShare: stays ? Number.POSITIVE_INFINITY : random.range(2, 50) / 100,
     restartOps: logarithmicRange(random, 4, 60),
     returnShare: random.below(3) / 10,
@@ -60,12 +71,19 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
     halfwayOps: random.chance(0.4) ? logarithmicRange(random, 1, 60) : 0,
     halfwayLevel: 2,
   };
+  // It is beyond every halfway level.
+  if (old && random.chance(0.5)) plan = { ...plan, oldRelease: "0514db22", halfwayOps: 0 };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 
-/** A seed with books or copies reaches their level early. After a trial, it comes from level 3. */
+/** The level at which a trial holds the cluster. */
+function trialLevel({ oldRelease }: RolloutPlan): number {
+  return oldRelease === null ? levelFirst.number : releasedLevel[oldRelease];
+}
+
+/** A seed with books or copies reaches their level early. After a trial below it, it comes from level 3. */
 export function towardsBooks(plan: RolloutPlan): RolloutPlan {
-  if (plan.beginShare === 0) return plan;
+  if (plan.beginShare === 0 || formatLevel(trialLevel(plan))!.keepsBooks) return plan;
   // Half of these seeds keep books at level 4 for a while, so that level 5 finds entries and open holds.
   const keepsBooks = plan.restartOps % 2 === 1;
   return {
@@ -118,7 +136,7 @@ export class Rollout {
   ) {
     this.phase = plan.beginShare === 0 ? "rollout" : "trial";
     const first = random.below(members);
-    this.holdout = this.staysAtFirstLevel ? first : -1;
+    this.holdout = this.staysInTrial ? first : -1;
     for (let index = 0; index < members; index += 1) {
       const holds = this.phase === "trial" && (index === first || random.chance(0.7));
       this.stances.push(holds ? this.holdingStance() : "willing");
@@ -129,29 +147,38 @@ export class Rollout {
     this.restartAtOp = exponential(random, plan.restartOps);
   }
 
-  get staysAtFirstLevel(): boolean {
+  private get staysInTrial(): boolean {
     return this.plan.beginShare === Number.POSITIVE_INFINITY;
+  }
+
+  /** The level that the healed cluster must reach. */
+  get finalLevel(): number {
+    return this.staysInTrial ? trialLevel(this.plan) : levelLatest.number;
+  }
+
+  private get oldRelease(): Release {
+    return oldReleases[this.plan.oldRelease!]();
   }
 
   /** The release that formats, or recovers, a member's file. */
   formatter(member: number): Release {
-    return this.stances[member] === "old" ? feb387d() : thisRelease;
+    return this.stances[member] === "old" ? this.oldRelease : thisRelease;
   }
 
   /** `format --level-max`. Without it, this release raises a single server at its first start. */
   get formatLevelMax(): number | undefined {
     const postponed = this.owner.replicaCount === 1 && this.plan.beginShare > 0;
-    return postponed ? levelFirst.number : undefined;
+    return postponed ? trialLevel(this.plan) : undefined;
   }
 
-  /** Whether the member's latest start allows the raise. */
+  /** Whether the member's latest start is of this release, and is not held at the level of the trial. */
   isWilling(member: number): boolean {
     return this.stances[member] === "willing";
   }
 
   /** The highest level that the member's latest start allows. */
   levelAllowed(member: number): number {
-    if (!this.isWilling(member)) return levelFirst.number;
+    if (!this.isWilling(member)) return trialLevel(this.plan);
     return this.halfway.has(member) ? this.plan.halfwayLevel : levelLatest.number;
   }
 
@@ -163,7 +190,13 @@ export class Rollout {
     if (halfway) this.halfway.add(place.index);
     else this.halfway.delete(place.index);
     if (stance === "old") {
-      return { release: feb387d(), levelMax: undefined, changedPagesMax: undefined };
+      const release = this.oldRelease;
+      const hasBudget = formatLevel(release.levelMax)!.writesPagesEarly;
+      return {
+        release,
+        levelMax: undefined,
+        changedPagesMax: hasBudget ? this.budget() : undefined,
+      };
     }
     const levelMax = halfway ? this.plan.halfwayLevel : this.levelMaxOf(stance);
     return { release: thisRelease, levelMax, changedPagesMax: this.budget() };
@@ -175,7 +208,7 @@ export class Rollout {
     let stance = wish === undefined || wish === "not old" ? this.drawStance(place) : wish;
     if (stance === "willing" && this.mustHold(place)) stance = this.holdingStance();
     if (stance === "old" && wish === "not old") stance = this.mustHold(place) ? "held" : "willing";
-    return this.phase === "healed" && !this.staysAtFirstLevel ? "willing" : stance;
+    return this.phase === "healed" && !this.staysInTrial ? "willing" : stance;
   }
 
   private drawStance({ index }: Place): Stance {
@@ -204,7 +237,7 @@ export class Rollout {
   private levelMaxOf(stance: Stance): number | undefined {
     const explicit = this.random.chance(0.3);
     const staysByDefault = this.formatLevelMax !== undefined;
-    if (stance === "held") return explicit || !staysByDefault ? levelFirst.number : undefined;
+    if (stance === "held") return explicit || !staysByDefault ? trialLevel(this.plan) : undefined;
     return explicit || staysByDefault ? levelLatest.number : undefined;
   }
 
@@ -244,7 +277,7 @@ export class Rollout {
         this.halfwayUntilOp = Math.min(this.halfwayUntilOp, committedOps + plan.halfwayOps);
       }
       const level = committedOps < this.halfwayUntilOp ? plan.halfwayLevel : levelLatest.number;
-      const behind = running.filter(({ index }) => this.levelAllowed(index) < level);
+      const behind = running.filter(({ index }) => this.isBehind(index, level));
       if (behind.length === 0 || !random.chance(0.2)) return;
       this.restart(behind[random.below(behind.length)]!, "willing");
     } else if (committedOps >= this.restartAtOp && running.length > 0) {
@@ -263,7 +296,12 @@ export class Rollout {
 
   /** Whether the running process of a healed cluster's member still has to be replaced. */
   isOverdue({ index }: Place): boolean {
-    return !this.staysAtFirstLevel && this.levelAllowed(index) < levelLatest.number;
+    return !this.staysInTrial && this.isBehind(index, levelLatest.number);
+  }
+
+  /** An old release is replaced even if it allows the level. */
+  private isBehind(member: number, level: number): boolean {
+    return !this.isWilling(member) || this.levelAllowed(member) < level;
   }
 
   private restart(place: Place, stance: Stance): void {
