@@ -7,7 +7,7 @@
  *   that repair will fill.
  * - An acknowledged prepare is durable here and belongs to the log of the current view.
  * - No op more than two checkpoint intervals above the durable checkpoint is acknowledged. A commit thus proves that a
- *   quorum has a checkpoint at most that far behind, and journals are sized for that distance.
+ *   quorum has a complete checkpoint at most that far behind, and journals are sized for that distance.
  * - A message from a newer view only triggers a request for that view's log.
  * - Only a heartbeat or a new prepare proves that the primary is alive. Any peer may relay older prepares.
  */
@@ -262,11 +262,26 @@ export class Follower {
     const { journal } = state;
     if (!state.isNormalFollower || state.isStandby) return;
     if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
-    if (op > state.superblock.checkpointOp + 2 * this.options.checkpointInterval) return;
+    if (op > this.opAcknowledgedMax) return;
     assert(state.viewDurable, "a view is durable before a follower acknowledges in it");
     const primary = state.primaryOf(state.view);
     if (!this.parts.watch.mayCommitWith(primary)) return;
     this.parts.peers.prepareOk(primary, journal.headers, journal.headerAt(op));
+  }
+
+  /**
+   * A syncing replica has no complete checkpoint to vouch for. It acknowledges only as far as earlier commits prove the
+   * checkpoints of others: to the end of the interval in which the last commit lies. Otherwise the cluster could move on
+   * with its state on a single disk.
+   */
+  private get opAcknowledgedMax(): number {
+    const { superblock, commitMax } = this.state;
+    const interval = this.options.checkpointInterval;
+    const own = superblock.checkpointOp + 2 * interval;
+    if (!superblock.syncing) return own;
+    // A checkpoint becomes durable only after a later op has committed.
+    const committed = Math.max(commitMax, superblock.checkpointOp + 1);
+    return Math.min(own, Math.ceil(committed / interval) * interval);
   }
 
   /** Acknowledgements from an earlier view do not count, so a new primary needs them again. */

@@ -6,8 +6,9 @@
  *   ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
  *   ▶ replies accounted for ▶ file version raised, if a higher format level was asked for ▶ normal
  *
- * If a replica lacks a block that no peer has, it joins the cluster with its journal alone in the meantime. To produce
- * that block, peers may need its vote, or ops that only its journal holds. It takes full part once the rest has opened.
+ * A replica joins the cluster with its journal alone if it lacks a block that no peer has, or if the cluster needs it
+ * during a state sync. Peers may need its vote, or ops that only its journal holds. It takes full part once the rest has
+ * opened.
  *
  * A cluster of one raises its view at every start, so an op lost in a torn write and a new op with the same number are
  * in different views.
@@ -20,6 +21,7 @@
 import type { MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { replySlotSize } from "../core/limits.ts";
+import type { LogProblem } from "../core/log.ts";
 import type { FileIo, IoBuffer } from "../io/io.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
@@ -52,6 +54,7 @@ export interface ReplicaParts {
   readonly pool: MessagePool;
   readonly io: FileIo;
   readonly log: (text: string) => void;
+  readonly warn: LogProblem;
 }
 
 /**
@@ -104,6 +107,7 @@ class Opening {
   constructor(parts: ReplicaParts, onDone: (error: string | null) => void) {
     this.parts = parts;
     this.onDone = onDone;
+    this.checkpointOp = parts.superblock.checkpointOp;
     this.replyBuffer = parts.io.allocate(replySlotSize);
   }
 
@@ -119,12 +123,11 @@ class Opening {
       this.onDone(refusal);
       return;
     }
-    if (superblock.syncing && blockRepair !== null) {
-      this.fetchCheckpoint(blockRepair);
-      return;
-    }
-    if (this.logCounts()) replica.watchOpening(() => this.joinWithLog());
-    this.openStorage();
+    // A standby has promised nothing. A replacement has no vote, but its journal may hold ops that it acknowledged.
+    if (replica.replicaCount > 1 && !replica.isStandby)
+      replica.watchOpening(() => this.joinWithLog());
+    if (superblock.syncing && blockRepair !== null) this.fetchCheckpoint(blockRepair);
+    else this.openStorage();
   }
 
   /** The superblock moved to a checkpoint of which this file may have nothing. */
@@ -140,6 +143,7 @@ class Opening {
         storage,
         blocks,
         ask: () => replica.questions.askCheckpoint(),
+        reopenAt: (view) => replica.stateSync.beginOpening(view),
         isStopped: () => this.stopped,
       },
       (error) => {
@@ -153,9 +157,8 @@ class Opening {
         const newer = moves === 0 ? "" : `, after ${moves} older one${moves === 1 ? "" : "s"}`;
         log(`the checkpoint at op ${superblock.checkpointOp} is complete${newer}`);
         // Peers keep going. This journal must receive the ops that they overwrite while the storage opens.
-        this.logAlone = true;
+        if (!this.logAlone) this.openJournalAlone();
         this.openStorage();
-        this.openJournal();
       },
     );
     replica.fetching = fetching;
@@ -164,31 +167,29 @@ class Opening {
 
   private openStorage(): void {
     const { storage, superblock } = this.parts;
+    assert(this.checkpointOp === superblock.checkpointOp, "storage and journal share a checkpoint");
     assert(this.parts.replica.fetching === null, "the storage opens after the checkpoint fetch");
-    this.checkpointOp = superblock.checkpointOp;
     storage.open(superblock.storageRoot, (error) => {
       if (error !== null) this.onDone(error);
       else this.restore();
     });
   }
 
-  /**
-   * Whether the log helps peers without the state. A replacement file has no vote yet, and a standby never has one.
-   * A syncing replica does not get here: an acknowledgement implies that it has the checkpoint below that op.
-   */
-  private logCounts(): boolean {
-    const { superblock, replica } = this.parts;
-    return replica.replicaCount > 1 && !replica.isStandby && !superblock.recovering;
+  private joinWithLog(): void {
+    const { superblock, log } = this.parts;
+    const why = superblock.syncing
+      ? "the cluster needs this replica before its state sync has ended"
+      : "no other replica has sent the damaged checkpoint blocks yet";
+    log(`${why}: this replica takes part with its journal alone, so that the cluster can continue`);
+    this.openJournalAlone();
   }
 
-  private joinWithLog(): void {
+  private openJournalAlone(): void {
     assert(!this.logAlone, "the journal opens once");
     assert(!this.stateReady, "a replica with its state joins in full");
     this.logAlone = true;
-    this.parts.log(
-      "no other replica has sent the damaged checkpoint blocks yet: this replica votes and " +
-        "acknowledges with its journal alone, so that the cluster can continue",
-    );
+    this.parts.replica.watchOpening(null);
+    this.checkpointOp = this.parts.superblock.checkpointOp;
     this.openJournal();
   }
 
@@ -231,7 +232,7 @@ class Opening {
   };
 
   private openJournal(): void {
-    const { journal, superblock, replica, log } = this.parts;
+    const { journal, superblock, replica, log, warn } = this.parts;
     journal.open(
       {
         checkpointOp: this.checkpointOp,
@@ -244,6 +245,7 @@ class Opening {
       (recovery) => {
         if (this.stopped) return;
         for (const note of recovery.notes) log(note);
+        if (recovery.doubt !== null) warn(recovery.doubt, "journal_damaged");
         if (recovery.fatal !== null) {
           this.onDone(recovery.fatal);
           return;

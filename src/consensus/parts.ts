@@ -76,4 +76,6 @@ export interface ConsensusParts {
   readonly repair: LogRepair;
   /** Moves to a newer checkpoint when the log cannot be repaired. */
   readonly stateSync: StateSync;
+  /** A damaged block has not come from a peer yet. */
+  readonly lacksBlocks: boolean;
 }

@@ -96,7 +96,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** It is about to stop, and takes no more requests (final-checkpoint.ts). */
   leaving = false;
 
-  private onStuck: (() => void) | null = null;
+  private joinWithLog: (() => void) | null = null;
   /** Fetches and serves blocks and stored replies. Null in a cluster of one. */
   private blocks: BlockRepair | null = null;
   private readonly checkpointer: Checkpointer;
@@ -129,7 +129,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.reads = new WaitingReads(this, options);
     this.readIndex = new ReadIndex(this, options);
     this.viewChange = new ViewChange(this, options);
-    this.questions = new ViewQuestions(this);
+    this.questions = new ViewQuestions(this, options);
     this.answers = new ViewAnswers(this);
     this.takingOver = new TakingOver(this, options.pool);
     this.repair = new LogRepair(this, options);
@@ -146,6 +146,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
       peers: this.peers,
       clock: this.clock,
       time: options.time,
+      prng: this.prng,
       onVoteless: (replica) => this.viewChange.forget(replica),
       formatId: options.formatId,
       alarm: options.alarm,
@@ -231,7 +232,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.fetching?.assertInvariants();
     this.clock.assertInvariants();
     if (!isRunning(this)) return;
-    assert(this.fetching === null, "a replica joins after its checkpoint fetch");
+    assert(this.fetching === null || !this.stateOpen, "the state opens after the checkpoint fetch");
     const broken = brokenLocalInvariant(this);
     if (broken !== null) throw new InvariantError(broken);
     this.primary.assertInvariants();
@@ -247,9 +248,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.stateSync.assertInvariants();
   }
 
-  /** Calls `onStuck` once if opening waits too long for a block. Null cancels the call. */
-  watchOpening(onStuck: (() => void) | null): void {
-    this.onStuck = onStuck;
+  /** Calls `joinWithLog` once if the cluster may need this replica before its state is open. Null cancels the call. */
+  watchOpening(joinWithLog: (() => void) | null): void {
+    this.joinWithLog = joinWithLog;
+  }
+
+  private joinEarly(): void {
+    const { joinWithLog, fetching } = this;
+    if (joinWithLog === null || (fetching !== null && !fetching.pin())) return;
+    this.joinWithLog = null;
+    joinWithLog();
   }
 
   /** Takes its place in a cluster of several. @param headUncertain - The journal lost its end. */
@@ -287,7 +295,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
   }
 
-  /** An opening replica only exchanges pings and accepts a newer checkpoint that it asked for. */
+  /** An opening replica exchanges pings, accepts a newer checkpoint that it asked for, and notices elections. */
   private onMessageOpening(message: Message): void {
     const from = message.bytes[frame.at.replica]!;
     if (from >= this.memberCount || !this.passesLevels(message, from)) return;
@@ -301,6 +309,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
         return;
       case Command.view:
         if (from < this.replicaCount && !this.watch.isForeign(from)) this.onCheckpoint(message);
+        return;
+      case Command.exitView:
+      case Command.joinView:
+        if (this.fetching === null || this.watch.isForeign(from)) return;
+        if (message.words[frame.word.view]! >= this.superblock.view) this.joinEarly();
         return;
       default:
         this.counters.replica.dropped += 1;
@@ -317,11 +330,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
     return false;
   }
 
-  /** Handles a `view` that may offer a newer checkpoint to a replica that cannot open its own. */
+  /** Handles a `view` that may answer a request for a checkpoint. */
   private onCheckpoint(message: Message): void {
     if (!this.questions.isAnswer(message.words)) return;
     if (this.fetching !== null) this.fetching.onCheckpoint(message);
+    else if (isRunning(this) && this.stateOpen) this.stateSync.peerCheckpoints.learn(message);
     else if (this.blocksStuck) this.stateSync.beginOpening(message);
+  }
+
+  get lacksBlocks(): boolean {
+    return this.blocks !== null && this.blocks.blocksWanted > 0;
   }
 
   /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
@@ -335,7 +353,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     const from = message.bytes[frame.at.replica]!;
     // The author of an old prepare may have had an index that a resize has removed.
     if (command === Command.prepare && from >= this.replicaCount) {
-      if (this.levels.guard.admits(message, false)) this.follower.onPrepare(message);
+      if (this.levels.guard.admits(message, false)) this.onPrepare(message);
       return;
     }
     if (from >= this.memberCount || !this.passesLevels(message, from)) return;
@@ -359,7 +377,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (command !== Command.prepare && this.watch.isForeign(from)) return;
     switch (command) {
       case Command.prepare:
-        if (!this.watch.hasOtherHistory(from)) this.follower.onPrepare(message);
+        if (!this.watch.hasOtherHistory(from)) this.onPrepare(message);
         return;
       case Command.prepareOk:
         if (!this.isNormalPrimary) this.questions.notice(message.words[frame.word.view]!);
@@ -378,11 +396,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
         if (!this.watch.isVoteless(from)) this.viewChange.onJoinView(message);
         return;
       case Command.view:
-        if (this.stateOpen || message.words[viewHeader.word.checkpointOnly] !== 1) {
-          this.viewChange.onView(message);
-        } else {
-          this.onCheckpoint(message);
-        }
+        if (message.words[viewHeader.word.checkpointOnly] === 1) this.onCheckpoint(message);
+        else this.viewChange.onView(message);
         return;
       case Command.getView:
         this.viewChange.onGetView(message);
@@ -399,6 +414,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
       default:
         this.counters.replica.dropped += 1;
     }
+  }
+
+  private onPrepare(message: Message): void {
+    if (this.status === Status.viewChange) this.viewChange.onPrepare(message);
+    if (this.status !== Status.stopped) this.follower.onPrepare(message);
   }
 
   get shownView(): number {
@@ -471,13 +491,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private tickOpening(): void {
     if (this.fetching !== null) {
       this.fetching.tick();
+      if (this.watch.isMissed) this.joinEarly();
       return;
     }
     if (this.blocksStuck) this.questions.tickOpening();
-    const { blocks, onStuck } = this;
-    if (blocks === null || onStuck === null || blocks.stuckTicks < logAloneTicks) return;
-    this.onStuck = null;
-    onStuck();
+    if (this.blocks !== null && this.blocks.stuckTicks >= logAloneTicks) this.joinEarly();
   }
 
   /** Every 10 ms. */

@@ -20,6 +20,7 @@ export function writePromotion(words: Uint32Array, replica: number, fileId: Uint
   words[word.replica] = replica;
   words[word.recovering] = 1;
   words[word.replacement] = 1;
+  words[word.lostView] = 0;
   words.set(fileId, word.fileId);
   words.fill(0, word.peerFileIds + 2 * replica, word.peerFileIds + 2 * replica + 2);
 }

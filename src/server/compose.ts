@@ -207,9 +207,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const format = superblock.formatOptions;
   const memberCount = format.replicaCount + (options.standbyCount ?? 0);
   const layout = new DataFileLayout(format);
-  // In a cluster, a replica does not claim an op that looks torn, so each header is written right after its prepare. A
-  // cluster of one relies on the commit numbers in later prepares instead.
-  const ticks = options.journalTicks === true && format.replicaCount === 1;
+  const ticks = options.journalTicks === true;
   const counters = new Counters();
   const journal = new Journal({ io, file, layout, ticks, counters: counters.journal, onFatal });
   const replies = new ClientReplies({ io, file, layout, onFatal });
@@ -374,6 +372,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     pool,
     io,
     log: options.log,
+    warn: options.warn ?? options.log,
   };
 }
 

@@ -3,6 +3,7 @@
  * until it is stopped. A fatal error stops the server at once, and no request in flight is acknowledged.
  */
 import { availableParallelism, uptime } from "node:os";
+import { closeLog } from "../consensus/close-log.ts";
 import type { Health } from "../consensus/health.ts";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
@@ -409,8 +410,8 @@ export class Server {
   }
 
   /**
-   * Stops cleanly: accepts no more requests, writes a final checkpoint if that pays, flushes the journal and its
-   * headers, then releases the file. Requests without a reply may or may not have been executed; clients retry.
+   * Stops cleanly: accepts no more requests, writes a final checkpoint if that pays, closes the log, then
+   * releases the file. Requests without a reply may or may not have been executed; clients retry.
    */
   stop(): void {
     if (this.stopping || this.windDown !== null) return;
@@ -444,8 +445,9 @@ export class Server {
     parts.replica.stop();
     const flush = (): void => {
       // A replica that moves to another checkpoint has ended its journal. The next open sees the file as after a crash.
-      if (this.opened && !parts.journal.ending) parts.journal.flush(() => this.finish(null));
-      else this.finish(null);
+      if (!this.opened || parts.journal.ending) this.finish(null);
+      // Deferred, because the superblock may start another update after its callback.
+      else closeLog(parts, () => this.defer(() => this.finish(null)));
     };
     this.network.close(flush);
   }

@@ -2,11 +2,10 @@
  * The ring of redundant headers, next to the ring of prepares. Each sector of headers takes one durable write.
  *
  * A sector holds only headers whose prepares are durable. Writes to one sector are sequential, and headers that arrive
- * during one write share the next. No acknowledgement waits for them, because recovery works without unwritten headers.
- * A header only adds proof that a damaged prepare was once complete.
+ * during one write share the next. journal-writes.ts decides when a header is written, and what waits for it.
  *
- * If the owner calls `tick` (in a cluster of one), a header waits up to two ticks for the rest of its sector, because
- * the commit numbers of later prepares give the same proof. Otherwise each header is written right after its prepare.
+ * In a cluster of one, a header may wait up to two ticks for the rest of its sector. The commit numbers of later
+ * prepares also prove that a damaged prepare was once complete.
  *
  *   (nothing new) ── put ──▶ waits: new ── tick ──▶ waits: long ── tick ──▶ queued ──▶ written
  *                    └─ sector's last header, no ticks, or shutdown ──────────┘
@@ -32,7 +31,7 @@ interface HeaderRingOptions {
   readonly ticks: boolean;
   readonly counters: JournalCounters;
   /** A sector has been written. */
-  readonly onLanded: () => void;
+  readonly onLanded: (sector: number) => void;
   /** A sector could not be written. Nothing is called back afterwards. */
   readonly onFailed: (place: string, error: number) => void;
 }
@@ -57,7 +56,7 @@ export class HeaderRing {
   private readonly io: FileIo;
   private readonly file: FileHandle;
   private readonly layout: DataFileLayout;
-  private readonly onLanded: () => void;
+  private readonly onLanded: (sector: number) => void;
   private readonly onFailed: (place: string, error: number) => void;
   private readonly ticks: boolean;
 
@@ -146,6 +145,11 @@ export class HeaderRing {
     );
   }
 
+  /** True while this sector is being written, or is next in line. */
+  isBusy(sector: number): boolean {
+    return this.sectorQueued[sector] === 1 || this.sectorWriting[sector] === 1;
+  }
+
   /** A write of the journal failed: nothing is written or called back any more. */
   stop(): void {
     this.stopped = true;
@@ -199,9 +203,10 @@ export class HeaderRing {
       this.onFailed(place, write.completion.result);
       return;
     }
-    this.sectorWriting[write.sector] = 0;
+    const { sector } = write;
+    this.sectorWriting[sector] = 0;
     this.freeWrites.push(write);
     this.writeSectors();
-    this.onLanded();
+    this.onLanded(sector);
   }
 }

@@ -135,6 +135,7 @@ function readRecordedLog(reader: FileReader): RecordedLog {
   const first = Math.max(choice.winner, 0) * copyWords;
   return {
     logView: copies.words[first + word.logView]!,
+    commitMax: u64ReadNumber(copies.words, first + word.commitMax),
     viewHeaderCount: choice.winner === -1 ? 0 : copies.words[first + word.viewHeaderCount]!,
     viewHeaders: copies.words.subarray(first + word.viewHeaders, first + copyWords),
   };
@@ -246,7 +247,6 @@ const decisionNames: readonly string[] = [
   "good",
   "good, header missing",
   "torn or damaged",
-  "empty, header damaged",
   "both copies damaged",
   "lost",
   "beyond",

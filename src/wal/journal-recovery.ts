@@ -16,8 +16,10 @@
  *     prepares get theirs rewritten.
  *  4. Header of k + 1 landed, that of k did not. Both prepares were durable: both are used.
  *  5. Rot of k whose header landed. C: refuse to start, naming op and slot. R: faulty, repaired.
- *  6. Rot of k, header not landed, a later prepare says that k was committed. C: as 5. R: faulty.
- *  7. Rot of a newest k whose header had not landed: looks like 1 or 2. The accepted double fault.
+ *  6. Rot of k, header not landed, a later prepare says that k was committed. C: as 5. R: as 2, because this replica
+ *     had not acknowledged k.
+ *  7. Rot of a newest k whose header had not landed: looks like 1 or 2. C: the accepted double fault, unless a clean
+ *     stop has recorded k as committed. R: as 6.
  *  8. The ring has wrapped: a slot holds an op of the ring before (expired). With a torn new
  *     prepare over it: the expired header proves nothing about the new op, so as 1 or 2.
  *  9. A valid prepare in another op's slot (misdirected write): bad, and treated as rot of the slot
@@ -26,11 +28,11 @@
  * 10. A valid prepare or header of another cluster, which no torn write leaves. C: refuse to start.
  *     R: bad, as 9.
  * 11. A crash while recovery writes: see journal-restore.ts.
- * 12. Op k rewritten in a newer view, crash before its header landed: the prepare is the newer.
- *     The other way around, the header proves that a newer prepare was durable and is gone; R: unless a
- *     view change has cut that one off.
- * 13. All prepares from k on bad, more of them than a pipeline, without live headers: a wiped ring, or
- *     stretch of it. C: refuse to start. R: unknown slots, hence an uncertain head.
+ * 12. Op k replaced by another, crash before its header landed: the prepare counts. If instead the header landed and
+ *     the prepare's write was misplaced, the op is lost, as 5. C: the newer view tells which came later. R: the
+ *     superblock's record of the log does.
+ * 13. Both copies of k bad. R: no crash leaves that, so k is faulty, and above the head it makes the head uncertain.
+ *     C: as 1 with a warning; but refuse to start if more prepares in a row are bad than a pipeline.
  */
 import { headerWords, sectorSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";

@@ -1,16 +1,16 @@
 /**
- * Makes the disk agree with what recovery concluded, before the replica serves: first what was read,
- * then the header ring, then the prepare slots to be cleared, each step durable before the next.
+ * Makes the disk agree with what recovery concluded, before the replica serves. It syncs what was read, and then
+ * rewrites header sectors and clears prepare slots, each write durable before the next.
  *
  * What was read need not be durable: a process that was killed between a write and its sync leaves
  * it in the page cache, or in the disk's. The replica is about to acknowledge those prepares, so a
  * power cut must not take them back; and a header must not outlive its prepare.
  *
- * The order matters for a crash in between. Were a dead prepare cleared before its header, a live
- * header without its prepare would remain, and the next recovery would take it for a lost prepare.
- * With headers first, the next recovery finds a hole, dead prepares without headers, or nothing:
- * the log ends at the same op each time. A header sector torn here leaves bad headers over good
- * prepares, which are used all the same.
+ * The order matters for a crash in between, after which the next recovery must reach the same result:
+ * - A cluster of one writes headers first. Were a dead prepare cleared before its header, a live header without its
+ *   prepare would remain, and the next recovery would take it for a lost prepare.
+ * - A cluster member clears its torn prepares first. Their headers are the proof that they were never acknowledged, and
+ *   a torn write of the header sector would destroy that.
  */
 
 import { sectorSize } from "../core/limits.ts";
@@ -27,36 +27,23 @@ interface RestoreTarget extends JournalFile {
 /** Calls back once everything is durable, never from inside. */
 export function applyRecovery(target: RestoreTarget, recovery: Recovery, onDone: () => void): void {
   const { io, file, layout } = target;
-  const sectors: number[] = [];
-  for (let sector = 0; sector < recovery.sectorsToWrite.length; sector += 1) {
-    if (recovery.sectorsToWrite[sector] === 1) sectors.push(sector);
-  }
-  const slots = recovery.slotsToClear;
   const cleared = io.allocate(sectorSize);
-  let step = -1; // The sync comes first.
-  const completion = new Completion(() => {
-    if (completion.result < 0) {
-      target.onFatal(writeFailureText("cannot restore the journal", completion.result));
-      return;
-    }
-    step += 1;
-    next();
-  });
-  const next = (): void => {
-    if (step < sectors.length) {
-      const at = sectors[step]! * sectorSize;
-      const fileAt = layout.headerRingAt + at;
-      io.write(completion, file, recovery.ring, at, sectorSize, fileAt, true);
-      return;
-    }
-    const index = step - sectors.length;
-    if (index === slots.length) {
-      onDone();
-      return;
-    }
-    const slot = slots[index]!;
+  const headers: (() => void)[] = [];
+  for (let sector = 0; sector < recovery.sectorsToWrite.length; sector += 1) {
+    if (recovery.sectorsToWrite[sector] === 0) continue;
+    const at = sector * sectorSize;
+    const fileAt = layout.headerRingAt + at;
+    headers.push(() => io.write(completion, file, recovery.ring, at, sectorSize, fileAt, true));
+  }
+  const slots = recovery.slotsToClear.map((slot) => () => {
     writeReservedHeader(cleared, 0, layout.options.cluster, slot);
     io.write(completion, file, cleared, 0, sectorSize, layout.prepareAt(slot), true);
-  };
+  });
+  const single = layout.options.replicaCount === 1;
+  const steps = single ? [...headers, ...slots, onDone] : [...slots, ...headers, onDone];
+  const completion: Completion = new Completion(() => {
+    if (completion.result >= 0) steps.shift()!();
+    else target.onFatal(writeFailureText("cannot restore the journal", completion.result));
+  });
   io.sync(completion, file);
 }

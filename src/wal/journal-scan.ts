@@ -14,23 +14,12 @@
  * view, which distinguishes incarnations.
  *
  * Several replicas. Gaps are normal and are repaired from peers, so the result only says, for each op, whether it is
- * here, was never here, or may have been acknowledged and lost (*faulty*). As far as one disk allows, it distinguishes
- * corruption from what a crash leaves of an unacknowledged op:
- *   - A bad prepare without a live header is a torn write, whether above or below the head.
- *   - If its header is bad too, it is a torn write only if the whole header sector is unreadable, as after a crash. The
- *     same goes for a bad header over a slot that shows nothing newer: there the write had not begun.
- * Both rules apply only where an unacknowledged write can have been in flight: above every op known to be committed,
- * and within one pipeline of the head. This is safe for these reasons:
- *   - An op is acknowledged when its prepare is durable, and its header follows at once. A bad prepare without a header
- *     was acknowledged only if power failed between the two writes *and* this very slot was corrupted later. A cluster
- *     of one accepts the same double fault (docs/internals/data-file.md).
- *   - The header of an op that a view change truncated proves nothing about its successor in the slot.
- *   - The head says nothing about the ops below it, because writes in flight complete in any order. If it counted as
- *     evidence, a power failure of all replicas could leave an op that no replica has and none may nack, and no view
- *     would ever begin.
- *   - This replica's nack drops an op only if enough peers also nack it to form a nack quorum.
- * If a slot that no crash explains may hide an op above the head, the head is *uncertain*: the replica must not vote
- * until it has learned the log from peers.
+ * here, was never acknowledged, or may have been acknowledged and lost (*faulty*). The second needs proof from the slot
+ * itself (slot-state.ts). An op's distance from the head proves nothing, and neither does the look of the damage.
+ *
+ * The superblock's record of the log tells which headers and prepares a view change has truncated. Those neither count
+ * towards the head nor say anything about their successors in the slot. If a slot with two bad copies lies above the
+ * head, the head is *uncertain*: the replica must not vote until it has learned the log from a primary.
  *
  * `journal-restore.ts` writes the result to disk so that a crash at any point leads to the same result. Evidence (bad
  * headers of faulty slots, live headers of lost prepares) stays in place.
@@ -120,10 +109,12 @@ export interface Recovery {
   readonly checkpointOp: number;
   /** Says what was lost and where. If set, nothing may be written and the replica must not start. */
   fatal: string | null;
-  /** The last op of the log; in a cluster the highest op that is known here. */
+  /** The last op of the log. In a cluster, it may be known only from the superblock's record. */
   opHead: number;
   /** Only in a cluster: a damaged slot may hide an op above `opHead`. */
   headUncertain: boolean;
+  /** Only in a cluster of one: a sentence that says why the log may have gone on after `opHead`, or null. */
+  doubt: string | null;
   /** Highest op that prepares, headers or superblock say was committed. */
   commitKnown: number;
   /** Decision per slot. */
@@ -166,6 +157,7 @@ class Conclusion {
       fatal: null,
       opHead: start.checkpointOp,
       headUncertain: false,
+      doubt: null,
       commitKnown: Math.max(start.commitMax, start.checkpointOp),
       decisions: new Uint8Array(slotCount),
       ops: new Float64Array(slotCount).fill(noOp),
@@ -207,16 +199,13 @@ class Conclusion {
       const prepare = scan.contentOf(scan.prepares, scan.prepareFaults, slot, start.checkpointOp);
       let agreement: Agreement = Agreement.none;
       if (header === SlotContent.live && prepare === SlotContent.live) {
-        const ring = scan.ring.words;
-        const prepares = scan.prepares.words;
-        assert(headerOp(ring, at) === headerOp(prepares, at), "one live op per slot");
-        if (sameHeader(ring, at, prepares, at)) agreement = Agreement.identical;
-        else if (headerView(prepares, at) > headerView(ring, at)) {
-          agreement = Agreement.prepareNewer;
-        } else agreement = Agreement.prepareOlder;
+        agreement = this.compareCopies(at);
       }
       if (header === SlotContent.live) this.learnCommit(scan.ring.words, at);
-      if (header === SlotContent.live && agreement !== Agreement.identical && this.isVoid(at)) {
+      // The header of a truncated op proves nothing about what has overwritten that op since.
+      const alone = header === SlotContent.live && agreement !== Agreement.identical;
+      if (alone && this.isCutOff(scan.ring.words, at)) {
+        this.imageReserved(slot);
         header = SlotContent.reserved;
         agreement = Agreement.none;
       }
@@ -225,13 +214,23 @@ class Conclusion {
     }
   }
 
-  /**
-   * Several replicas: whether the redundant header at this word belongs to an op that a view change truncated. Such a
-   * header proves nothing about what has overwritten that op since.
-   */
-  private isVoid(at: number): boolean {
+  /** For a slot whose copies are both live. */
+  private compareCopies(at: number): Agreement {
+    const ring = this.scan.ring.words;
+    const prepares = this.scan.prepares.words;
+    assert(headerOp(ring, at) === headerOp(prepares, at), "one live op per slot");
+    if (sameHeader(ring, at, prepares, at)) return Agreement.identical;
+    // In a cluster, the views do not tell which was written later: a new view may bring back an op of an old one.
+    const replaced = this.start.single
+      ? headerView(prepares, at) <= headerView(ring, at)
+      : this.isCutOff(prepares, at);
+    return replaced ? Agreement.prepareOlder : Agreement.prepareNewer;
+  }
+
+  /** Several replicas: whether a view change has truncated the op whose header is at words[at]. */
+  private isCutOff(words: Uint32Array, at: number): boolean {
     const { log, single } = this.start;
-    return !single && log !== undefined && isCutOff(log, this.scan.ring.words, at);
+    return !single && log !== undefined && isCutOff(log, words, at);
   }
 
   private learnCommit(words: Uint32Array, at: number): void {
@@ -253,6 +252,7 @@ class Conclusion {
       if (!isUsable(result.decisions[slot]!)) {
         if (op <= result.commitKnown) result.fatal = this.textCommittedLost(op, slot);
         else if (!this.crashExplains(op)) result.fatal = this.textTooManyDamaged(op, slot);
+        else if (this.bothBad(slot)) result.doubt = this.textDoubt(op, slot);
         return;
       }
       if (!chainConnects(previous, previousAt, prepares, at)) {
@@ -305,45 +305,31 @@ class Conclusion {
     }
   }
 
-  /** Several replicas: the head is the highest op that either ring knows. */
+  /** Several replicas: the head is the highest op of the log that the superblock or either ring knows. */
   private findHead(): void {
-    const { result } = this;
+    const { result, scan } = this;
+    const { log } = this.start;
+    if (log !== undefined && log.viewHeaderCount > 0) {
+      result.opHead = Math.max(result.opHead, headerOp(log.viewHeaders, 0));
+    }
     for (let slot = 0; slot < this.slotCount; slot += 1) {
       const decision = result.decisions[slot]!;
-      if (isUsable(decision) || decision === Decision.lost) {
-        result.opHead = Math.max(result.opHead, this.liveOp(slot));
-      }
+      const counts = isUsable(decision)
+        ? !this.isCutOff(scan.prepares.words, slot * headerWords)
+        : decision === Decision.lost;
+      if (counts) result.opHead = Math.max(result.opHead, this.liveOp(slot));
     }
     for (let slot = 0; slot < this.slotCount; slot += 1) {
-      const decision = result.decisions[slot];
-      if (decision !== Decision.unknown && decision !== Decision.doubtful) continue;
       const op = this.liveOp(slot);
-      if (this.headerSectorBad(slot) && this.mayHaveBeenInFlight(op)) {
-        result.decisions[slot] = decision === Decision.unknown ? Decision.hole : Decision.empty;
-      } else if (decision === Decision.unknown && op > result.opHead) {
-        result.headUncertain = true;
-        result.notes.push(`op ${op} may have been written and lost: ${this.placeText(slot)}`);
-      }
+      if (result.decisions[slot] !== Decision.unknown || op <= result.opHead) continue;
+      result.headUncertain = true;
+      result.notes.push(`op ${op} may have been written and lost: ${this.placeText(slot)}`);
     }
   }
 
-  /** True when none of the headers that share a sector with this slot's can be read. */
-  private headerSectorBad(slot: number): boolean {
-    const first = slot - (slot % headersPerSector);
-    for (let other = first; other < first + headersPerSector; other += 1) {
-      if (this.scan.ringFaults[other] === Fault.none) return false;
-    }
-    return true;
-  }
-
-  /**
-   * Several replicas: whether this op's write can have been in flight, unacknowledged, along with the head's. A primary
-   * assigns no op until it has executed the op one pipeline earlier.
-   */
-  private mayHaveBeenInFlight(op: number): boolean {
-    const { opHead, commitKnown } = this.result;
-    if (op > opHead) return op <= opHead + pipelinePrepareMax;
-    return op > commitKnown && op > opHead - pipelinePrepareMax;
+  private bothBad(slot: number): boolean {
+    const { ringFaults, prepareFaults } = this.scan;
+    return ringFaults[slot] !== Fault.none && prepareFaults[slot] !== Fault.none;
   }
 
   /** Fills the table and the image of the header ring for one slot. */
@@ -354,7 +340,8 @@ class Conclusion {
     const aboveHead = op > result.opHead;
     const decision = result.decisions[slot]! as Decision;
     if (isUsable(decision)) {
-      if (aboveHead) {
+      // In a cluster, a truncated prepare stays until it is overwritten, because a later view may bring it back.
+      if (aboveHead && this.start.single) {
         result.notes.push(`discarding op ${op}, which is beyond the end of the log`);
         this.clear(slot);
         return;
@@ -378,19 +365,11 @@ class Conclusion {
         return;
       case Decision.unknown:
         result.faultyOps[slot] = op;
+        if (!aboveHead) result.notes.push(`op ${op} is damaged: ${this.placeText(slot)}`);
         return;
       case Decision.hole:
-        if (aboveHead || this.mayHaveBeenInFlight(op)) {
-          result.notes.push(`op ${op} was torn: ${this.placeText(slot)}`);
-          this.clear(slot);
-        } else {
-          result.faultyOps[slot] = op;
-          result.notes.push(`op ${op} is damaged: ${this.placeText(slot)}`);
-        }
-        return;
-      case Decision.doubtful:
-        if (aboveHead) this.imageReserved(slot);
-        else result.faultyOps[slot] = op;
+        result.notes.push(`op ${op} was torn: ${this.placeText(slot)}`);
+        this.clear(slot);
         return;
       case Decision.cut:
         result.notes.push(
@@ -464,6 +443,13 @@ class Conclusion {
     return (
       `Op ${op} may be lost: ${place} ${what}, and the ${pipelinePrepareMax} slots after it ` +
       `are damaged too, which a power cut cannot explain.${advice}`
+    );
+  }
+
+  private textDoubt(op: number, slot: number): string {
+    return (
+      `op ${op} may have been acknowledged and lost: ${this.placeText(slot)}, and its redundant header is ` +
+      "damaged too; unless the power failed during a write, check the disk and your last writes"
     );
   }
 

@@ -1,9 +1,8 @@
 /**
  * The journal: a ring of prepare slots and a ring of redundant headers, slot = op mod slots.
  *
- * One durable write puts a prepare into its slot, padded with zeros to whole sectors. When it completes, the caller is
- * notified and may acknowledge. The redundant header is written later (header-ring.ts), and no acknowledgement waits
- * for it.
+ * A prepare is padded with zeros to whole sectors, and written as journal-writes.ts describes. The caller is then
+ * notified, and may acknowledge it.
  *
  * Invariants:
  * - A slot is overwritten only by an op at most one ring above the last durable checkpoint, so
@@ -20,49 +19,37 @@
 
 import { assert } from "../core/assert.ts";
 import { JournalCounters } from "../core/counters.ts";
-import { headerSize, headerWords, messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { writeFailureText } from "../io/write-failure.ts";
 import { type DataFileLayout, sectorCeil } from "./data-file.ts";
-import { HeaderRing } from "./header-ring.ts";
 import {
   chainConnects,
   copyHeader,
   headerIntact,
   headerMessageSize,
   headerOp,
-  headerView,
   sameHeader,
 } from "./headers.ts";
 import { type JournalStart, type Recovery, recoverJournal } from "./journal-recovery.ts";
 import { applyRecovery } from "./journal-restore.ts";
+import { JournalWrites } from "./journal-writes.ts";
 import { type PrepareRead, PrepareReads } from "./prepare-reads.ts";
+import { isCutOff, type RecordedLog } from "./recorded-log.ts";
 
-/** Prepare writes in flight: a pipeline, and as many repairs beside it. */
-export const journalWritesMax = 2 * pipelinePrepareMax;
+export { journalWritesMax } from "./journal-writes.ts";
 
 interface JournalOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   readonly layout: DataFileLayout;
-  /** The owner calls `tick` all the time: headers may wait for it. Default: no. */
+  /** The owner calls `tick` all the time, so the headers of a cluster of one may wait for it. Default: no. */
   readonly ticks?: boolean;
   /** Default: counters of its own. */
   readonly counters?: JournalCounters;
   /** A write failed: stop the replica. Nothing is called back afterwards. */
   readonly onFatal: (text: string) => void;
-}
-
-/** A prepare write in flight. */
-class PrepareWrite {
-  op = 0;
-  buffer: IoBuffer | null = null;
-  onDurable: (() => void) | null = null;
-  readonly completion: Completion;
-  constructor(onDone: (write: PrepareWrite) => void) {
-    this.completion = new Completion(() => onDone(this));
-  }
 }
 
 const noOp = -1;
@@ -80,7 +67,6 @@ export class Journal {
   private readonly layout: DataFileLayout;
   private readonly onFatal: (text: string) => void;
 
-  private readonly headerRing: HeaderRing;
   /** Op of the table's header per slot, or `noOp`. */
   private readonly ops: Float64Array;
   /** Op that the slot may have lost, or `noOp`. */
@@ -88,7 +74,7 @@ export class Journal {
   private readonly dirty: Uint8Array;
   private readonly writing: Uint8Array;
 
-  private readonly freeWrites: PrepareWrite[] = [];
+  private readonly writes: JournalWrites;
   private readonly reads: PrepareReads;
 
   private readonly flushCompletion: Completion;
@@ -110,22 +96,20 @@ export class Journal {
     const slotCount = options.layout.slotCount;
     this.slotCount = slotCount;
     this.headers = new Uint32Array(slotCount * headerWords);
-    this.headerRing = new HeaderRing({
+    this.writes = new JournalWrites({
       io: this.io,
       file: this.file,
       layout: this.layout,
       ticks: options.ticks ?? false,
       counters: this.counters,
-      onLanded: () => this.onHeadersLanded(),
-      onFailed: (place, error) => this.fail(`cannot write ${place}`, error),
+      onWritten: (buffer, onDurable) => this.onWritten(buffer, onDurable),
+      onHeadersLanded: () => this.onHeadersLanded(),
+      onFailed: (text, error) => this.fail(text, error),
     });
     this.ops = new Float64Array(slotCount).fill(noOp);
     this.faultyOps = new Float64Array(slotCount).fill(noOp);
     this.dirty = new Uint8Array(slotCount);
     this.writing = new Uint8Array(slotCount);
-    for (let count = 0; count < journalWritesMax; count += 1) {
-      this.freeWrites.push(new PrepareWrite((write) => this.onPrepareWritten(write)));
-    }
     this.reads = new PrepareReads(this.io, this.file, this.layout, {
       holds: (op, checksum, checksumAt) => this.hasPrepareOf(op, checksum, checksumAt),
       sizeOf: (op) => headerMessageSize(this.headers, this.headerAt(op)),
@@ -164,7 +148,7 @@ export class Journal {
   }
 
   private load(recovery: Recovery): void {
-    this.headerRing.load(recovery.ring.words);
+    this.writes.headerRing.load(recovery.ring.words);
     this.checkpointOp = recovery.checkpointOp;
     this.headers.set(recovery.headers);
     this.ops.set(recovery.ops);
@@ -228,7 +212,7 @@ export class Journal {
     this.ops[slot] = op;
     if (this.faultyOps[slot]! < op) this.faultyOps[slot] = noOp;
     const present =
-      this.headerRing.holds(slot, words, at) &&
+      this.writes.headerRing.holds(slot, words, at) &&
       this.faultyOps[slot] === noOp &&
       this.writing[slot] === 0;
     this.dirty[slot] = present ? 0 : 1;
@@ -245,23 +229,12 @@ export class Journal {
     }
   }
 
-  /**
-   * Forgets headers that are not of the log of log view `view`, which was taken over up to `op`: those
-   * above `op` that were prepared in views before, and all of views after it, which it never had.
-   */
-  removeStale(op: number, view: number): void {
+  /** Forgets the headers that a view change truncated, according to the superblock's record. */
+  removeCutOff(log: RecordedLog): void {
     for (let slot = 0; slot < this.slotCount; slot += 1) {
-      if (this.ops[slot] === noOp) continue;
-      const prepared = headerView(this.headers, slot * headerWords);
-      if (prepared > view || (prepared < view && this.ops[slot]! > op)) this.ops[slot] = noOp;
+      if (this.ops[slot]! <= this.checkpointOp) continue;
+      if (isCutOff(log, this.headers, slot * headerWords)) this.ops[slot] = noOp;
     }
-  }
-
-  /** Forgets the header of this op unless it was prepared in `view`. */
-  removeUnlessOf(op: number, view: number): void {
-    const slot = op % this.slotCount;
-    if (this.ops[slot] !== op) return;
-    if (headerView(this.headers, slot * headerWords) !== view) this.ops[slot] = noOp;
   }
 
   /** The highest op of which a header is known; at least the checkpoint's. */
@@ -296,7 +269,7 @@ export class Journal {
   canWrite(op: number): boolean {
     if (op <= this.checkpointOp || op > this.checkpointOp + this.slotCount) return false;
     if (this.quiescing) return false;
-    return this.writing[op % this.slotCount] === 0 && this.freeWrites.length > 0;
+    return this.writing[op % this.slotCount] === 0 && this.writes.canStart;
   }
 
   /** True while this op's slot is being written. */
@@ -308,7 +281,7 @@ export class Journal {
    * Writes the prepare at the start of `buffer`, whose checksums are set, into its slot and enters
    * its header into the table. Zeroes the bytes after the message up to the end of its sector.
    * The buffer's content must not change until then.
-   * @param onDurable - Called when the prepare is on stable storage. Made once by its owner.
+   * @param onDurable - Called when the prepare may be acknowledged. Made once by its owner.
    */
   writePrepare(buffer: IoBuffer, onDurable: () => void): void {
     assert(this.opened, "the journal is open");
@@ -330,39 +303,20 @@ export class Journal {
     this.dirty[slot] = 1;
     this.writing[slot] = 1;
     this.prepareWrites += 1;
-
-    const write = this.freeWrites.pop()!;
-    write.op = op;
-    write.buffer = buffer;
-    write.onDurable = onDurable;
-    const at = this.layout.prepareAt(slot);
-    this.io.write(write.completion, this.file, buffer, 0, length, at, true);
+    this.writes.start(buffer, onDurable);
   }
 
-  private onPrepareWritten(write: PrepareWrite): void {
-    if (this.failed) return;
-    const slot = write.op % this.slotCount;
-    if (write.completion.result < 0) {
-      this.fail(`cannot write op ${write.op} to journal slot ${slot}`, write.completion.result);
-      return;
-    }
-    const buffer = write.buffer!;
-    const onDurable = write.onDurable!;
-    const headerIndex = slot * headerWords;
-    assert(headerOp(buffer.words, 0) === write.op, "the buffer did not change under the write");
+  private onWritten({ words }: IoBuffer, onDurable: () => void): void {
+    const op = headerOp(words, 0);
+    const slot = op % this.slotCount;
+    assert(this.writing[slot] === 1, "the slot was being written");
     this.writing[slot] = 0;
-    this.headerRing.put(slot, buffer.words, 0);
     // A view change may have put another header into the table meanwhile: then it stays dirty.
-    if (this.ops[slot] === write.op && sameHeader(this.headers, headerIndex, buffer.words, 0)) {
+    if (this.ops[slot] === op && sameHeader(this.headers, slot * headerWords, words, 0)) {
       this.dirty[slot] = 0;
       this.faultyOps[slot] = noOp;
     }
-    write.buffer = null;
-    write.onDurable = null;
-    this.freeWrites.push(write);
-    // Notify first: the acknowledgement is urgent and the redundant header is not.
     if (!this.quiescing) onDurable();
-    this.headerRing.land(slot, this.quiescing || this.onFlushed !== null);
   }
 
   private onHeadersLanded(): void {
@@ -372,17 +326,17 @@ export class Journal {
 
   /** Regularly, where `ticks` was given: writes the headers that have waited long enough. */
   tick(): void {
-    this.headerRing.tick();
+    this.writes.headerRing.tick();
   }
 
   /** Those of `prepareWrites` that have not finished. */
   get writesInFlight(): number {
-    return journalWritesMax - this.freeWrites.length;
+    return this.writes.inFlight;
   }
 
   /** True when prepare or header writes are outstanding. */
   get busy(): boolean {
-    return this.freeWrites.length < journalWritesMax || this.headerRing.busy;
+    return this.writes.busy;
   }
 
   /** `quiesce` was called: outstanding writes complete without `flush`. */
@@ -395,7 +349,7 @@ export class Journal {
     assert(this.onFlushed === null, "one flush at a time");
     assert(!this.quiescing, "a journal that ends calls nobody back");
     this.onFlushed = onFlushed;
-    this.headerRing.landAll();
+    this.writes.hurry(true);
     this.continueFlush();
   }
 
@@ -412,6 +366,7 @@ export class Journal {
     }
     const onFlushed = this.onFlushed!;
     this.onFlushed = null;
+    this.writes.hurry(this.quiescing);
     if (this.quiescing) this.checkQuiet();
     else onFlushed();
   }
@@ -424,7 +379,7 @@ export class Journal {
     assert(!this.quiescing, "a journal ends once");
     this.quiescing = true;
     this.onQuiet = onQuiet;
-    this.headerRing.landAll();
+    this.writes.hurry(true);
     this.checkQuiet();
   }
 
@@ -439,7 +394,7 @@ export class Journal {
 
   private fail(text: string, errno: number): void {
     this.failed = true;
-    this.headerRing.stop();
+    this.writes.stop();
     this.onFatal(writeFailureText(text, errno));
   }
 

@@ -3,11 +3,13 @@
  * record shows whether a prepare in the journal, or its redundant header, belongs to the log, or was truncated by a
  * view change and not yet overwritten:
  *
- *   … recorded head − 10 … recorded head │ recorded head + 1 …
- *     only what is recorded, or of the     only what was prepared in the log view
- *     log view and has come since
+ *   … commitMax                 │ … recorded head              │ recorded head + 1 …
+ *     what is recorded, or else │ what is recorded, or was     │ only what was prepared in the log view
+ *     unknown until the chain   │ prepared in the log view and │
+ *     of checksums reaches it   │ has come since               │
  *
- * Older ops are committed, and the journal holds nothing from a view after the log view.
+ * The record reaches back 11 ops, and older ones are committed. The journal holds nothing from a view after the log
+ * view.
  */
 import { headerWords, viewHeadersMax } from "../core/limits.ts";
 import { headerOp, headerView, sameHeader } from "./headers.ts";
@@ -15,12 +17,14 @@ import { headerOp, headerView, sameHeader } from "./headers.ts";
 /** A superblock has this shape. */
 export interface RecordedLog {
   readonly logView: number;
+  /** The log is committed up to here. */
+  readonly commitMax: number;
   /** `viewHeaderCount` headers, highest op first. */
   readonly viewHeaders: Uint32Array;
   readonly viewHeaderCount: number;
 }
 
-/** True when the prepare with the header at words[at] is not of the recorded log, nor can have come since. */
+/** True when the prepare with the header at words[at] is certainly not of the recorded log, nor has come since. */
 export function isCutOff(log: RecordedLog, words: Uint32Array, at: number): boolean {
   const { logView, viewHeaders, viewHeaderCount } = log;
   if (viewHeaderCount === 0) return false;
@@ -30,11 +34,15 @@ export function isCutOff(log: RecordedLog, words: Uint32Array, at: number): bool
   if (view > logView) return true;
   if (op > head) return view < logView;
   if (op <= head - viewHeadersMax) return false;
+  const recorded = recordedAt(log, op);
+  if (recorded !== -1) return !sameHeader(viewHeaders, recorded, words, at);
+  return view < logView && op > log.commitMax;
+}
+
+/** The first word in `viewHeaders` of this op's header, or −1 if it is not recorded. */
+export function recordedAt({ viewHeaders, viewHeaderCount }: RecordedLog, op: number): number {
   for (let index = 0; index < viewHeaderCount; index += 1) {
-    const recorded = index * headerWords;
-    if (headerOp(viewHeaders, recorded) === op) {
-      return !sameHeader(viewHeaders, recorded, words, at);
-    }
+    if (headerOp(viewHeaders, index * headerWords) === op) return index * headerWords;
   }
-  return view < logView;
+  return -1;
 }

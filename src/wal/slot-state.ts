@@ -2,13 +2,14 @@
  * What a journal slot means after a crash: a pure decision from what its two copies show, the
  * redundant header in the header ring and the prepare in the prepare ring.
  *
- * A prepare is acknowledged when its own write is durable, and its redundant header follows
- * (docs/internals/data-file.md). So
+ * The header is written after the prepare (journal-writes.ts). So a live header proves that its prepare was durable
+ * once. If that prepare is gone, it may have been acknowledged.
  *
- * - a live header in the ring proves that its prepare was durable once: if the prepare is not
- *   there any more, it was lost, and may have been acknowledged;
- * - no live header proves nothing: a bad prepare then is a torn write, or (the accepted double
- *   fault) rot of a newest prepare whose header had not landed.
+ * A cluster member acknowledges only when both are durable. So either copy, if it is intact and shows nothing live,
+ * proves that the slot's op was never acknowledged. Two bad copies prove nothing.
+ *
+ * A cluster of one acknowledges before the header is durable. It takes a bad prepare without a live header for a torn
+ * write, unless the op is known to be committed (docs/internals/data-file.md).
  *
  * *Live* are ops above the checkpoint that the superblock names, up to one ring further; at most
  * one live op belongs to a slot. *Expired* ops, at or below the checkpoint, are needed no more:
@@ -36,9 +37,9 @@ export const Agreement = {
   /** Not both live. */
   none: 0,
   identical: 1,
-  /** The prepare is of a newer view than the header: rewritten, its header had not landed. */
+  /** The slot was given another prepare, whose header had not landed. */
   prepareNewer: 2,
-  /** The prepare is of an older view, or another one of the same view. */
+  /** The header's prepare is missing: the slot still holds the one that it was to replace. */
   prepareOlder: 3,
 } as const;
 export type Agreement = (typeof Agreement)[keyof typeof Agreement];
@@ -52,18 +53,16 @@ export const Decision = {
   use: 2,
   /** The prepare is good; its header is to be written. */
   useFixHeader: 3,
-  /** A bad prepare without a live header. Whether it ends the log, its neighbours decide. */
+  /** A bad prepare without a live header: a torn write, or damage to an op that is needed no more. */
   hole: 4,
-  /** Nothing live in the prepare, and a bad header that might have said otherwise. */
-  doubtful: 5,
   /** Both bad: an op that we may have acknowledged could be hidden here. */
-  unknown: 6,
+  unknown: 5,
   /** A prepare that was durable is gone. To be fetched from others. */
-  lost: 7,
+  lost: 6,
   /** Never acknowledged, since it lies beyond what may be: to be removed. */
-  cut: 8,
+  cut: 7,
   /** Not to be repaired from this disk alone: refuse to start. */
-  fatal: 9,
+  fatal: 8,
 } as const;
 export type Decision = (typeof Decision)[keyof typeof Decision];
 
@@ -86,8 +85,8 @@ const D = Decision;
  */
 export const decisionTable: readonly Row[] = [
   [bad, bad, none, D.unknown, D.hole],
-  [bad, reserved, none, D.doubtful, D.empty],
-  [bad, expired, none, D.doubtful, D.old],
+  [bad, reserved, none, D.empty, D.empty],
+  [bad, expired, none, D.old, D.old],
   [bad, live, none, D.useFixHeader, D.useFixHeader],
   [bad, beyond, none, D.cut, D.fatal],
 

@@ -92,7 +92,9 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   /** See retirement.ts. */
   ["successorCount", 4],
   ["successors", 4],
-  ["reserved", 816 - 8 * replicasMax],
+  /** See `Superblock.lostView`. Earlier releases keep it. */
+  ["lostView", 4],
+  ["reserved", 812 - 8 * replicasMax],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],

@@ -88,6 +88,11 @@ export class Superblock {
    * the next update persists them.
    */
   readonly peerFileIds = new Uint32Array(2 * replicasMax);
+  /**
+   * In a file that replaces a lost one: the highest view that the lost file can have entered; 0 if that is not known.
+   * The caller writes it here, and the next update persists it.
+   */
+  lostView = 0;
 
   /** Has the next superblock, while that is being written. */
   private readonly writer: SuperblockWriter;
@@ -166,6 +171,7 @@ export class Superblock {
     computeCheckpointId(this.checkpointIdWords, 0, this.bytes, superblockLayout.at.checkpoint);
     if (this.format !== null) return;
     this.format = readFormatOptions(this.words, 0);
+    this.lostView = this.words[word.lostView]!;
     const at = word.peerFileIds;
     this.peerFileIds.set(this.words.subarray(at, at + this.peerFileIds.length));
   }
@@ -442,6 +448,7 @@ export class Superblock {
     u128Copy(words, word.parent, this.words, 0);
     words[word.release] = this.release;
     words.set(this.peerFileIds, word.peerFileIds);
+    words[word.lostView] = this.lostView;
     return words;
   }
 

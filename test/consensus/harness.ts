@@ -165,7 +165,7 @@ export class OneReplica {
     };
     const cache = new PrepareCache();
     const parts = { ...this.standIns(), state, chain, cache, peers, prng, appender: this.appender };
-    this.questions = parts.questions = new ViewQuestions(parts);
+    this.questions = parts.questions = new ViewQuestions(parts, options);
     parts.answers = new ViewAnswers(parts);
     this.stateSync = parts.stateSync = new StateSync(parts, options);
     this.viewChange = parts.viewChange = new ViewChange(parts, options);

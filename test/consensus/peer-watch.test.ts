@@ -6,6 +6,7 @@ import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
 import { PeerWatch } from "../../src/consensus/membership/peer-watch.ts";
 import { ReplicaState } from "../../src/consensus/replica-state.ts";
 import { headerSize } from "../../src/core/limits.ts";
+import { Prng } from "../../src/core/prng.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { PingFields, writePing, writePong } from "../../src/wire/replica-messages.ts";
 import { formatted, makePrepare, openJournal, openSuperblock } from "../wal/harness.ts";
@@ -45,6 +46,7 @@ class Watched {
       peers: new PeerPort(this.state, bus, this.pool),
       clock: new ClusterClock({ replica, replicaCount, replicationQuorum, time }),
       time,
+      prng: new Prng(1),
       formatId,
       onVoteless: (replica) => this.voteless.push(replica),
       alarm: (text) => this.said.push(text),
@@ -64,6 +66,7 @@ class Watched {
   pong(from: number, view: number): void {
     const { state } = this;
     const ping = this.pool.get(headerSize)!;
+    this.watch["stamps"].write(this.fields.monotonic);
     writePing(ping.bytes, ping.words, state.cluster, 0, state.replica, this.fields);
     const message = this.pool.get(headerSize)!;
     const wall = new Uint32Array(2);

@@ -15,7 +15,7 @@ export function headerBesidePrepare({ journal }: ReplicaParts): void {
   journal.writePrepare = (buffer, onDurable) => {
     writePrepare(buffer, onDurable);
     const slot = headerOp(buffer.words, 0) % journal.slotCount;
-    const ring = journal["headerRing"];
+    const ring = journal["writes"].headerRing;
     ring.put(slot, buffer.words, 0);
     ring["queueSector"](Math.floor(slot / headersPerSector));
   };
@@ -23,7 +23,9 @@ export function headerBesidePrepare({ journal }: ReplicaParts): void {
 
 /** Writes of one header sector follow each other: two may be in flight instead. */
 export function headerSectorsOverlap({ journal }: ReplicaParts): void {
-  Object.defineProperty(journal["headerRing"], "sectorWriting", { value: new Uint8Array(0) });
+  Object.defineProperty(journal["writes"].headerRing, "sectorWriting", {
+    value: new Uint8Array(0),
+  });
 }
 
 /** A header joins the image of its sector when its prepare is durable: at its submission instead. */
@@ -31,7 +33,11 @@ export function headerPutEarly({ journal }: ReplicaParts): void {
   const writePrepare = journal.writePrepare.bind(journal);
   journal.writePrepare = (buffer, onDurable) => {
     writePrepare(buffer, onDurable);
-    journal["headerRing"].put(headerOp(buffer.words, 0) % journal.slotCount, buffer.words, 0);
+    journal["writes"].headerRing.put(
+      headerOp(buffer.words, 0) % journal.slotCount,
+      buffer.words,
+      0,
+    );
   };
 }
 
@@ -42,7 +48,7 @@ export function ticksNotHeard({ journal }: ReplicaParts): void {
 
 /** The second tick after a sector's first header counts: after its latest one instead. */
 export function waitBeginsAnew({ journal }: ReplicaParts): void {
-  const ring = journal["headerRing"];
+  const ring = journal["writes"].headerRing;
   const land = ring.land.bind(ring);
   ring.land = (slot, now) => {
     land(slot, now);
@@ -54,26 +60,26 @@ export function waitBeginsAnew({ journal }: ReplicaParts): void {
 
 /** The last header of a sector waits for nobody: for the tick like the others instead. */
 export function lastHeaderWaits({ journal }: ReplicaParts): void {
-  const ring = journal["headerRing"];
+  const ring = journal["writes"].headerRing;
   const land = ring.land.bind(ring);
   ring.land = (slot, now) => land(slot - (slot % headersPerSector), now);
 }
 
 /** A stop ends the wait of headers: they wait on instead. */
 export function stopEndsNoWait({ journal }: ReplicaParts): void {
-  journal["headerRing"].landAll = () => {};
+  journal["writes"].headerRing.landAll = () => {};
 }
 
 /** Headers of prepares that land during a stop do not wait: they do instead. */
 export function waitDuringStop({ journal }: ReplicaParts): void {
-  const ring = journal["headerRing"];
+  const ring = journal["writes"].headerRing;
   const land = ring.land.bind(ring);
   ring.land = (slot) => land(slot, false);
 }
 
 /** A header that waits is on its way: taken for written instead. */
 export function waitingTakenForWritten({ journal }: ReplicaParts): void {
-  const ring = journal["headerRing"];
+  const ring = journal["writes"].headerRing;
   Object.defineProperty(ring, "busy", {
     get: () => ring["sectorQueue"].length > 0 || ring["freeWrites"].length < 2,
   });
@@ -96,7 +102,7 @@ export function commitOutOfOrder({ replica }: ReplicaParts): void {
 /** A slot waits for the checkpoint that covers it: overwritten at once instead. */
 export function anySlot({ journal }: ReplicaParts): void {
   journal.canWrite = (op) => {
-    return journal["writing"][op % journal.slotCount] === 0 && journal["freeWrites"].length > 0;
+    return journal["writing"][op % journal.slotCount] === 0 && journal["writes"].canStart;
   };
 }
 
@@ -269,7 +275,7 @@ export function stopNotAwaited({ journal }: ReplicaParts): void {
 /** A slot is written by one write at a time: by any number instead. */
 export function slotsShared({ journal }: ReplicaParts): void {
   journal.canWrite = (op) => {
-    return op > journal["checkpointOp"] && op <= journal.opMax && journal["freeWrites"].length > 0;
+    return op > journal["checkpointOp"] && op <= journal.opMax && journal["writes"].canStart;
   };
 }
 

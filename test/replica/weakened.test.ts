@@ -123,7 +123,7 @@ function rot(left: MemoryFileIo, op: number, size: number, random: Prng): void {
 
 /** The newest op whose header the journal took for landed, or 0. */
 function newestLanded({ journal }: ReplicaParts): number {
-  const headers = journal["headerRing"];
+  const headers = journal["writes"].headerRing;
   let newest = 0;
   const ring = headers["ring"];
   for (let slot = 0; slot < journal.slotCount; slot += 1) {
@@ -154,7 +154,7 @@ function attemptRot(point: Point, seed: number, crashes: number): Outcome {
       const op = newestLanded(parts);
       if (op <= superblock.checkpointOp) return;
       const at = (op % journal.slotCount) * headerWords;
-      rot(left, op, headerMessageSize(journal["headerRing"]["ring"].words, at), random);
+      rot(left, op, headerMessageSize(journal["writes"].headerRing["ring"].words, at), random);
     },
   });
   const said = verdict(() => run.run());

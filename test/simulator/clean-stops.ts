@@ -1,12 +1,13 @@
 /**
  * An operator stops a single server, which runs its real wind-down (server/wind-down.ts) in the order of `Server.stop`:
  *
- *   signal ─▶ pulses and the final checkpoint ─▶ the replica stops ─▶ the journal is flushed ─▶ exit ─▶ start
+ *   signal ─▶ pulses and the final checkpoint ─▶ the replica stops ─▶ the log is closed ─▶ exit ─▶ start
  *
  * The signal often waits for a request in flight, and the process often dies on the way. Other faults go on meanwhile.
  *
  * Invariant: each stop draws from a stream of its own, so it is the same whichever faults a shrunk seed leaves out.
  */
+import { closeLog } from "../../src/consensus/close-log.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { WindDown } from "../../src/server/wind-down.ts";
@@ -167,10 +168,9 @@ class Stop {
   }
 
   private stopNow(): void {
-    const { replica, journal } = this.parts;
     this.stopped = true;
-    replica.stop();
-    journal.flush(() => this.faults.world.callbacks.after(0, this.end));
+    this.parts.replica.stop();
+    closeLog(this.parts, () => this.faults.world.callbacks.after(0, this.end));
   }
 
   private onFlushed(): void {

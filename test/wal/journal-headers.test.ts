@@ -1,8 +1,17 @@
 /** The states of journal slots when headers of other replicas are installed or the log is truncated. */
+
 import { describe, expect, test } from "vitest";
+import type { Journal } from "../../src/wal/journal.ts";
 import { PrepareRead } from "../../src/wal/prepare-reads.ts";
+import type { RecordedLog } from "../../src/wal/recorded-log.ts";
 import { failOnFatal } from "./harness.ts";
 import { Chain, image, layout, nothing, open, read } from "./journal-setup.ts";
+
+/** The record of a log of this view that ends with the journal's header of this op. */
+function endingAt(journal: Journal, op: number, logView: number): RecordedLog {
+  const viewHeaders = journal.headers.slice(journal.headerAt(op));
+  return { logView, commitMax: 0, viewHeaders, viewHeaderCount: 1 };
+}
 
 describe("headers of others", () => {
   test("an installed header is dirty until its prepare is written", () => {
@@ -81,7 +90,7 @@ describe("headers of others", () => {
     for (const forget of ["above", "stale"]) {
       const journal = open(io.afterKill(1), failOnFatal, false);
       if (forget === "above") journal.removeAbove(1);
-      else journal.removeStale(1, 9);
+      else journal.removeCutOff(endingAt(journal, 1, 9));
       expect(journal.hasHeader(2)).toBe(false);
       journal.installHeader(prepares[1]!, 0);
       expect([journal.hasPrepare(2), journal.isFaulty(2)]).toEqual([false, true]);
@@ -94,7 +103,7 @@ describe("headers of others", () => {
     const chain = new Chain(journal);
     for (const view of [1, 1, 2, 3]) journal.writePrepare(chain.next(0, view), nothing);
     io.run();
-    journal.removeStale(1, 2);
+    journal.removeCutOff(endingAt(journal, 1, 2));
     expect([1, 2, 3, 4].map((op) => journal.hasHeader(op))).toEqual([true, false, true, false]);
   });
 

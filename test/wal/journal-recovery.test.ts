@@ -173,7 +173,7 @@ class Disk {
     for (const [index, op] of ops.entries()) {
       viewHeaders.set(this.headers[op]!, index * headerWords);
     }
-    return { log: { logView, viewHeaders, viewHeaderCount: ops.length } };
+    return { log: { logView, commitMax: 0, viewHeaders, viewHeaderCount: ops.length } };
   }
 }
 

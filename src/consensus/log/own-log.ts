@@ -3,13 +3,19 @@
  * journal's table. The header of the checkpoint's op comes from the superblock, because the journal may no longer have
  * it.
  *
- * Invariant: the head's header is known.
+ * The table may also hold headers that an earlier view left in the slots of committed ops. Such a header must not pass
+ * for part of this log, or an election could take it in place of the committed one.
+ *
+ * Invariants:
+ * - The head's header is known.
+ * - A header is collected only if it belongs to the log of the log view, or is the checkpoint's.
+ * - An op is nacked only if the journal proves that it was never acknowledged.
  */
 
 import { assert } from "../../core/assert.ts";
 import { headerWords, viewHeadersMax } from "../../core/limits.ts";
-import { u128Equal } from "../../core/u128.ts";
-import { prepareHeader } from "../../wire/header.ts";
+import { chainConnects, headerView, sameHeader } from "../../wal/headers.ts";
+import { recordedAt } from "../../wal/recorded-log.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { writeBlankHeader } from "../../wire/replica-messages.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
@@ -26,28 +32,25 @@ export class OwnLog {
    * known. @returns How many.
    */
   known(): number {
-    const { op: head } = this.state;
+    const known = this.collect();
     let count = 0;
-    for (let op = head; op > head - viewHeadersMax && op >= 0; op -= 1) {
-      if (this.copyHeader(op, count * headerWords)) count += 1;
-      assert(count > 0, "the head's header is known");
+    for (let index = 0; index < viewHeadersMax; index += 1) {
+      if ((known & (1 << index)) === 0) continue;
+      this.headers.copyWithin(count * headerWords, index * headerWords, (index + 1) * headerWords);
+      count += 1;
     }
     return count;
   }
 
-  /** Like `known`, but stops at the first header that is missing or that another log left below the checkpoint. */
+  /** Like `known`, but stops at the first header that is missing or is not the parent of the one before. */
   unbroken(): number {
-    const { op: head } = this.state;
     const { headers } = this;
-    let count = 0;
-    while (count < viewHeadersMax && head - count >= 0) {
-      const at = count * headerWords;
-      if (!this.copyHeader(head - count, at)) break;
-      const parentAt = at - headerWords + prepareHeader.word.parent;
-      if (count > 0 && !u128Equal(headers, at, headers, parentAt)) break;
+    const known = this.collect();
+    let count = 1;
+    while ((known & (1 << count)) !== 0) {
+      if (!chainConnects(headers, count * headerWords, headers, (count - 1) * headerWords)) break;
       count += 1;
     }
-    assert(count > 0, "the head's header is known");
     return count;
   }
 
@@ -70,14 +73,52 @@ export class OwnLog {
     end.nack = 0;
     end.headerCount = Math.min(joinHeadersMax, state.op + 1);
     end.headers.fill(0);
+    const known = this.collect();
     for (let index = 0; index < end.headerCount; index += 1) {
       const op = state.op - index;
       const at = index * headerWords;
-      if (this.copyHeader(op, 0)) end.headers.set(this.headers.subarray(0, headerWords), at);
+      const isKnown = (known & (1 << index)) !== 0;
+      if (isKnown) end.headers.set(this.headers.subarray(at, at + headerWords), at);
       else writeBlankHeader(end.headers, at, op);
-      if (journal.hasPrepare(op)) end.present |= 1 << index;
-      else if (op > state.commitMin && !journal.isFaulty(op)) end.nack |= 1 << index;
+      if (isKnown && journal.hasPrepareOf(op, end.headers, at)) end.present |= 1 << index;
+      else if (this.neverAcknowledged(op)) end.nack |= 1 << index;
     }
+  }
+
+  /** A committed op needs no nack, and its slot may not show what was acknowledged. */
+  private neverAcknowledged(op: number): boolean {
+    const { journal, commitMax } = this.state;
+    return op > commitMax && !journal.hasPrepare(op) && !journal.isFaulty(op);
+  }
+
+  /** Puts the header of the op that is i below the head at place i of `headers`. Bit i of the result says if it is known. */
+  private collect(): number {
+    const { op: head } = this.state;
+    const hasHead = this.copyHeader(head, 0);
+    assert(hasHead, "the head's header is known");
+    let known = 1;
+    for (let index = 1; index < viewHeadersMax && index <= head; index += 1) {
+      const at = index * headerWords;
+      const followed = (known & (1 << (index - 1))) !== 0;
+      if (!this.copyHeader(head - index, at)) continue;
+      if (this.belongs(head - index, at, followed)) known |= 1 << index;
+    }
+    return known;
+  }
+
+  /**
+   * Whether the collected header at this word belongs to the log.
+   * @param followed - The header before it in `headers` is that of the next op, and belongs to the log.
+   */
+  private belongs(op: number, at: number, followed: boolean): boolean {
+    const { headers } = this;
+    const { superblock, logView } = this.state;
+    if (op === superblock.checkpointOp) return true;
+    if (followed) return chainConnects(headers, at, headers, at - headerWords);
+    // Beneath a gap: the log view's primary prepared each op once, and the superblock has the log that it began with.
+    if (headerView(headers, at) === logView) return true;
+    const recorded = superblock.logView === logView ? recordedAt(superblock, op) : -1;
+    return recorded !== -1 && sameHeader(superblock.viewHeaders, recorded, headers, at);
   }
 
   private copyHeader(op: number, target: number): boolean {

@@ -6,14 +6,16 @@
  * adopted the log, or later when it left for another view. It follows that:
  * - Every op above the recorded head was prepared in the log view.
  * - The recorded headers belong to the log, whatever their slots hold.
- * - If an op in that range has no recorded header, the replica did not know it. The prepare in its slot was truncated,
+ * - If an uncommitted op has no recorded header, the replica did not know it. The prepare in its slot was truncated,
  *   unless it was prepared in the log view and arrived later. The replica has acknowledged nothing else for that op in
  *   this log view, so it may nack it.
+ * - The slot of a committed op may hold that op or a truncated one. It stays in the table, because it may be the last
+ *   copy. Only the chain of checksums can tell (header-chain.ts).
  * - The journal holds nothing from a view after the log view.
  */
 import { assert } from "../../core/assert.ts";
 import { levelFirst } from "../../core/format-level.ts";
-import { headerWords, viewHeadersMax } from "../../core/limits.ts";
+import { headerWords } from "../../core/limits.ts";
 import { headerOp } from "../../wal/headers.ts";
 import type { Journal } from "../../wal/journal.ts";
 import type { Superblock } from "../../wal/superblock.ts";
@@ -24,24 +26,17 @@ import { prepareLevel } from "../../wire/upgrade.ts";
  * @returns The head.
  */
 export function layViewOver(journal: Journal, superblock: Superblock): number {
-  const { viewHeaders, viewHeaderCount, logView } = superblock;
+  const { viewHeaders, viewHeaderCount } = superblock;
   assert(
     journal.checkpointed === superblock.checkpointOp,
     "the journal opened at the durable checkpoint",
   );
   if (viewHeaderCount === 0) return journal.opHighest;
   const head = headerOp(viewHeaders, 0);
-  journal.removeStale(head, logView);
-  let index = 0;
-  for (let op = head; op > head - viewHeadersMax && op > journal.checkpointed; op -= 1) {
-    const at = index * headerWords;
-    if (index < viewHeaderCount && headerOp(viewHeaders, at) === op) {
-      // The header fits: a replica adopts only a log that its journal has room for.
-      journal.installHeader(viewHeaders, at);
-      index += 1;
-    } else {
-      journal.removeUnlessOf(op, logView);
-    }
+  journal.removeCutOff(superblock);
+  for (let at = 0; at < viewHeaderCount * headerWords; at += headerWords) {
+    // The header fits: a replica adopts only a log that its journal has room for.
+    if (headerOp(viewHeaders, at) > journal.checkpointed) journal.installHeader(viewHeaders, at);
   }
   const { opHighest } = journal;
   assert(opHighest >= head, "the recovered log reaches the recorded head");

@@ -5,6 +5,7 @@
  *
  * Invariants:
  * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
+ * - A pong counts only if it answers a ping of this start (ping-stamps.ts).
  * - One diverged replica does not stop the others. A replica stops if it differs from so many peers that it may be the
  *   outlier itself.
  */
@@ -13,7 +14,8 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import type { LogProblem } from "../../core/log.ts";
-import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
+import type { Prng } from "../../core/prng.ts";
+import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { writeHistory } from "../../wal/history.ts";
 import { Command, frame } from "../../wire/header.ts";
@@ -26,6 +28,7 @@ import { clusterOption, formatOptionsOf } from "./format-match.ts";
 import { PeerFiles } from "./peer-files.ts";
 import { PeerHistory } from "./peer-history.ts";
 import type { PeerPort } from "./peer-port.ts";
+import { PingStamps } from "./ping-stamps.ts";
 
 /** Ping intervals while the cluster's time is known, and while it is not. */
 const pingTicks = 100;
@@ -39,6 +42,8 @@ interface PeerWatchOptions {
   readonly peers: PeerPort;
   readonly clock: ClusterClock;
   readonly time: Time;
+  /** Differs between starts. */
+  readonly prng: Prng;
   /** A peer has lost its file: its earlier statements about its log and views no longer hold. */
   readonly onVoteless: (replica: number) => void;
   /** Checksum of the root prepare: covers all format options that replicas must share. */
@@ -74,10 +79,7 @@ export class PeerWatch {
   /** The same, also for a peer that has no vote. */
   private readonly answerTicks: Float64Array;
   private ticks = 0;
-  private readonly openedAt = new Uint32Array(2);
-  private heardCount = 0;
-  /** The highest view that the lost file, which this file replaces, can have entered; −1: not known yet. */
-  private lostView = -1;
+  private readonly stamps: PingStamps;
 
   constructor(options: PeerWatchOptions) {
     this.options = options;
@@ -90,7 +92,7 @@ export class PeerWatch {
     this.pongTicks = new Float64Array(options.state.replicaCount).fill(-Infinity);
     this.answerTicks = this.pongTicks.slice();
     this.views = new Float64Array(options.state.replicaCount).fill(-1);
-    options.time.monotonicNs(this.openedAt, 0);
+    this.stamps = new PingStamps(options.time, options.prng);
   }
 
   isForeign(replica: number): boolean {
@@ -268,12 +270,11 @@ export class PeerWatch {
 
   onPong(message: Message): void {
     const { words } = message;
-    const sent = pongHeader.word.monotonic;
     const wall = pongHeader.word.wall;
     const from = message.bytes[frame.at.replica]!;
     // A reply to an earlier process's ping says nothing about the present.
-    const { openedAt } = this;
-    if (u64Compare(words[sent]!, words[sent + 1]!, openedAt[0]!, openedAt[1]!) < 0) return;
+    const sent = this.stamps.sentAt(words, pongHeader.word.monotonic);
+    if (sent === null) return;
     const anotherFile = words[pongHeader.word.anotherFile] === 1;
     const seconds = Math.floor(u64ReadNumber(words, wall) / 1e9);
     this.files.hear(from, anotherFile, seconds);
@@ -286,7 +287,7 @@ export class PeerWatch {
       this.views[from] = words[frame.word.view]!;
       this.pongTicks[from] = this.ticks;
     }
-    this.options.clock.onPong(from, words[sent]!, words[sent + 1]!, words[wall]!, words[wall + 1]!);
+    this.options.clock.onPong(from, sent[0]!, sent[1]!, words[wall]!, words[wall + 1]!);
   }
 
   /**
@@ -310,31 +311,40 @@ export class PeerWatch {
    * For a replica that replaces a lost file. True if the log of `view` holds everything that the lost file
    * acknowledged, and no view that the lost file may have joined can still begin on the strength of its old messages.
    *
-   * The lost file entered a view w only along with peers that voted to leave w − 1 or were already in w. With n
-   * replicas and a view change quorum of V, any n − V + 1 peers include one that knows of w − 1. So that many peers
-   * that still have their own files must answer. If all peers have answered, any peer that still holds the lost file's
-   * messages for w is among them and reports w. Otherwise only a view above w is safe: a replica that took part in such
-   * a view no longer takes part in w.
+   * A message does not name its sender's file, so a late `join_view` of the lost file would count as this file's. The
+   * cluster must therefore leave every view that the lost file can have entered. A quorum has then left those views for
+   * good, and this file never takes part in them.
    */
   nothingAfter(view: number): boolean {
     const highest = this.highestHeard();
-    if (highest === -1) return false;
-    const all = this.heardCount === this.state.replicaCount - 1;
-    return view >= highest && (all || view > this.lostView);
+    return highest !== -1 && view >= highest && view > this.state.superblock.lostView;
   }
 
   /**
-   * A view with a reachable primary that would satisfy `nothingAfter` if it began. −1 if that is not known yet, or if
-   * no view can begin: the reachable replicas may be enough to serve but too few for a view change.
+   * A view with a reachable primary that would satisfy `nothingAfter` if it began. −1 if none is needed, if that is not
+   * known yet, or if no view can begin: the reachable replicas may be enough to serve but too few for a view change.
    */
   get viewToAskFor(): number {
     const { state } = this;
-    if (this.highestHeard() === -1) return -1;
+    if (!state.superblock.recovering) return -1;
+    const highest = this.highestHeard();
+    const { lostView } = state.superblock;
+    if (highest === -1 || highest > lostView) return -1;
     if (this.votersThere(state.replica) < this.viewChangeQuorum) return -1;
-    assert(this.lostView > 0, "enough peers have reported their views");
-    let view = this.lostView + 1;
-    while (!this.isThere(state.primaryOf(view))) view += 1;
+    // If the primary stays the same, clients need not look for another.
+    const present = state.primaryOf(highest);
+    const fits = (primary: number): boolean =>
+      this.isThere(present) ? primary === present : this.isThere(primary);
+    let view = lostView + 1;
+    while (!fits(state.primaryOf(view))) view += 1;
+    assert(view <= lostView + state.replicaCount, "each replica has a turn within so many views");
     return view;
+  }
+
+  /** Whether the other replicas have had time to answer, and too few did to commit without this one. */
+  get isMissed(): boolean {
+    const { replica, quorums } = this.state;
+    return this.ticks > thereTicks && this.votersThere(replica) < quorums.replication;
   }
 
   /** Whether a view can start without `asker`, with this replica and the other reachable voters. */
@@ -362,19 +372,25 @@ export class PeerWatch {
     return this.ticks - this.answerTicks[replica]! <= thereTicks;
   }
 
-  /** The highest view that peers have reported, or −1 while too few have answered. */
+  /**
+   * For a replacement file: the highest view that peers have reported, or −1 while too few have answered.
+   *
+   * With n replicas and a view change quorum of V, any n − V + 1 peers that still have their files include one that
+   * knows the last view that began. The lost file can have gone one view further by votes, or fewer than n on the late
+   * request of an earlier replacement (`viewToAskFor`).
+   */
   private highestHeard(): number {
-    const { replicaCount, quorums } = this.state;
+    const { replicaCount, quorums, superblock } = this.state;
     let highest = -1;
-    this.heardCount = 0;
+    let heard = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
       if (this.views[replica] === -1 || this.isVoteless(replica)) continue;
-      this.heardCount += 1;
+      heard += 1;
       highest = Math.max(highest, this.views[replica]!);
     }
-    if (this.heardCount < replicaCount - quorums.viewChange + 1) return -1;
+    if (heard < replicaCount - quorums.viewChange + 1) return -1;
     // Views that are reported later started after the file was lost.
-    if (this.lostView === -1) this.lostView = highest + 1;
+    if (superblock.lostView === 0) superblock.lostView = highest + replicaCount - 1;
     return highest;
   }
 
@@ -388,7 +404,7 @@ export class PeerWatch {
 
   /** Every 10 ms. */
   tick(): void {
-    const { clock, time, peers } = this.options;
+    const { clock, peers } = this.options;
     clock.tick();
     this.ticks += 1;
     // A state sync needs the superblock for itself, from the stop until the replica has opened again.
@@ -406,7 +422,7 @@ export class PeerWatch {
     this.fields.replacement = superblock.replacement;
     this.fields.fileId.set(superblock.fileId);
     writeHistory(this.fields.history, 0, superblock.history);
-    time.monotonicNs(this.fields.monotonic, 0);
+    this.stamps.write(this.fields.monotonic);
     peers.ping(this.fields);
   }
 }

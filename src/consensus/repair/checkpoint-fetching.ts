@@ -18,6 +18,9 @@
  * fetches (sync-pace.ts), but those of earlier releases only for one that acknowledges. The replica therefore relaxes
  * its requirement with each complete checkpoint that it abandons.
  *
+ * If the cluster needs this replica meanwhile, it joins with its journal, which *pins* the checkpoint. Another move then
+ * reopens the replica, because the journal's ring of live ops begins at the checkpoint.
+ *
  * Invariants:
  * - The superblock refers to a checkpoint before any of its blocks is written, because those writes may overwrite
  *   blocks of another checkpoint.
@@ -62,6 +65,8 @@ interface CheckpointFetchingOptions {
   readonly blocks: BlockRepair;
   /** Asks all others for their checkpoint. */
   readonly ask: () => void;
+  /** Stops the replica and moves it to the checkpoint of this `view`. */
+  readonly reopenAt: (view: Message) => void;
   /** A stop was asked for. */
   readonly isStopped: () => boolean;
 }
@@ -77,6 +82,7 @@ export class CheckpointFetching {
   private wholeMoves = 0;
   /** Fetching is paused for a superblock update: a move, or the completion. */
   private moving = false;
+  private pinned = false;
   /** Ticks since the current checkpoint became complete; −1 while it is incomplete. */
   private ticksWhole = -1;
   private ticksToAsk = 0;
@@ -115,6 +121,12 @@ export class CheckpointFetching {
   private askSoon(): void {
     this.ticksToAsk = 0;
     this.askTicks = askTicksMin;
+  }
+
+  /** Keeps the superblock at its checkpoint from now on. Returns false if it is being updated; try again later. */
+  pin(): boolean {
+    if (!this.moving) this.pinned = true;
+    return this.pinned;
   }
 
   /** Every block of the current checkpoint is in the file. */
@@ -156,6 +168,7 @@ export class CheckpointFetching {
 
   /** Whether to keep the complete checkpoint even if a newer one exists or is imminent. */
   private get isFreshEnough(): boolean {
+    if (this.pinned) return true;
     if (this.wholeMoves < choosyMovesMax) return false;
     if (this.wholeMoves >= wholeMovesMax) return true;
     const { checkpointOp, formatOptions } = this.options.superblock;
@@ -172,12 +185,14 @@ export class CheckpointFetching {
     if (this.whole) this.head = Math.max(this.head, u64ReadNumber(view.words, viewHeader.word.op));
     if (!acceptsCheckpoint(superblock, view)) return;
     if (this.whole ? !this.isFreshEnough : blocks.isDenied || blocks.stuckTicks >= stuckTicks) {
-      this.move(view);
+      if (this.pinned) this.options.reopenAt(view);
+      else this.move(view);
     }
   }
 
   private move(view: Message): void {
     assert(!this.moving, "the superblock makes one move at a time");
+    assert(!this.pinned, "the checkpoint does not move under an open journal");
     copyCheckpoint(view, this.checkpoint);
     this.moving = true;
     this.moves += 1;

@@ -8,6 +8,7 @@
  * - A replica only moves forward, to a checkpoint above its own durable one. If it had executed beyond that checkpoint,
  *   it executes those ops again, as after a crash.
  * - The log that it adopts with the checkpoint fits its journal under that checkpoint.
+ * - The fetched blocks overwrite the replica's own checkpoint. It gives that up only if the cluster can do without it.
  * - From the decision until it reopens, the replica does not acknowledge, vote or execute.
  */
 
@@ -26,6 +27,7 @@ import { prepareLevel } from "../../wire/upgrade.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
+import { PeerCheckpoints } from "./peer-checkpoints.ts";
 
 /** Where the checkpoint state lies in a `view`: at the start of its body. */
 const stateWord = headerWords;
@@ -34,14 +36,23 @@ const rootWord = stateWord + checkpointLayout.word.storageRoot;
 /** Ticks without an executed op, while more are known to be committed: 5 s. */
 const stuckTicks = 500;
 
-type Parts = Pick<ConsensusParts, "questions" | "state">;
-type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce">;
+/** A stuck replica asks its peers for their checkpoints this often, beginning just before it would move: 1 s. */
+const askTicks = 100;
+
+/** Between warnings of a replica that may not move: a minute. */
+const warningTicks = 6000;
+
+type Parts = Pick<ConsensusParts, "lacksBlocks" | "questions" | "state">;
+type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce" | "warn">;
 
 export class StateSync {
   private readonly state: ReplicaState;
   /** Ticks in which this follower has executed nothing, while more ops are known to be committed. */
   ticksStuck = 0;
   private executedThen = 0;
+  /** What peers have answered since this replica got stuck. */
+  readonly peerCheckpoints: PeerCheckpoints;
+  private warnAtTicks = 0;
   /** Copied out of the `view`, whose message is gone when the replica is quiet. */
   private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
   private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
@@ -51,6 +62,7 @@ export class StateSync {
     private readonly options: Options,
   ) {
     this.state = parts.state;
+    this.peerCheckpoints = new PeerCheckpoints(parts.state);
   }
 
   /** Every 10 ms: detects that log repair makes no progress. */
@@ -61,9 +73,13 @@ export class StateSync {
     if (!waiting || state.commitMin !== this.executedThen) {
       this.executedThen = state.commitMin;
       this.ticksStuck = 0;
+      this.warnAtTicks = 2 * stuckTicks;
+      this.peerCheckpoints.clear();
       return;
     }
     this.ticksStuck += 1;
+    const asks = this.ticksStuck % askTicks === 0 && this.ticksStuck >= stuckTicks - askTicks;
+    if (asks) this.parts.questions.askCheckpoint();
     if (this.ticksStuck % stuckTicks !== 0) return;
     this.options.debug?.(
       `sync: stuck at op ${state.commitMin} of ${state.commitMax}; asking for a checkpoint`,
@@ -85,9 +101,24 @@ export class StateSync {
     // The local journal has no room for that head, so the replica cannot adopt the log yet.
     if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
     if (checkpointOp <= state.commitMin) return false;
+    // The log got that far without this replica's acknowledgements, so a quorum of others has newer checkpoints.
     const overwritten = op - state.journal.slotCount >= state.commitMin;
-    if (!overwritten && this.ticksStuck < stuckTicks) return false;
+    if (!overwritten && (this.ticksStuck < stuckTicks || this.mustKeepCheckpoint())) return false;
     return this.move(view, checkpointOp);
+  }
+
+  /** For a stuck replica. If its checkpoint is intact, it may be the only one besides that of the peer that it asks. */
+  private mustKeepCheckpoint(): boolean {
+    const { state } = this;
+    if (state.isStandby || this.parts.lacksBlocks || this.peerCheckpoints.suffice) return false;
+    if (this.ticksStuck < this.warnAtTicks) return true;
+    this.warnAtTicks = this.ticksStuck + warningTicks;
+    this.options.warn(
+      `no replica has sent op ${state.commitMin + 1}, and too few have a checkpoint for this one to give up ` +
+        "its own; start all replicas, or replace a lost file with 'pacioli recover'",
+      "recovery_waiting",
+    );
+    return true;
   }
 
   /**
@@ -185,7 +216,7 @@ export class StateSync {
   assertInvariants(): void {
     const { state } = this;
     if (state.replicaCount === 1) return;
-    assert(!state.superblock.syncing, "a replica joins only with a complete checkpoint");
+    assert(!state.superblock.syncing || !state.stateOpen, "only a complete checkpoint is opened");
     assert(this.executedThen <= state.commitMin, "execution never goes back");
     if (this.ticksStuck === 0) return;
     assert(state.stateOpen, "only a replica with its state counts as stuck");

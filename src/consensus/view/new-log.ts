@@ -1,15 +1,19 @@
 /**
  * Chooses the log of a new view from the logs that replicas report: where it ends, and its last headers. A pure
- * function of the `join_view` messages.
+ * function of the `join_view` messages, and of the prepares that peers have supplied since.
  *
  * The replicas with the highest log view are *canonical*: every committed op is in the log of one of them. An op that
- * is not certainly committed is dropped only if a nack quorum never acknowledged it. Without such a quorum, it is kept
- * if some replica can supply it. Otherwise the decision waits.
+ * is not certainly committed is kept if some replica can supply it, which is always safe. Otherwise it is dropped if a
+ * nack quorum never acknowledged it or an op before it. Without such a quorum, the decision waits.
+ *
+ * A replica without a vote reports no log, but may hold the only intact copy of an op. A decision that waits therefore
+ * names the prepare that would help it on.
  */
 
 import { assert } from "../../core/assert.ts";
 import { headerWords, pipelinePrepareMax } from "../../core/limits.ts";
-import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
+import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
+import { copyHeader, headerOp, sameHeader } from "../../wal/headers.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { isBlankHeader } from "../../wire/replica-messages.ts";
@@ -47,62 +51,155 @@ export class LogEnd {
 
 export const LogDecision = { waiting: 0, decided: 1 } as const;
 
+/** The ops in doubt, and as many headers as the new log reports below the lowest op at which it can end. */
+const chainLengthMax = pipelinePrepareMax + joinHeadersMax;
+
 /** The end of the new log. */
 export class NewLog {
   op = 0;
   /** Certainly committed. */
   commitMax = 0;
   headerCount = 0;
-  /** Headers of `op`, `op` − 1 …, down to one that is certainly committed. */
+  /** Headers of `op`, `op` − 1 …, at least of all that are not certainly committed. */
   readonly headers = new Uint32Array(joinHeadersMax * headerWords);
+  /** While the decision waits: the op that no replica has offered, or −1 if it waits for more logs. */
+  missingOp = -1;
+  /** The checksum of that op's prepare, or zeros if that is unknown. */
+  readonly missingChecksum = new Uint32Array(4);
+
+  /** The end of the longest canonical log, and its headers from there down. Bit i of `known`: header i is known. */
+  private head = 0;
+  private readonly chain = new Uint32Array(chainLengthMax * headerWords);
+  private known = 0;
+  /** Headers of the prepares that peers have supplied, at op mod `joinHeadersMax`. */
+  private readonly supplied = new Uint32Array(joinHeadersMax * headerWords);
+
+  /** Another view begins. */
+  clear(): void {
+    this.missingOp = -1;
+    this.supplied.fill(0);
+  }
+
+  /** A peer has sent this verified prepare. Returns true if it is the missing one, so that `decide` may now succeed. */
+  supply(prepare: Uint32Array): boolean {
+    if (headerOp(prepare, 0) !== this.missingOp) return false;
+    if (!sameHeader(prepare, 0, this.missingChecksum, 0)) return false;
+    copyHeader(this.supplied, suppliedAt(this.missingOp), prepare, 0);
+    return true;
+  }
 
   /** @param nackQuorum - Replicas that make sure that an op was never acknowledged by a quorum. */
   decide(ends: readonly LogEnd[], nackQuorum: number): number {
     assert(nackQuorum > 0, "dropping an op takes at least one nack");
     const logView = highestLogView(ends);
     this.commitMax = certainCommit(ends, logView);
-    const head = highestOp(ends, logView);
+    this.head = highestOp(ends, logView);
+    this.missingOp = -1;
     // A replica knows of a commit beyond every canonical log. Wait for more replicas.
-    if (head < this.commitMax) return LogDecision.waiting;
-    assert(head - this.commitMax <= pipelinePrepareMax, "at most one pipeline of ops is in doubt");
+    if (this.head < this.commitMax) return LogDecision.waiting;
+    assert(this.head - this.commitMax <= pipelinePrepareMax, "at most one pipeline is in doubt");
+    this.findHeaders(ends, logView);
     let op = this.commitMax;
-    while (op < head) {
-      const source = canonicalHeader(ends, logView, op + 1);
-      if (countNacks(ends, logView, source, op + 1) >= nackQuorum) break;
-      if (source === null || !anyHolder(ends, source, op + 1)) return LogDecision.waiting;
-      op += 1;
+    let uncommitted = false;
+    for (; op < this.head; op += 1) {
+      uncommitted ||= this.countNacks(ends, logView, op + 1) >= nackQuorum;
+      if (this.isHeld(ends, op + 1)) continue;
+      if (!uncommitted) return this.waitFor(op + 1);
+      break;
     }
-    return this.collect(ends, logView, op);
+    if (this.headerAt(op) === -1) return this.waitFor(op);
+    this.endAt(op);
+    return LogDecision.decided;
   }
 
-  private collect(ends: readonly LogEnd[], logView: number, op: number): number {
+  /**
+   * Goes down from the head. Each header names its parent, which any replica may know. Only beneath a gap does a
+   * canonical replica's word count, because releases before 0.4.0 also report headers that another log left behind.
+   */
+  private findHeaders(ends: readonly LogEnd[], logView: number): void {
+    this.known = 0;
+    for (let index = 0; index < chainLengthMax && index <= this.head; index += 1) {
+      const op = this.head - index;
+      const parentAt = this.parentAt(op);
+      const take = (words: Uint32Array, at: number): void => {
+        if (parentAt !== -1 && !u128Equal(words, at, this.chain, parentAt)) return;
+        copyHeader(this.chain, index * headerWords, words, at);
+        this.known |= 1 << index;
+      };
+      if (parentAt !== -1) take(this.supplied, suppliedAt(op));
+      for (const end of ends) {
+        if (!end.known || end.headerAt(op) === -1 || this.headerAt(op) !== -1) continue;
+        if (parentAt !== -1 || end.logView === logView) take(end.headers, end.headerAt(op));
+      }
+    }
+  }
+
+  /** The first word in `chain` of the canonical header of this op, or −1 if it is unknown. */
+  private headerAt(op: number): number {
+    const index = this.head - op;
+    return index >= 0 && (this.known & (1 << index)) !== 0 ? index * headerWords : -1;
+  }
+
+  /** The first word in `chain` of the checksum by which the next op names this one, or −1. */
+  private parentAt(op: number): number {
+    const at = this.headerAt(op + 1);
+    return at === -1 ? -1 : at + prepareHeader.word.parent;
+  }
+
+  /** True when `end` reports the canonical header of this op. */
+  private agrees(end: LogEnd, op: number): boolean {
+    const [own, canonical] = [end.headerAt(op), this.headerAt(op)];
+    return own !== -1 && canonical !== -1 && sameHeader(end.headers, own, this.chain, canonical);
+  }
+
+  private isHeld(ends: readonly LogEnd[], op: number): boolean {
+    const at = this.headerAt(op);
+    if (at !== -1 && sameHeader(this.supplied, suppliedAt(op), this.chain, at)) return true;
+    return ends.some(
+      (end) => end.known && this.agrees(end, op) && (end.present & (1 << end.indexOf(op))) !== 0,
+    );
+  }
+
+  private countNacks(ends: readonly LogEnd[], logView: number, op: number): number {
+    return ends.filter((end) => end.known && this.hasNacked(end, logView, op)).length;
+  }
+
+  /** True when this replica has certainly never acknowledged the canonical prepare of this op. */
+  private hasNacked(end: LogEnd, logView: number, op: number): boolean {
+    assert(end.logView <= logView, "no log is newer than the canonical one");
+    if (op > end.op) return true;
+    const index = end.indexOf(op);
+    if (index === -1) return false;
+    if ((end.nack & (1 << index)) !== 0) return true;
+    if (end.headerAt(op) === -1 || this.headerAt(op) === -1) return false;
+    // It holds another prepare there, from an older view.
+    return end.logView < logView && !this.agrees(end, op);
+  }
+
+  private waitFor(op: number): number {
+    const at = this.headerAt(op) === -1 ? this.parentAt(op) : this.headerAt(op);
+    this.missingOp = op;
+    if (at === -1) this.missingChecksum.fill(0);
+    else u128Copy(this.missingChecksum, 0, this.chain, at);
+    return LogDecision.waiting;
+  }
+
+  private endAt(op: number): void {
     assert(op >= this.commitMax, "no committed op is dropped");
     this.op = op;
     this.headerCount = 0;
     while (this.headerCount < joinHeadersMax) {
-      const wanted = op - this.headerCount;
-      const source = wanted < 0 ? null : canonicalHeader(ends, logView, wanted);
-      if (source === null) break;
-      const at = source.headerAt(wanted);
-      if (!this.connects(source.headers, at)) {
-        // Within the committed ops, a replica reports a header of another log. The chain from above finds the right
-        // one.
-        if (wanted <= this.commitMax) break;
-        return LogDecision.waiting;
-      }
-      const target = this.headerCount * headerWords;
-      this.headers.set(source.headers.subarray(at, at + headerWords), target);
+      const at = this.headerAt(op - this.headerCount);
+      if (at === -1) break;
+      copyHeader(this.headers, this.headerCount * headerWords, this.chain, at);
       this.headerCount += 1;
     }
-    return this.headerCount === 0 ? LogDecision.waiting : LogDecision.decided;
+    assert(this.headerCount >= op - this.commitMax, "every uncommitted op has its header");
   }
+}
 
-  /** True when the last header taken names the one at words[at] as its parent. */
-  private connects(words: Uint32Array, at: number): boolean {
-    if (this.headerCount === 0) return true;
-    const above = (this.headerCount - 1) * headerWords;
-    return u128Equal(words, at, this.headers, above + prepareHeader.word.parent);
-  }
+function suppliedAt(op: number): number {
+  return (op % joinHeadersMax) * headerWords;
 }
 
 function highestLogView(ends: readonly LogEnd[]): number {
@@ -135,67 +232,4 @@ function certainCommit(ends: readonly LogEnd[], logView: number): number {
     }
   }
   return commit;
-}
-
-/**
- * A replica that knows the canonical header of this op: a canonical one (they agree, theirs is one
- * log), or any whose header is the one that the canonical successor names as its parent.
- */
-function canonicalHeader(ends: readonly LogEnd[], logView: number, op: number): LogEnd | null {
-  for (const end of ends) {
-    if (end.known && end.logView === logView && end.headerAt(op) !== -1) return end;
-  }
-  for (const end of ends) {
-    if (!end.known || end.logView !== logView || end.headerAt(op + 1) === -1) continue;
-    const parentAt = end.headerAt(op + 1) + prepareHeader.word.parent;
-    for (const other of ends) {
-      const at = other.known ? other.headerAt(op) : -1;
-      if (at !== -1 && u128Equal(other.headers, at, end.headers, parentAt)) return other;
-    }
-  }
-  return null;
-}
-
-/** True when `end` knows the same header for this op as `source`. */
-function agrees(end: LogEnd, source: LogEnd, op: number): boolean {
-  assert(source.headerAt(op) !== -1, "the source knows the canonical header");
-  const at = end.headerAt(op);
-  return at !== -1 && u128Equal(end.headers, at, source.headers, source.headerAt(op));
-}
-
-function countNacks(
-  ends: readonly LogEnd[],
-  logView: number,
-  source: LogEnd | null,
-  op: number,
-): number {
-  let nacks = 0;
-  for (const end of ends) {
-    if (end.known && hasNacked(end, logView, source, op)) nacks += 1;
-  }
-  return nacks;
-}
-
-/** True when this replica has certainly never acknowledged the canonical prepare of this op. */
-function hasNacked(end: LogEnd, logView: number, source: LogEnd | null, op: number): boolean {
-  assert(end.known, "a silent replica nacks nothing");
-  assert(end.logView <= logView, "no log is newer than the canonical one");
-  if (op > end.op) return true;
-  const index = end.indexOf(op);
-  if (index === -1) return false;
-  const explicit = (end.nack & (1 << index)) !== 0;
-  if (explicit) return true;
-  if (end.headerAt(op) === -1 || source === null) return false;
-  // It holds another prepare there, from an older view.
-  return end.logView < logView && !agrees(end, source, op);
-}
-
-function anyHolder(ends: readonly LogEnd[], source: LogEnd, op: number): boolean {
-  for (const end of ends) {
-    if (!end.known) continue;
-    const index = end.indexOf(op);
-    if (index === -1 || (end.present & (1 << index)) === 0) continue;
-    if (agrees(end, source, op)) return true;
-  }
-  return false;
 }

@@ -61,12 +61,17 @@ export class TakingOver {
 
   /** All committed ops are executed, and all others are durable here. */
   private hasAll(): boolean {
-    const { state, chain, execution } = this.parts;
-    if (state.commitMin < state.commitMax || !execution.idle) return false;
+    const { state, execution } = this.parts;
+    return state.commitMin === state.commitMax && execution.idle && this.missingOp === -1;
+  }
+
+  /** The first op that is neither executed nor durable here, or −1. */
+  get missingOp(): number {
+    const { state, chain } = this.parts;
     for (let op = state.commitMin + 1; op <= state.op; op += 1) {
-      if (!chain.trusts(op) || !state.journal.hasPrepare(op)) return false;
+      if (!chain.trusts(op) || !state.journal.hasPrepare(op)) return op;
     }
-    return true;
+    return -1;
   }
 
   /** Brings the uncommitted prepares into memory, one read at a time. Returns true when all are there. */

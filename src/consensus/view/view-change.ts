@@ -18,7 +18,7 @@ import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { headerWords } from "../../core/limits.ts";
 import { replicasText } from "../../core/log.ts";
-import { u64ReadNumber } from "../../core/u128.ts";
+import { u64ReadNumber, u128IsZero } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
@@ -31,6 +31,7 @@ import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 import { LogEnds } from "./log-ends.ts";
 import { LogDecision, NewLog } from "./new-log.ts";
+import { stallRemedy } from "./view-questions.ts";
 
 type Parts = Pick<
   ConsensusParts,
@@ -192,6 +193,7 @@ export class ViewChange {
     this.parts.questions.endHead();
     this.logChosen = false;
     this.ends.clear();
+    this.newLog.clear();
   }
 
   /** Writes view, log view and the end of the log to the superblock. Repeats if a view changes meanwhile. */
@@ -301,7 +303,10 @@ export class ViewChange {
     if (!state.stateOpen) return;
     if (!this.ends.list[state.replica]!.known || !state.viewDurable) return;
     if (this.ends.known < this.parts.watch.viewChangeQuorum) return;
-    if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) return;
+    if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) {
+      this.askForMissing();
+      return;
+    }
     if (this.newLog.op < state.commitMin) {
       const ends = `the cluster's log ends at op ${this.newLog.op}`;
       const executed = `but op ${state.commitMin} was executed here`;
@@ -314,6 +319,21 @@ export class ViewChange {
       return;
     }
     this.install();
+  }
+
+  /** A peer that has no vote reports no log, but its journal may hold the prepare that the choice waits for. */
+  private askForMissing(): void {
+    const { missingOp, missingChecksum } = this.newLog;
+    if (missingOp === -1 || u128IsZero(missingChecksum, 0)) return;
+    for (let peer = 0; peer < this.state.replicaCount; peer += 1) {
+      if (peer === this.state.replica) continue;
+      this.parts.peers.getPrepare(peer, missingOp, missingChecksum, 0);
+    }
+  }
+
+  /** Sees every prepare that arrives during a view change. */
+  onPrepare(message: Message): void {
+    if (this.newLog.supply(message.words)) this.tryChoose();
   }
 
   /** True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. */
@@ -429,6 +449,7 @@ export class ViewChange {
     const { superblock, journal } = state;
     assert(superblock.recovering, "only a replacement file regains its vote");
     if (this.persisting || !state.isNormalFollower || this.recoverTo === -1) return;
+    if (superblock.syncing) return;
     for (let op = journal.checkpointed + 1; op <= this.recoverTo; op += 1) {
       if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     }
@@ -482,17 +503,20 @@ export class ViewChange {
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
     if (!this.statusTimer.tick()) return;
     if (this.statusTimer.attempts === 1) {
-      const why = state.viewDurable
-        ? `it needs replica ${state.primaryOf(state.view)} and a quorum`
-        : "this replica waits for its disk";
-      this.options.warn(
-        `view ${state.view} has not begun here in time: ${why}`,
-        "election_stalled",
-      );
+      const text = `view ${state.view} has not begun here in time: ${this.obstacle()}`;
+      this.options.warn(text, "election_stalled");
     }
     this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();
+  }
+
+  private obstacle(): string {
+    const { state } = this;
+    if (!state.viewDurable) return "this replica waits for its disk";
+    const op = this.logChosen ? this.parts.takingOver.missingOp : this.newLog.missingOp;
+    if (op === -1) return `it needs replica ${state.primaryOf(state.view)} and a quorum`;
+    return `op ${op} may have been acknowledged, and no replica has sent an intact copy yet; ${stallRemedy}`;
   }
 
   /** Holds between events; see invariants.ts. */

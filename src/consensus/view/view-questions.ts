@@ -11,17 +11,20 @@ import { u128Equal } from "../../core/u128.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import type { PeerPort } from "../membership/peer-port.ts";
 import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 
 /** Minimum ticks between requests for the log of a newer view, however many of its messages arrive. */
 const noticeTicks = 5;
 
-/**
- * After waiting this long for all peers, a replacement file asks them for a new view: 10 s. It can follow the next view
- * in which the lost file cannot have taken part.
- */
+/** Until a replica that does not know its head logs a warning, and between warnings: 10 s and a minute. */
 const patienceTicks = 1000;
+const warningTicks = 6000;
+
+/** The way out of a wait that damage on several disks can make endless. */
+export const stallRemedy =
+  "start all replicas; if they all run and this stays, stop them and run 'pacioli restore' with --from for each data file";
 
 type Parts = Pick<ConsensusParts, "peers" | "prng" | "state" | "watch">;
 
@@ -33,10 +36,13 @@ export class ViewQuestions {
 
   private readonly state: ReplicaState;
   private readonly peers: PeerPort;
-  /** Ticks for which a file that replaces a lost one has waited for a view that it may follow. */
+  /** Ticks for which this replica has not known its head. */
   private ticksWaited = 0;
 
-  constructor(private readonly parts: Parts) {
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Pick<ReplicaOptions, "warn">,
+  ) {
     this.state = parts.state;
     this.peers = parts.peers;
     const { prng } = parts;
@@ -97,8 +103,7 @@ export class ViewQuestions {
       state.status === Status.recoveringHead,
       "only an uncertain head justifies asking for a new view",
     );
-    const patient = this.ticksWaited < patienceTicks;
-    const view = patient ? state.view : Math.max(state.view, this.parts.watch.viewToAskFor);
+    const view = Math.max(state.view, this.parts.watch.viewToAskFor);
     for (let replica = 0; replica < state.replicaCount; replica += 1) {
       if (replica !== state.replica) this.peers.getView(replica, this.nonce, view);
     }
@@ -152,7 +157,15 @@ export class ViewQuestions {
   tick(): void {
     if (this.ticksToNotice > 0) this.ticksToNotice -= 1;
     if (this.state.status !== Status.recoveringHead) return;
-    if (this.state.superblock.recovering) this.ticksWaited += 1;
     if (this.headTimer.tick()) this.askAll();
+    this.ticksWaited += 1;
+    if (this.ticksWaited % warningTicks !== patienceTicks) return;
+    const cause = this.state.superblock.recovering
+      ? "replaces a lost one"
+      : "has a damaged journal";
+    this.options.warn(
+      `this data file ${cause}, so this replica needs the log from a primary that the others elect; ${stallRemedy}`,
+      "recovery_waiting",
+    );
   }
 }

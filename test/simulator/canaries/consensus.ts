@@ -117,8 +117,7 @@ export const keepStaleOps: Canary = {
   what: "a restart brings back ops that a view change had cut off",
   replicasMin: 3,
   install({ journal }) {
-    journal.removeStale = () => {};
-    journal.removeUnlessOf = () => {};
+    journal.removeCutOff = () => {};
   },
 };
 

@@ -5,6 +5,7 @@
  */
 import type { LogEnd } from "../../../src/consensus/view/new-log.ts";
 import { pipelinePrepareMax } from "../../../src/core/limits.ts";
+import { headerOp } from "../../../src/wal/headers.ts";
 import { viewBodyHeaderAt } from "../../../src/wire/replica-messages.ts";
 import type { Canary } from "./canary.ts";
 
@@ -20,9 +21,10 @@ const staleIncludesLogView: Canary = {
   what: "restart removes ops above the recorded head even if they were prepared in the log view",
   replicasMin: 3,
   install({ journal }) {
-    const removeStale = journal.removeStale.bind(journal);
-    journal.removeStale = (head, view) => {
-      removeStale(head, view);
+    const removeCutOff = journal.removeCutOff.bind(journal);
+    journal.removeCutOff = (log) => {
+      removeCutOff(log);
+      const head = headerOp(log.viewHeaders, 0);
       const ops = journal["ops"];
       for (const [slot, op] of ops.entries()) if (op > head) ops[slot] = noOp;
     };
@@ -76,14 +78,15 @@ const lateWriteCleans: Canary = {
   what: "a finished write marks its op as present although the header was replaced meanwhile",
   replicasMin: 3,
   install({ journal }) {
-    const onWritten = journal["onPrepareWritten"].bind(journal);
-    journal["onPrepareWritten"] = (write) => {
-      if (write.completion.result >= 0 && journal.hasHeader(write.op)) {
-        const slot = write.op % journal.slotCount;
+    const onWritten = journal["onWritten"].bind(journal);
+    journal["onWritten"] = (buffer, onDurable) => {
+      const op = headerOp(buffer.words, 0);
+      if (journal.hasHeader(op)) {
+        const slot = op % journal.slotCount;
         journal["dirty"][slot] = 0;
         journal["faultyOps"][slot] = noOp;
       }
-      onWritten(write);
+      onWritten(buffer, onDurable);
     };
   },
 };

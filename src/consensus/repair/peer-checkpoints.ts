@@ -1,0 +1,53 @@
+/**
+ * Decides whether a stuck replica may give up its checkpoint for a state sync. Until the sync ends, it has no state at
+ * all. If only one other replica had a checkpoint as recent, the loss of that disk would lose acknowledged ops.
+ *
+ * Only a replica whose state is open answers a request for its checkpoint, so each answer shows a complete one.
+ *
+ * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint, last executed op and index.
+ * Two stuck replicas therefore never rely on each other. The one behind goes first, and is ahead afterwards.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import { frame } from "../../wire/header.ts";
+import { viewHeader } from "../../wire/replica-headers.ts";
+import type { ReplicaState } from "../replica-state.ts";
+
+export class PeerCheckpoints {
+  /** Bit r: replica r is ahead of this one. */
+  private ahead = 0;
+  /** This replica's checkpoint at the time of those answers. */
+  private comparedOp = 0;
+
+  constructor(private readonly state: ReplicaState) {}
+
+  /** Call whenever this replica has executed an op. */
+  clear(): void {
+    this.ahead = 0;
+  }
+
+  /** Takes a `view` that answers this replica's request for a checkpoint. */
+  learn({ words, bytes }: Message): void {
+    const { replica, replicaCount, commitMin, superblock } = this.state;
+    const from = bytes[frame.at.replica]!;
+    assert(from < replicaCount, "only voting replicas send a view");
+    if (this.comparedOp !== superblock.checkpointOp) this.clear();
+    this.comparedOp = superblock.checkpointOp;
+    const lead =
+      u64ReadNumber(words, viewHeader.word.checkpointOp) - superblock.checkpointOp ||
+      u64ReadNumber(words, viewHeader.word.commitMax) - commitMin ||
+      replica - from;
+    this.ahead = lead > 0 ? this.ahead | (1 << from) : this.ahead & ~(1 << from);
+  }
+
+  /** Whether a replication quorum has a checkpoint without this replica. In a cluster of two, the peer must do. */
+  get suffice(): boolean {
+    const { replicaCount, quorums, superblock } = this.state;
+    // Every file begins with the checkpoint at op 0.
+    if (superblock.checkpointOp === 0) return true;
+    if (this.comparedOp !== superblock.checkpointOp) return false;
+    return bitCount(this.ahead) >= Math.min(quorums.replication, replicaCount - 1);
+  }
+}

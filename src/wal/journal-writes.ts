@@ -1,0 +1,201 @@
+/**
+ * Writes each prepare twice: whole into its slot, and then its header into the ring of redundant headers.
+ *
+ *   held ─ its header sector is free ─▶ writing ─ prepare durable ─▶ proving ─ header durable ─▶ reported
+ *                                          └──── a cluster of one: reported at once, and the header follows
+ *
+ * In a cluster, recovery must be able to prove that a torn prepare was never acknowledged. Two rules make that so:
+ * - A prepare is reported only when its header is durable too. An intact header that names another op is the proof.
+ * - A header sector and the prepares of its 16 slots are never written at the same time. A power cut can therefore
+ *   tear either copy of a slot, but not both, and two bad copies always mean damage.
+ *
+ * Prepares that arrive while their sector is busy wait, and then share the next header write.
+ *
+ * Invariants:
+ * - A header sector contains only headers of durable prepares.
+ * - A failed write is never retried, and nothing is reported after it.
+ */
+import { assert } from "../core/assert.ts";
+import type { JournalCounters } from "../core/counters.ts";
+import { pipelinePrepareMax } from "../core/limits.ts";
+import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { type DataFileLayout, headersPerSector, sectorCeil } from "./data-file.ts";
+import { HeaderRing } from "./header-ring.ts";
+import { headerMessageSize, headerOp } from "./headers.ts";
+
+/** Prepare writes in flight: a pipeline, and as many repairs beside it. */
+export const journalWritesMax = 2 * pipelinePrepareMax;
+
+interface JournalWritesOptions {
+  readonly io: FileIo;
+  readonly file: FileHandle;
+  readonly layout: DataFileLayout;
+  /** The owner calls `headerRing.tick` all the time, so the headers of a cluster of one may wait for it. */
+  readonly ticks: boolean;
+  readonly counters: JournalCounters;
+  /** The prepare in `buffer` may be acknowledged. `onDurable` is what `start` was given. */
+  readonly onWritten: (buffer: IoBuffer, onDurable: () => void) => void;
+  /** A header sector has been written, and its prepares have been reported. */
+  readonly onHeadersLanded: () => void;
+  readonly onFailed: (text: string, error: number) => void;
+}
+
+const Stage = { free: 0, held: 1, writing: 2, proving: 3, proven: 4 } as const;
+type Stage = (typeof Stage)[keyof typeof Stage];
+
+class PrepareWrite {
+  stage: Stage = Stage.free;
+  op = 0;
+  slot = 0;
+  sector = 0;
+  buffer: IoBuffer | null = null;
+  onDurable: (() => void) | null = null;
+  readonly completion: Completion;
+  constructor(onDone: (write: PrepareWrite) => void) {
+    this.completion = new Completion(() => onDone(this));
+  }
+}
+
+export class JournalWrites {
+  readonly headerRing: HeaderRing;
+  private readonly free: PrepareWrite[] = [];
+  /** The others, oldest first. */
+  private readonly active: PrepareWrite[] = [];
+  private readonly single: boolean;
+  /** The journal is ending or being flushed, so no header waits for a tick. */
+  private hurried = false;
+  private failed = false;
+
+  constructor(private readonly options: JournalWritesOptions) {
+    const { io, file, layout, ticks, counters } = options;
+    this.single = layout.options.replicaCount === 1;
+    this.headerRing = new HeaderRing({
+      io,
+      file,
+      layout,
+      ticks: ticks && this.single,
+      counters,
+      onLanded: (sector) => this.onSectorWritten(sector),
+      onFailed: (place, error) => this.fail(`cannot write ${place}`, error),
+    });
+    for (let count = 0; count < journalWritesMax; count += 1) {
+      this.free.push(new PrepareWrite((write) => this.onPrepareWritten(write)));
+    }
+  }
+
+  get canStart(): boolean {
+    return this.free.length > 0;
+  }
+
+  /** Prepares that have not been reported yet. */
+  get inFlight(): number {
+    return this.active.length;
+  }
+
+  get busy(): boolean {
+    return this.active.length > 0 || this.headerRing.busy;
+  }
+
+  /** @param buffer - Starts with a sealed prepare that is padded to whole sectors. It must not change until reported. */
+  start(buffer: IoBuffer, onDurable: () => void): void {
+    const write = this.free.pop();
+    assert(write !== undefined, "the caller asked first");
+    assert(write.stage === Stage.free, "a write is used once at a time");
+    write.op = headerOp(buffer.words, 0);
+    write.slot = this.options.layout.slotOf(write.op);
+    write.sector = Math.floor(write.slot / headersPerSector);
+    write.buffer = buffer;
+    write.onDurable = onDurable;
+    write.stage = Stage.held;
+    this.active.push(write);
+    // It also waits while a header only waits to be written. A steady stream of prepares would starve that header.
+    if (this.first(write.sector, Stage.proving) === null) this.writePrepare(write);
+  }
+
+  /** Whether headers of a cluster of one are written without waiting for a tick. */
+  hurry(hurried: boolean): void {
+    this.hurried = hurried;
+    if (hurried) this.headerRing.landAll();
+  }
+
+  private writePrepare(write: PrepareWrite): void {
+    const { io, file, layout } = this.options;
+    const buffer = write.buffer!;
+    assert(write.stage === Stage.held, "a prepare is written once");
+    assert(this.single || !this.headerRing.isBusy(write.sector), "its header sector is at rest");
+    write.stage = Stage.writing;
+    const length = sectorCeil(headerMessageSize(buffer.words, 0));
+    io.write(write.completion, file, buffer, 0, length, layout.prepareAt(write.slot), true);
+  }
+
+  private onPrepareWritten(write: PrepareWrite): void {
+    if (this.failed) return;
+    const { op, slot, sector, completion } = write;
+    if (completion.result < 0) {
+      this.fail(`cannot write op ${op} to journal slot ${slot}`, completion.result);
+      return;
+    }
+    const { words } = write.buffer!;
+    assert(headerOp(words, 0) === op, "the buffer did not change under the write");
+    this.headerRing.put(slot, words, 0);
+    if (this.single) {
+      // Report first: the reply is urgent and the redundant header is not.
+      this.report(write);
+      this.headerRing.land(slot, this.hurried);
+      return;
+    }
+    write.stage = Stage.proving;
+    if (this.first(sector, Stage.writing) === null) this.headerRing.land(slot, true);
+  }
+
+  private onSectorWritten(sector: number): void {
+    const { active } = this;
+    // A callback may start another write, so all stages change before the first one runs.
+    for (let index = 0; index < active.length; index += 1) {
+      const write = active[index]!;
+      if (write.sector !== sector) continue;
+      if (write.stage === Stage.proving) write.stage = Stage.proven;
+      else if (write.stage === Stage.held) this.writePrepare(write);
+    }
+    for (let write = this.first(sector, Stage.proven); write !== null; ) {
+      this.report(write);
+      write = this.first(sector, Stage.proven);
+    }
+    this.options.onHeadersLanded();
+  }
+
+  private report(write: PrepareWrite): void {
+    const { active } = this;
+    const buffer = write.buffer!;
+    const onDurable = write.onDurable!;
+    write.stage = Stage.free;
+    write.buffer = null;
+    write.onDurable = null;
+    for (let index = active.indexOf(write) + 1; index < active.length; index += 1) {
+      active[index - 1] = active[index]!;
+    }
+    active.pop();
+    this.free.push(write);
+    this.options.onWritten(buffer, onDurable);
+  }
+
+  /** The oldest write of this header sector that is in this stage. */
+  private first(sector: number, stage: Stage): PrepareWrite | null {
+    for (let index = 0; index < this.active.length; index += 1) {
+      const write = this.active[index]!;
+      if (write.sector === sector && write.stage === stage) return write;
+    }
+    return null;
+  }
+
+  private fail(text: string, error: number): void {
+    this.stop();
+    this.options.onFailed(text, error);
+  }
+
+  /** A write of the journal failed: nothing is written or reported any more. */
+  stop(): void {
+    this.failed = true;
+    this.headerRing.stop();
+  }
+}
