@@ -8,8 +8,8 @@ import { Agreement, Decision, decideSlot, decisionTable, SlotContent } from "./s
 
 const rows = `
   bad       bad       -             unknown       hole
-  bad       reserved  -             doubtful      empty
-  bad       expired   -             doubtful      old
+  bad       reserved  -             empty         empty
+  bad       expired   -             old           old
   bad       live      -             useFixHeader  useFixHeader
   bad       beyond    -             cut           fatal
   reserved  bad       -             hole          hole

@@ -47,7 +47,10 @@ test("every member of a working cluster is ready, and stays so under requests", 
 test("a primary that is cut off has no quorum, and the others are ready without it", () => {
   const { cluster, primary, first, second, reaches } = settled();
   for (const { index } of [first, second]) cluster.cutBetween(primary.index, index);
+  // Otherwise an election could begin in the very tick in which the follower notices.
+  cluster.lost.add(Command.exitView);
   reaches(first, "no_primary");
+  cluster.lost.clear();
   reaches(primary, "no_quorum");
   reaches(first, "ready");
   expect(health(primary).peers.map(({ reachable }) => reachable)).toEqual([false, false]);

@@ -4,7 +4,6 @@
  * so a view must be able to begin without it.
  */
 import { expect, test } from "vitest";
-import { Prng } from "../../src/core/prng.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
@@ -36,10 +35,9 @@ let clients = 1;
 
 /**
  * Two clients ask at the same time, and then the power fails. The processes are gone.
- * @param spoiltHeaders - The sector of redundant headers that was being written is noise.
  * @returns The earlier op.
  */
-function cutPower(cluster: Cluster, fates: readonly Fate[], spoiltHeaders = false): number {
+function cutPower(cluster: Cluster, fates: readonly Fate[]): number {
   const primary = cluster.primary!;
   const earlier = primary.replica.op + 1;
   const layout = new DataFileLayout(primary.format);
@@ -49,22 +47,22 @@ function cutPower(cluster: Cluster, fates: readonly Fate[], spoiltHeaders = fals
     if (fates[index] !== "landed") io.stalled.add(at);
   });
   clients += 1;
+  const writesBefore = cluster.nodes.map(({ io }) => io.writeLog.length);
   const request = cluster.client.request(Operation.createAccounts, manyAccounts(clients * 1000));
   primary.receive(request, fromClient);
   primary.receive(new TestClient(clients).register(), fromClient);
   cluster.tick();
   expect(primary.replica.op).toBe(earlier + 1);
   for (const { io, replica, index } of cluster.nodes) {
-    expect(replica.journal.hasPrepare(earlier + 1)).toBe(true);
+    const written = io.writeLog.slice(writesBefore[index]).map((write) => write.at);
+    expect(written).toContain(layout.prepareAt(layout.slotOf(earlier + 1)));
     expect(replica.commitMax).toBe(earlier - 1);
     if (fates[index] === "landed") continue;
+    // A cut now could tear this slot's header along with its prepare.
+    expect(written).not.toContain(layout.headerSectorAt(slot));
     const content = io.withdraw(at);
     expect(content.length).toBe(2 * 4096);
     if (fates[index] === "torn") io.poke(at, content.subarray(0, 4096));
-    if (!spoiltHeaders) continue;
-    const random = new Prng(index);
-    const noise = Uint8Array.from({ length: 4096 }, () => random.below(256));
-    io.poke(layout.headerSectorAt(slot), noise);
   }
   for (const node of cluster.nodes) {
     node.stop();
@@ -96,17 +94,23 @@ test.each([
   }
 });
 
-test.each([
-  ["torn", ["torn", "torn", "nothing"]],
-  ["not begun", ["nothing", "nothing", "nothing"]],
-] as const)(
-  "the headers that were being written are noise, the earlier prepare is %s",
-  (_, fates) => {
-    const cluster = started(3);
-    cutPower(cluster, fates, true);
-    expectService(cluster);
-  },
-);
+test("the sector of headers that was being written is noise everywhere", () => {
+  const cluster = started(3);
+  const { replica, format } = cluster.primary!;
+  const at = new DataFileLayout(format).headerSectorAt((replica.op + 1) % format.slotCount);
+  for (const { io } of cluster.nodes) io.stalled.add(at);
+  cluster.primary!.receive(
+    cluster.client.request(Operation.createAccounts, manyAccounts(100)),
+    fromClient,
+  );
+  cluster.tick();
+  expect(replica.commitMax).toBe(replica.op - 1);
+  for (const node of cluster.nodes) {
+    node.io.poke(at, node.io.withdraw(at).fill(0xa5));
+    node.stop();
+  }
+  expectService(cluster, cluster.nodes.slice(0, 2));
+});
 
 test("one machine does not come back, another one has torn the earlier prepare", () => {
   const cluster = started(3);
@@ -117,7 +121,9 @@ test("one machine does not come back, another one has torn the earlier prepare",
 test("what a view change cut off lay in the slot of the torn prepare", () => {
   const cluster = started(3);
   const earlier = cutPower(cluster, ["landed", "nothing", "nothing"]);
-  for (const node of cluster.nodes) node.start();
+  for (const node of cluster.nodes.slice(1)) node.start();
+  expect(cluster.until(() => cluster.level([1, 2]))).toBe(true);
+  cluster.nodes[0]!.start();
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   // Two have denied the op, so it is not in the log any more: another one takes its number.
   expect(cluster.primary!.replica.op).toBe(earlier - 1);

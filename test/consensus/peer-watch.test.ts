@@ -188,13 +188,15 @@ describe("the votes that it takes to change the view", () => {
 });
 
 describe("what a file that replaces a lost one may follow", () => {
-  test("of three: both others are heard, and what they know", () => {
+  test("of three: both others are heard, and the cluster leaves every view that the lost file can have entered", () => {
     const three = new Watched(3);
     const { watch } = three;
     three.pong(0, 5);
     expect([watch.nothingAfter(9), watch.viewToAskFor]).toEqual([false, -1]);
     three.pong(2, 4);
-    expect([4, 5, 6].map((view) => watch.nothingAfter(view))).toEqual([false, true, true]);
+    expect([5, 7, 8].map((view) => watch.nothingAfter(view))).toEqual([false, false, true]);
+    // Replica 2 leads view 5, and stays the primary.
+    expect(watch.viewToAskFor).toBe(8);
   });
 
   test("of five, without one of the others: no view that the lost file may have left for", () => {
@@ -208,15 +210,19 @@ describe("what a file that replaces a lost one may follow", () => {
     }
     expect(watch.nothingAfter(20)).toBe(false);
     five.pong(3, 7);
-    expect([7, 8, 9].map((view) => watch.nothingAfter(view))).toEqual([false, false, true]);
-    // Views 9 and 11 are of primaries that were not heard or are the own; 10 is of replica 0.
-    expect(watch.viewToAskFor).toBe(10);
+    expect([7, 11, 12].map((view) => watch.nothingAfter(view))).toEqual([false, false, true]);
+    expect(watch.viewToAskFor).toBe(12);
     // What is learnt later began later.
-    five.pong(3, 10);
-    expect([9, 10].map((view) => watch.nothingAfter(view))).toEqual([false, true]);
-    // All are heard, so that one of them has the lost one's votes, if anybody has.
-    five.pong(4, 10);
-    expect([9, 10].map((view) => watch.nothingAfter(view))).toEqual([false, true]);
+    five.pong(3, 13);
+    expect([12, 13].map((view) => watch.nothingAfter(view))).toEqual([false, true]);
+    expect(watch.viewToAskFor).toBe(-1);
+  });
+
+  test("a new view gets another primary if the present one is silent", () => {
+    const five = new Watched(5);
+    for (const replica of [0, 2, 3]) five.pong(replica, 4);
+    // View 9 is that of replica 4 again.
+    expect(five.watch.viewToAskFor).toBe(10);
   });
 
   test("others that have lost their files themselves do not count", () => {
@@ -226,11 +232,7 @@ describe("what a file that replaces a lost one may follow", () => {
     for (const replica of [4, 0, 2]) five.pong(replica, 3);
     expect(five.watch.nothingAfter(20)).toBe(false);
     five.pong(3, 3);
-    expect([4, 5].map((view) => five.watch.nothingAfter(view))).toEqual([false, true]);
-    five.ping(4, 0, null);
-    expect([3, 4].map((view) => five.watch.nothingAfter(view))).toEqual([false, false]);
-    five.pong(4, 3);
-    expect([2, 3].map((view) => five.watch.nothingAfter(view))).toEqual([false, true]);
+    expect([7, 8].map((view) => five.watch.nothingAfter(view))).toEqual([false, true]);
   });
 
   test.each([
@@ -264,9 +266,9 @@ describe("what a file that replaces a lost one may follow", () => {
     five.pong(0, 3);
     five.pong(2, 3);
     five.ping(4, 0, null);
-    expect([five.watch.nothingAfter(5), five.watch.viewToAskFor]).toEqual([false, -1]);
+    expect([five.watch.nothingAfter(20), five.watch.viewToAskFor]).toEqual([false, -1]);
     five.pong(4, 6);
-    const views = [5, 6, 7, 8];
+    const views = [5, 8, 10, 11];
     expect(views.map((view) => five.watch.nothingAfter(view))).toEqual([false, false, false, true]);
   });
 });

@@ -5,8 +5,16 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
-import { crashes, formatted, Model, openJournal, openSuperblock, smallFormat } from "./harness.ts";
-import type { MemoryFileIo } from "./memory-file-io.ts";
+import {
+  crashes,
+  formatted,
+  Model,
+  makePrepare,
+  openJournal,
+  openSuperblock,
+  smallFormat,
+} from "./harness.ts";
+import { type MemoryFileIo, memoryBuffer } from "./memory-file-io.ts";
 
 /** Serves, crashes at the given write, recovers. Returns false when the end came first. */
 function crashOnce(image: MemoryFileIo, seed: number, crashAt: number, ticks: boolean): boolean {
@@ -74,33 +82,39 @@ test("many lives of one file, each cut short, recoveries included", sweep, () =>
   expect(ops / seeds.length).toBeGreaterThan(3 * smallFormat.slotCount);
 });
 
+/** Writes prepares as fast as the journal takes them, up to the end of the ring. May throw `Crash`. */
+function follow(io: MemoryFileIo, random: Prng, acknowledged: Set<number>): void {
+  const { journal, recovery } = openJournal(io, openSuperblock(io), false);
+  expect([recovery.headUncertain, recovery.faultyOps.filter((op) => op !== -1).length]).toEqual([
+    false,
+    0,
+  ]);
+  expect([...acknowledged].filter((op) => !journal.hasPrepare(op))).toEqual([]);
+  for (let op = 1; op <= journal.opMax; op += 1) {
+    if (journal.hasPrepare(op)) continue;
+    while (!journal.canWrite(op) || random.chance(0.6)) io.step();
+    const buffer = memoryBuffer(16 * 1024);
+    makePrepare(buffer, op, 0, 0, new Uint32Array(4), random.below(3) * 5000, random.u32());
+    journal.writePrepare(buffer, () => acknowledged.add(op));
+  }
+  io.run();
+}
+
 test(
-  "several replicas: a crash alone loses nothing acknowledged and leaves the head certain",
+  "several replicas: crashes alone lose nothing acknowledged, and never look like damage",
   sweep,
   () => {
-    const image = formatted();
+    const image = formatted(1, {}, { ...smallFormat, replicaCount: 3 });
     for (const seed of everyNthSeed(4, 300)) {
       const random = new Prng(seed);
-      const acknowledged = new Map<number, string>();
-      const io = image.clone(seed, { garbage: true });
-      io.crashAtWrite = random.below(200);
-      const model = new Model(io, seed, acknowledged, 4, random.chance(0.5));
-      crashes(() => {
-        model.open();
-        model.serve(60);
-      });
-      const after = io.afterCrash(seed);
-      const superblock = openSuperblock(after);
-      const { journal, recovery } = openJournal(after, superblock, false);
-      expect(recovery.fatal).toBeNull();
-      expect(recovery.headUncertain).toBe(false);
-      for (const op of acknowledged.keys()) {
-        if (op > superblock.checkpointOp) expect(journal.hasPrepare(op)).toBe(true);
+      const acknowledged = new Set<number>();
+      let io = image.clone(seed, { garbage: true });
+      for (let crashed = true; crashed; io = io.afterCrash(random.u32())) {
+        // Often during recovery.
+        io.crashAtWrite = random.below(random.chance(0.4) ? 3 : 20);
+        crashed = crashes(() => follow(io, random, acknowledged));
       }
-      for (let op = superblock.checkpointOp + 1; op <= recovery.opHead; op += 1) {
-        // A gap is a torn prepare, which one disk cannot tell from rot.
-        if (!journal.hasPrepare(op)) expect(acknowledged.has(op)).toBe(false);
-      }
+      expect(acknowledged.size).toBeGreaterThan(0);
     }
   },
 );

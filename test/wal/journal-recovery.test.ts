@@ -344,17 +344,16 @@ describe("several replicas", () => {
     ["torn below the head", "PPtp", "head 4, clear 3"],
     ["torn below the head, and at the end", "PPtptPt", "head 6, clear 3 5 7"],
     ["the lowest that a pipeline leaves", "PPtpppppPP", "head 10, clear 3"],
-    ["lower than a pipeline", "PPtpppppPPP", "head 11, faulty 3"],
+    ["lower than a pipeline", "PPtpppppPPP", "head 11, clear 3"],
     ["torn below a head that is damaged", "PPtT", "head 4, clear 3, faulty 4"],
     ["a gap was never here", "PP.p", "head 4"],
     ["rot with its header landed", "PPTP", "head 4, faulty 3"],
     ["rot of the newest with its header landed", "PPPT", "head 4, faulty 4"],
     ["lost write of the newest", "PPPs", "head 4, faulty 4"],
     ["rewritten in a newer view", "PPnP", "head 4"],
-    ["newer header, older prepare", "PPvP", "head 4, faulty 3"],
     ["misdirected", "PPmP", "head 4, faulty 3"],
     ["another cluster's", "PPfP", "head 4, faulty 3"],
-    ["bad header over a gap", "PPdP", "head 4, faulty 3"],
+    ["bad header over a gap", "PPdP", "head 4"],
     ["bad header over an unused slot", "PPPd", "head 3"],
     ["both damaged below the head", "PPxP", "head 4, faulty 3"],
     ["both damaged at the end", "PPPx", "head 3, faulty 4, uncertain"],
@@ -366,34 +365,37 @@ describe("several replicas", () => {
     expect(wrapped).toBe(expected.replace(/\d+/g, (op) => String(Number(op) + 64)));
   });
 
-  test("what is known to be committed is not taken for torn", () => {
-    expect(check("PPtp", { cluster: true, lag: 2 })).toBe("head 4, clear 3");
-    expect(check("PPtp", { cluster: true, lag: 1 })).toBe("head 4, faulty 3");
-    expect(check("PPtp", { cluster: true, commitMax: 2 })).toBe("head 4, clear 3");
-    expect(check("PPtp", { cluster: true, commitMax: 3 })).toBe("head 4, faulty 3");
-  });
-
-  test("below the head, too, a header sector damaged as a whole is what a crash leaves", () => {
+  test("two bad copies are never taken for a torn write, even if the whole header sector is bad", () => {
     const setting = { cluster: true, checkpointOp: 47 };
-    // Ops 64 … 79 share a header sector: 70 torn, 71 never begun, 72 landed, nothing after it.
-    const torn = `${"b".repeat(6)}xdb${"d".repeat(7)}`.padStart(32, "P");
-    expect(check(torn, setting)).toBe("head 72, clear 70");
-    // By the commit numbers that are left, both were committed.
-    expect(check(torn, { ...setting, lag: 1 })).toBe("head 72, faulty 70 71");
-    // One sound header among them: no crash has done this.
-    const rotten = `P${torn.slice(17)}`.padStart(32, "P");
-    expect(check(rotten, setting)).toBe("head 72, faulty 70 71");
-  });
-
-  test("a header sector that is damaged as a whole is what a crash leaves", () => {
-    const setting = { cluster: true, checkpointOp: 47 };
-    // Ops 64 … 79 share a header sector. In the first line two of its headers are sound.
-    const rotten = `PP${"b".repeat(6)}xx${"d".repeat(6)}`.padStart(32, "P");
-    expect(check(rotten, setting)).toBe("head 71, faulty 72 73, uncertain");
-    const torn = ("b".repeat(8) + "xx" + "d".repeat(6)).padStart(32, "P");
-    expect(check(torn, setting)).toBe("head 71, clear 72 73");
-    const far = ("b".repeat(4) + "d".repeat(9) + "xdd").padStart(32, "P");
+    // Ops 64 … 79 share a header sector.
+    const below = `${"b".repeat(6)}xdb${"d".repeat(7)}`.padStart(32, "P");
+    expect(check(below, setting)).toBe("head 72, faulty 70");
+    const above = `${"b".repeat(8)}xx${"d".repeat(6)}`.padStart(32, "P");
+    expect(check(above, setting)).toBe("head 71, faulty 72 73, uncertain");
+    const far = `${"b".repeat(4)}${"d".repeat(9)}xdd`.padStart(32, "P");
     expect(check(far, setting)).toBe("head 67, faulty 77, uncertain");
+  });
+
+  test("a torn header sector over intact slots hides nothing", () => {
+    const torn = `${"b".repeat(6)}db${"d".repeat(8)}`.padStart(32, "P");
+    expect(check(torn, { cluster: true, checkpointOp: 47 })).toBe("head 71");
+  });
+
+  test("a truncated prepare does not count for the head", () => {
+    // Op 4 is of view 1, and the log of view 2 began with op 2.
+    expect(check("PPxo", { cluster: true, log: [2, [2, 1]] })).toBe("head 2, faulty 3, uncertain");
+  });
+
+  test("the recorded head counts although its slot is empty", () => {
+    expect(check("PPx.", { cluster: true, log: [3, [4, 3, 2, 1]] })).toBe("head 4, faulty 3");
+  });
+
+  test("if the copies of a slot differ, the recorded log decides, and not the higher view", () => {
+    // Op 3 has a header of view 3 over a prepare of view 2, and the other way around with view 1.
+    expect(check("PPv", { cluster: true, log: [3, [2, 1]] })).toBe("head 3, faulty 3");
+    expect(check("PPn", { cluster: true, log: [1, [2, 1]] })).toBe("head 3, faulty 3");
+    expect(check("PPvP", { cluster: true, log: [4, [4, 3, 2, 1]] })).toBe("head 4");
+    expect(check("PPnP", { cluster: true, log: [2, [2, 1]] })).toBe("head 4");
   });
 
   test("the header of an op that a view change has cut off proves nothing about the next one", () => {
@@ -408,10 +410,7 @@ describe("several replicas", () => {
     expect(check("PPcP", [2, [4, 3, 2, 1]])).toBe("head 4, clear 3");
     expect(check("PPcP", [2, [4, 2, 1]])).toBe("head 4, clear 3");
     // In log view 1 it is the log's: it was here.
-    expect(check("PPcP", [1, [2, 1]])).toBe("head 4, faulty 3");
-    // A prepare that a later view has brought back, over one of a view between.
-    expect(check("PPvP")).toBe("head 4, faulty 3");
-    expect(check("PPvP", [4, [4, 3, 2, 1]])).toBe("head 4");
+    expect(check("PPc", [1, [2, 1]])).toBe("head 3, faulty 3");
     // What is of the log stays proof.
     expect(check("PPTP", [2, [2, 1]])).toBe("head 4, faulty 3");
     expect(check("PPTP", [3, [4, 3, 2, 1]])).toBe("head 4, faulty 3");

@@ -326,7 +326,6 @@ export class PeerWatch {
    */
   get viewToAskFor(): number {
     const { state } = this;
-    if (!state.superblock.recovering) return -1;
     const highest = this.highestHeard();
     const { lostView } = state.superblock;
     if (highest === -1 || highest > lostView) return -1;

@@ -7,6 +7,8 @@ import { LogDecision, LogEnd, NewLog } from "./new-log.ts";
 /** One op as a replica knows it: the view that it was prepared in, or what is wrong with it. */
 interface Known {
   readonly view?: number;
+  /** That of its parent, if that differs. */
+  readonly parentView?: number;
   /** The prepare is durable. */
   readonly present?: boolean;
   /** It may have been acknowledged and lost. */
@@ -22,12 +24,17 @@ interface Told {
 }
 
 /** A header's checksum, made of op and view; its parent, of the op before in `parentView`. */
-function writeHeader(end: LogEnd, index: number, op: number, view: number): void {
+function writeHeader(
+  end: LogEnd,
+  index: number,
+  op: number,
+  { view = 1, parentView = view }: Known,
+): void {
   const at = index * headerWords;
   end.headers[at + frame.word.checksum] = op;
   end.headers[at + frame.word.checksum + 1] = view + 1;
   end.headers[at + prepareHeader.word.parent] = op - 1;
-  end.headers[at + prepareHeader.word.parent + 1] = view + 1;
+  end.headers[at + prepareHeader.word.parent + 1] = parentView + 1;
   end.headers[at + frame.word.size] = headerSize;
   u64WriteNumber(end.headers, at + prepareHeader.word.op, op);
 }
@@ -41,7 +48,7 @@ function tell(told: Told): LogEnd {
   end.commitMax = told.commit;
   end.headerCount = told.ops.length;
   told.ops.forEach((known, index) => {
-    if (known !== null) writeHeader(end, index, told.op - index, known.view ?? 1);
+    if (known !== null) writeHeader(end, index, told.op - index, known);
     if (known?.present === true) end.present |= 1 << index;
     else if (known?.faulty !== true && told.op - index > told.commit) end.nack |= 1 << index;
   });
@@ -92,6 +99,46 @@ test("an op that may have been acknowledged and lost is neither kept nor dropped
   expect(decide([...two, without], 2)?.op).toBe(4);
 });
 
+test("an intact copy is kept even if enough replicas nack it", () => {
+  const holder = tell({ logView: 1, commit: 4, op: 5, ops: [here, here] });
+  const without = tell({ logView: 1, commit: 4, op: 4, ops: [here] });
+  expect(decide([holder, without], 1)?.op).toBe(5);
+});
+
+test("an op without a copy is dropped if an op before it is known to be uncommitted", () => {
+  const ends = [
+    tell({ logView: 1, commit: 4, op: 6, ops: [lost, here, here] }),
+    tell({ logView: 1, commit: 4, op: 6, ops: [lost, missing, here] }),
+    tell({ logView: 1, commit: 4, op: 4, ops: [here] }),
+  ];
+  expect(decide(ends, 2)?.op).toBe(5);
+});
+
+test.each([
+  ["is known", [lost, here], 5],
+  ["is known only by its checksum", [here, null, here], 6],
+])("a prepare whose header %s may come from a replica that has no vote", (_, ops, head) => {
+  const damaged = tell({ logView: 1, commit: 4, op: head, ops });
+  damaged.nack = 0;
+  const ends = [damaged, tell({ logView: 1, commit: 4, op: 4, ops: [here] }), silent];
+  const prepare = (view: number) => tell({ logView: 1, commit: 4, op: 5, ops: [{ view }] }).headers;
+  const log = new NewLog();
+  expect([log.decide(ends, 2), log.missingOp]).toEqual([LogDecision.waiting, 5]);
+  expect([log.supply(prepare(7)), log.decide(ends, 2)]).toEqual([false, LogDecision.waiting]);
+  expect([log.supply(prepare(1)), log.decide(ends, 2)]).toEqual([true, LogDecision.decided]);
+  expect(log.op).toBe(head);
+  log.clear();
+  expect(log.decide(ends, 2)).toBe(LogDecision.waiting);
+});
+
+test("a header that its successor does not name never ends the log", () => {
+  // Releases before 0.4.0 report the header that an older log left at op 4.
+  const stale = tell({ logView: 3, commit: 4, op: 5, ops: [{ view: 2 }, here] });
+  const right = tell({ logView: 2, commit: 4, op: 4, ops: [{ view: 2, present: true }] });
+  const log = decide([stale, right, silent], 2);
+  expect([log?.op, log?.headers[frame.word.checksum + 1]]).toEqual([4, 3]);
+});
+
 test("the log of the highest log view wins over a longer one", () => {
   const ends = [
     tell({ logView: 1, commit: 3, op: 6, ops: [here, here, here, here] }),
@@ -106,7 +153,7 @@ test("the log of the highest log view wins over a longer one", () => {
 test("another prepare of an older view is no copy of the canonical one", () => {
   const ends = [
     tell({ logView: 1, commit: 3, op: 4, ops: [here, here] }),
-    tell({ logView: 2, commit: 3, op: 4, ops: [{ view: 2 }, here] }),
+    tell({ logView: 2, commit: 3, op: 4, ops: [{ view: 2, parentView: 1 }, here] }),
     silent,
   ];
   // One nacks it explicitly, the other by holding something else.

@@ -103,7 +103,8 @@ export class ViewQuestions {
       state.status === Status.recoveringHead,
       "only an uncertain head justifies asking for a new view",
     );
-    const view = Math.max(state.view, this.parts.watch.viewToAskFor);
+    const needed = state.superblock.recovering ? this.parts.watch.viewToAskFor : -1;
+    const view = Math.max(state.view, needed);
     for (let replica = 0; replica < state.replicaCount; replica += 1) {
       if (replica !== state.replica) this.peers.getView(replica, this.nonce, view);
     }

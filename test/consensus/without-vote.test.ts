@@ -1,0 +1,133 @@
+/** A replica that syncs or replaces a lost file still keeps what it has promised. */
+import { expect, test } from "vitest";
+import { Command } from "../../src/wire/header.ts";
+import type { Cluster, Node } from "./cluster.ts";
+import {
+  acknowledged,
+  begin,
+  commandOf,
+  damage,
+  expectKept,
+  holds,
+  opOf,
+  otherClient,
+  reach,
+  replaceFile,
+  said,
+  wait,
+} from "./schedules.ts";
+
+/** From now on, the replica gets no blocks, and not the prepare of this op. */
+function withhold(cluster: Cluster, node: Node, op = -1): void {
+  cluster.loses = (_, to, bytes) => {
+    const command = commandOf(bytes);
+    const withheld =
+      command === Command.block || (command === Command.prepare && opOf(bytes) === op);
+    return to === node.index && withheld;
+  };
+}
+
+function askUntilCheckpoint(cluster: Cluster, above: number): void {
+  while (cluster.primary!.parts!.superblock.checkpointOp <= above) cluster.ask();
+}
+
+const isSyncing = (node: Node): boolean => node.parts!.superblock.syncing;
+
+/** Three replicas, of which the last has been away too long, and waits for the blocks of a checkpoint. */
+function duringSync(): [Cluster, Node, Node, Node] {
+  const [cluster, primary, other, syncing] = begin();
+  syncing.stop();
+  cluster.askTimes(2 * primary.format.slotCount);
+  withhold(cluster, syncing);
+  syncing.start();
+  reach(cluster, () => isSyncing(syncing));
+  return [cluster, primary, other, syncing];
+}
+
+test("an op that only a replacement holds is found there", () => {
+  const [cluster, primary, behind, fresh] = begin();
+  withhold(cluster, fresh, primary.replica.op);
+  replaceFile(fresh);
+  reach(cluster, () => fresh.opened && fresh.replica.isNormalFollower);
+  behind.stop();
+  const op = acknowledged(cluster);
+  expect([holds(fresh, op), fresh.parts!.superblock.recovering]).toEqual([true, true]);
+  primary.stop();
+  damage(primary, op.op, "prepare");
+  primary.start();
+  behind.start();
+  expectKept(cluster, op, [primary, behind]);
+});
+
+test("the ops that a syncing replica acknowledged survive the loss of the primary's file", () => {
+  const [cluster, primary, syncing, away] = begin();
+  const missed = primary.replica.op + 1;
+  withhold(cluster, syncing, missed);
+  cluster.ask();
+  away.stop();
+  askUntilCheckpoint(cluster, missed - 1);
+  const op = acknowledged(cluster);
+  reach(cluster, () => isSyncing(syncing));
+  cluster.loses = () => false;
+  replaceFile(primary);
+  away.start();
+  expectKept(cluster, op);
+  reach(cluster, () => !primary.parts!.superblock.recovering);
+});
+
+test.each(["primary", "other follower"])(
+  "the cluster serves if the %s dies during a sync",
+  (which) => {
+    const [cluster, primary, other, syncing] = duringSync();
+    (which === "primary" ? primary : other).stop();
+    reach(cluster, () => syncing.replica.isNormalFollower && cluster.primary !== null, 9);
+    cluster.lookUp();
+    cluster.ask();
+    expect(isSyncing(syncing)).toBe(true);
+  },
+);
+
+test("a syncing replica does not let the ledger move on with its state on one disk", () => {
+  const [cluster, primary, other, syncing] = duringSync();
+  const { client, send } = otherClient(cluster);
+  const interval = primary.format.checkpointInterval;
+  primary.stop();
+  do cluster.ask();
+  while (other.replica.op % interval !== 0);
+  send(other);
+  wait(cluster, 5);
+  expect([client.inFlight === null, isSyncing(syncing)]).toEqual([false, true]);
+  cluster.loses = () => false;
+  reach(cluster, () => client.inFlight === null);
+});
+
+test("a stuck replica keeps its checkpoint while only the primary has a newer one", () => {
+  const [cluster, primary, stuck, away] = begin();
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  const missed = primary.replica.op + 1;
+  withhold(cluster, stuck, missed);
+  cluster.ask();
+  away.stop();
+  askUntilCheckpoint(cluster, missed - 1);
+  reach(cluster, () => said(stuck, `no replica has sent op ${missed}`));
+  expect(isSyncing(stuck)).toBe(false);
+  away.start();
+  reach(cluster, () => isSyncing(stuck));
+});
+
+test("of two stuck replicas, one at a time gives up its checkpoint", () => {
+  const [cluster, primary, one, two] = begin();
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  const missed = primary.replica.op + 1;
+  // Each acknowledges the op that the other lacks.
+  const lacks = (to: number, bytes: Uint8Array) =>
+    commandOf(bytes) === Command.prepare && opOf(bytes) === missed + (to === one.index ? 0 : 1);
+  cluster.loses = (_, to, bytes) => lacks(to, bytes) || commandOf(bytes) === Command.block;
+  askUntilCheckpoint(cluster, missed);
+  wait(cluster, 20);
+  expect([one, two].map(isSyncing)).toEqual([true, false]);
+  cluster.loses = (_, to, bytes) => lacks(to, bytes);
+  reach(cluster, () => cluster.level([0, 1, 2]));
+});
