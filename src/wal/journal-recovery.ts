@@ -128,7 +128,8 @@ function readRing(file: JournalFile, scan: JournalScan, onDone: () => void): voi
     (sector) => layout.headerRingAt + sector * sectorSize,
     (sector, buffer, failed) => {
       const first = sector * headersPerSector;
-      if (!failed) scan.ring.bytes.set(buffer.bytes, sector * sectorSize);
+      if (failed) buffer.bytes.fill(0);
+      scan.ring.bytes.set(buffer.bytes, sector * sectorSize);
       for (let slot = first; slot < first + headersPerSector; slot += 1) {
         if (failed) scan.ringFaults[slot] = Fault.unreadable;
         scan.checkRing(slot);
