@@ -79,13 +79,13 @@ export class Amnesia {
 
   private strike(kind: string, act: (place: Place, random: Prng, downUs: number) => void): void {
     const { faults } = this;
-    const { seed, places, replicaCount, atlas } = faults.world;
+    const { seed, places, replicaCount } = faults.world;
     this.streams += 1;
     const random = stream(seed, Stream.amnesia, this.streams);
     const place = places[random.below(replicaCount)]!;
     faults.moments.strike(kind, () => {
       if (place.state !== PlaceState.up || !faults.mayStop(place)) return;
-      if (!atlas.mayLose(place.index) || places.some(({ syncing }) => syncing)) return;
+      if (!faults.budget.mayLose(place)) return;
       act(place, random, exponential(random, ambushDownUs));
     });
   }

@@ -78,14 +78,12 @@ test("a lost disk counts as damage everywhere until it was found", () => {
   expect(atlasOf(1).mayLose(0)).toBe(false);
 });
 
-test("a hidden head uses up the budget of three replicas until its prepare is written again", () => {
+test("a write stays misplaced until its place is written again", () => {
   const atlas = atlasOf(3);
-  const spared = () =>
-    [0, 1, 2].filter((each) => !atlas.mayDamage(each, Zone.grid, 5) && !atlas.mayLose(each));
   atlas.add(1, Zone.prepares, 7);
-  atlas.hideHead(1, 7);
+  atlas.misplace(1, Zone.prepares, 7);
   atlas.rewritten(1, layout.prepareAt(6));
-  expect(spared()).toEqual([0, 1, 2]);
+  expect(atlas.isMisplaced(1, Zone.prepares, 7)).toBe(true);
   atlas.rewritten(1, layout.prepareAt(7));
-  expect(spared()).toEqual([]);
+  expect(atlas.isMisplaced(1, Zone.prepares, 7)).toBe(false);
 });

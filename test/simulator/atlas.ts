@@ -1,13 +1,8 @@
 /**
- * The budget of damage to disks. A cluster survives any one fault anywhere, and more only where
- * enough sound copies remain; the atlas knows which places are damaged on which replicas and says
- * whether one more may be. What it guarantees:
+ * The record of injected damage: which places of the data file are damaged on which replicas. budget.ts decides with it.
  *
- * - What a replication quorum holds stays intact on at least one of them: each journal slot, grid
- *   block and reply slot is damaged on at most (replication quorum − 1) replicas at a time. So a
- *   cluster of one suffers no damage at all beyond what a crash does to writes in flight.
- * - A journal slot's prepare and its redundant header are both damaged on one replica only by `hideHead`. That
- *   replica cannot vote, so it counts like a lost disk until the slot is written again, and suffers no more damage.
+ * What a replication quorum holds stays intact on at least one of them: each journal slot, grid block and reply slot is
+ * damaged on at most (replication quorum − 1) replicas at a time. A slot's prepare and its header count as one place.
  *
  * Writes that a crash tears or loses do not count as damage, on any number of replicas: their data was never
  * acknowledged, and a replica that finds one torn may report it.
@@ -38,9 +33,8 @@ export class Atlas {
   private readonly damage: readonly Uint8Array[];
   /** Bit per replica: its whole disk was lost, and it has not caught up. */
   private lost = 0;
-  /** Bit of the replica whose head is hidden in `hiddenSlot`, or 0. */
-  private hidden = 0;
-  private hiddenSlot = 0;
+  /** The same for the damaged places that hold their earlier content, because a write went elsewhere. */
+  private readonly misplaced: readonly Uint8Array[];
   /** Damaged places per replica. */
   private readonly counts: number[];
   /** Successful writes to superblock copies, per replica. Readers use the count to detect changes. */
@@ -65,6 +59,7 @@ export class Atlas {
       new Uint8Array(clientsMax),
       new Uint8Array(gridBlocks),
     ];
+    this.misplaced = this.damage.map(({ length }) => new Uint8Array(length));
     this.counts = new Array<number>(replicaTotal).fill(0);
     this.superblockWrites = new Array<number>(replicaTotal).fill(0);
   }
@@ -114,35 +109,39 @@ export class Atlas {
     return this.damage[zone]!.length;
   }
 
-  /** Whether a replica may lose what it has at this place. The superblock has rules of its own. */
-  mayDamage(replica: number, zone: number, index: number): boolean {
+  /**
+   * The narrow budget: the damage fits, and no slot has both its prepare and its header damaged on this replica.
+   * @param absent - Bit per replica that counts as damaged everywhere, as lost disks do.
+   */
+  mayDamage(replica: number, zone: number, index: number, absent = 0): boolean {
     if (zone === Zone.superblock) return false;
+    const inJournal = zone === Zone.headers || zone === Zone.prepares;
+    if (inJournal && (this.otherCopies(zone, index) & (1 << replica)) !== 0) return false;
+    return this.fits(replica, zone, index, absent | this.lost);
+  }
+
+  /** Whether enough replicas keep this place intact, without this one and the `absent` ones. */
+  fits(replica: number, zone: number, index: number, absent: number): boolean {
     const bit = 1 << replica;
-    if (bit === this.hidden) return false;
-    if (zone === Zone.headers) {
-      const first = index * headersPerSector;
-      for (let slot = first; slot < first + headersPerSector; slot += 1) {
-        if ((this.damage[Zone.prepares]![slot]! & bit) !== 0) return false;
-        if (!this.fits(this.slotDamage(slot), bit)) return false;
-      }
-      return true;
-    }
-    if (zone === Zone.prepares) {
-      const sector = Math.floor(index / headersPerSector);
-      if ((this.damage[Zone.headers]![sector]! & bit) !== 0) return false;
-      return this.fits(this.slotDamage(index), bit);
-    }
-    return this.fits(this.damage[zone]![index]!, bit);
-  }
-
-  private slotDamage(slot: number): number {
-    const sector = Math.floor(slot / headersPerSector);
-    return this.damage[Zone.prepares]![slot]! | this.damage[Zone.headers]![sector]!;
-  }
-
-  private fits(damaged: number, bit: number): boolean {
     if ((bit & this.votersMask) === 0) return true;
-    return bitCount((damaged | this.lost | this.hidden | bit) & this.votersMask) <= this.damagedMax;
+    const damaged = this.damage[zone]![index]! | absent | bit;
+    const isFew = (more: number): boolean =>
+      bitCount((damaged | more) & this.votersMask) <= this.damagedMax;
+    if (zone === Zone.headers) return this.preparesOf(index).every(isFew);
+    return isFew(zone === Zone.prepares ? this.otherCopies(zone, index) : 0);
+  }
+
+  /** The replicas with damage to the prepares of this header sector, or to the header sector of this prepare. */
+  private otherCopies(zone: number, index: number): number {
+    if (zone === Zone.headers) return this.preparesOf(index).reduce((all, bits) => all | bits);
+    return this.damage[Zone.headers]![Math.floor(index / headersPerSector)]!;
+  }
+
+  private preparesOf(sector: number): Uint8Array {
+    return this.damage[Zone.prepares]!.subarray(
+      sector * headersPerSector,
+      (sector + 1) * headersPerSector,
+    );
   }
 
   add(replica: number, zone: number, index: number): void {
@@ -153,11 +152,14 @@ export class Atlas {
     this.counts[replica]! += 1;
   }
 
-  /** The damaged prepare in this slot has lost its header too. */
-  hideHead(replica: number, slot: number): void {
-    assert(this.isDamaged(replica, Zone.prepares, slot), "the repair of the prepare ends both");
-    this.hidden = 1 << replica;
-    this.hiddenSlot = slot;
+  /** The last write to this damaged place went elsewhere. */
+  misplace(replica: number, zone: number, index: number): void {
+    assert(this.isDamaged(replica, zone, index), "the same write ends both");
+    this.misplaced[zone]![index]! |= 1 << replica;
+  }
+
+  isMisplaced(replica: number, zone: number, index: number): boolean {
+    return (this.misplaced[zone]![index]! & (1 << replica)) !== 0;
   }
 
   /** The place that begins at this offset was written again. */
@@ -171,7 +173,7 @@ export class Atlas {
     if ((places[index]! & bit) === 0) return;
     places[index]! &= ~bit;
     this.counts[replica]! -= 1;
-    if (bit === this.hidden && zone === Zone.prepares && index === this.hiddenSlot) this.hidden = 0;
+    this.misplaced[zone]![index]! &= ~bit;
   }
 
   /** Damaged places of a replica. */
@@ -189,7 +191,7 @@ export class Atlas {
 
   /** The replica's disk is gone: until `found` every place counts as damaged on it. */
   lose(replica: number): void {
-    for (const places of this.damage) {
+    for (const places of [...this.damage, ...this.misplaced]) {
       for (let index = 0; index < places.length; index += 1) places[index]! &= ~(1 << replica);
     }
     this.counts[replica] = 0;
@@ -207,7 +209,7 @@ export class Atlas {
   /** Whether the replica may lose its disk: the others have a copy of everything. */
   mayLose(replica: number): boolean {
     if (this.damagedMax < 1 || ((1 << replica) & this.votersMask) === 0) return false;
-    if (((this.lost | this.hidden) & this.votersMask) !== 0) return false;
+    if ((this.lost & this.votersMask) !== 0) return false;
     for (let other = 0; other < this.counts.length; other += 1) {
       if (other !== replica && this.counts[other]! > 0) return false;
     }

@@ -181,6 +181,7 @@ class Stop {
     if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
     // Operators also stop a server to switch its machine off.
     this.exit(this.plan.power);
+    this.faults.wrecks.onCleanStop(this.place, replica.commitMin);
   }
 
   /** A fault of its own, so that shrinking can leave it out and keep the stop. */

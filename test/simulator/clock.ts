@@ -1,6 +1,6 @@
 /**
  * A replica's clocks: both run a little too fast or too slow, and the wall clock is off and may
- * jump. Monotonic time survives a restart of the process, as the kernel's does.
+ * jump. Monotonic time survives a restart of the process, as the kernel's does. It begins again at a reboot.
  */
 import { u64AddNumber } from "../../src/core/u128.ts";
 import type { Time } from "../../src/io/io.ts";
@@ -68,6 +68,8 @@ export class ReplicaClock implements Time {
   skewUs = 0;
   aim: PulseAim | null = null;
   readonly pulseBorder: boolean;
+  /** What the monotonic clock adds to local time. Microseconds. */
+  private uptimeOffsetUs = 1_000_000;
   private readonly baseLow: number;
   private readonly baseHigh: number;
   private readonly stepUs: number;
@@ -89,8 +91,13 @@ export class ReplicaClock implements Time {
     return now + Math.floor((now * this.driftPpm) / 1_000_000);
   }
 
+  /** The machine has been up for so long. */
+  reboot(uptimeUs: number): void {
+    this.uptimeOffsetUs = uptimeUs - this.localUs();
+  }
+
   monotonicNs(target: Uint32Array, at: number): void {
-    u64AddNumber(target, at, 0, 0, (this.localUs() + 1_000_000) * 1000);
+    u64AddNumber(target, at, 0, 0, (this.localUs() + this.uptimeOffsetUs) * 1000);
   }
 
   wallNs(target: Uint32Array, at: number): void {
@@ -110,7 +117,7 @@ export class ReplicaClock implements Time {
   }
 
   monotonicMs(): number {
-    return Math.floor(this.localUs() / 1000) + 1000;
+    return Math.floor((this.localUs() + this.uptimeOffsetUs) / 1000);
   }
 
   /** Local microseconds as the queue counts them, for timers of the replica's. */

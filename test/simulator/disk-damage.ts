@@ -1,8 +1,7 @@
 /**
- * Damage to simulated disks: sectors that rot or cannot be read, reads and writes that go astray, the end
- * of a journal, a copy of a superblock. The atlas must allow each damage, and records it afterwards.
+ * Damage to simulated disks, one place at a time: sectors that rot or cannot be read, reads and writes that go astray,
+ * the end of a journal, a copy of a superblock. The budget must allow each damage, and records it afterwards.
  */
-import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { headerSize, sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import {
@@ -11,43 +10,68 @@ import {
   superblockCopySize,
   superblockCopySpacing,
 } from "../../src/wal/data-file.ts";
-import { headerOp, isReserved } from "../../src/wal/headers.ts";
-import { superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { Command, frame } from "../../src/wire/header.ts";
+import {
+  checkSlotHeader,
+  Fault,
+  headerOp,
+  isReserved,
+  scratchMemory,
+} from "../../src/wal/headers.ts";
 import { Zone } from "./atlas.ts";
-import { checksumNumber, DiskFacts } from "./checkers/disk-facts.ts";
+import type { Budget } from "./budget.ts";
 import type { FaultsOwner } from "./faults.ts";
-import { type Holding, hasLastCheckpoint, isLastCopy } from "./last-copy.ts";
 import type { Moments } from "./moments.ts";
 import type { Place } from "./place.ts";
+import { sectorOf } from "./slot-copies.ts";
 
 /** Places looked at for one that may be damaged. */
 const attemptsMax = 12;
 
 const sectorWords = sectorSize / 4;
 
-/** Where the part of a superblock begins in which its copies are alike. Words. */
-const coveredFrom = superblockLayout.word.magic;
+const zones = [Zone.headers, Zone.prepares, Zone.prepares, Zone.replies, Zone.grid];
+
+/** What becomes of a damaged range. */
+export const manners = ["flipped", "zeroed", "unreadable"] as const;
+export type Manner = (typeof manners)[number];
 
 /** The operations of `Faults` that disk damage uses. */
 export interface DamageOwner {
   readonly world: FaultsOwner;
+  readonly budget: Budget;
   readonly random: Prng;
   readonly moments: Moments;
   happened(name: string, place: Place | null, detail: () => string, a?: number, b?: number): void;
 }
 
+const one = scratchMemory(sectorSize);
+
 export class DiskDamage {
   private readonly world: FaultsOwner;
+  private readonly budget: Budget;
   private readonly random: Prng;
-  private readonly one = new Uint32Array(sectorWords);
-  private readonly oneBytes = new Uint8Array(this.one.buffer);
-  private readonly other = new Uint32Array(sectorWords);
-  private facts: DiskFacts | null = null;
 
   constructor(private readonly owner: DamageOwner) {
     this.world = owner.world;
+    this.budget = owner.budget;
     this.random = owner.random;
+  }
+
+  /** Damages `length` bytes within one sector. The caller asks the budget. */
+  ruin({ disk }: Place, fileAt: number, length: number, manner: Manner): void {
+    const sector = Math.floor(fileAt / sectorSize);
+    const at = fileAt % sectorSize;
+    const unreadable = manner === "unreadable" || disk.isUnreadable(sector);
+    if (manner !== "unreadable") {
+      disk.peek(sector, one.words, 0);
+      if (manner === "zeroed") one.bytes.fill(0, at, at + length);
+      // Each header in the range, or the one that it begins with.
+      for (let from = at; manner === "flipped" && from < at + length; from += headerSize) {
+        one.bytes[from + this.random.below(headerSize)]! ^= 1 << this.random.below(8);
+      }
+      disk.overwrite(sector, one.words);
+    }
+    if (unreadable) disk.makeUnreadable(sector);
   }
 
   /** Finds a place in use that may be damaged on this replica, or −1. */
@@ -55,83 +79,14 @@ export class DiskDamage {
     const { atlas } = this.world;
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       const index = this.random.below(atlas.places(zone));
-      if (!atlas.mayDamage(place.index, zone, index)) continue;
-      const fileAt = atlas.startOf(zone, index);
-      if (place.disk.isBlank(fileAt / sectorSize)) continue;
-      if (!this.mayStrike(place, zone, index)) continue;
-      return index;
+      if (place.disk.isBlank(atlas.startOf(zone, index) / sectorSize)) continue;
+      if (this.budget.mayDamage(place, zone, index)) return index;
     }
     return -1;
   }
 
-  /** Header and prepare of a slot must both say the same, or damage to one looks like a torn write. */
-  private mayStrike(place: Place, zone: number, index: number): boolean {
-    if (zone === Zone.prepares)
-      return this.slotSettled(place, index) && !this.isNeeded(place, index);
-    if (zone === Zone.grid) return !this.needsBlocks(place);
-    if (zone !== Zone.headers) return true;
-    const first = index * headersPerSector;
-    for (let slot = first; slot < first + headersPerSector; slot += 1) {
-      if (!this.slotSettled(place, slot)) return false;
-    }
-    return true;
-  }
-
-  private slotSettled(place: Place, slot: number): boolean {
-    const { layout } = this.world;
-    const headerAt = layout.headerSectorAt(slot);
-    const prepareAt = layout.prepareAt(slot);
-    if (!place.disk.isQuiet(headerAt, sectorSize)) return false;
-    if (!place.disk.isQuiet(prepareAt, sectorSize)) return false;
-    place.disk.peek(prepareAt / sectorSize, this.other, 0);
-    const at = (slot % headersPerSector) * 64;
-    // A header that is only in a cache can still be lost, which would make the damage the accepted double fault.
-    for (const peek of ["peek", "peekStable"] as const) {
-      place.disk[peek](headerAt / sectorSize, this.one, 0);
-      for (let word = 0; word < 64; word += 1) {
-        if (this.one[at + word] !== this.other[word]) return false;
-      }
-    }
-    return true;
-  }
-
-  /** Whether the prepare in this slot must stay intact; see last-copy.ts. */
-  isNeeded(place: Place, slot: number): boolean {
-    const { atlas, layout, replicaCount } = this.world;
-    place.disk.peek(layout.prepareAt(slot) / sectorSize, this.one, 0);
-    if (place.standby || isReserved(this.oneBytes, 0)) return false;
-    if (atlas.isDamaged(place.index, Zone.prepares, slot)) return false;
-    const op = headerOp(this.one, 0);
-    const checksum = checksumNumber(this.one, 0);
-    const voters = this.holdings(
-      (voter) =>
-        !atlas.isDamaged(voter, Zone.prepares, slot) && this.facts!.holds(voter, op, checksum),
-    );
-    return isLastCopy(op, voters, place.index, quorumsFor(replicaCount).replication);
-  }
-
-  private needsBlocks(place: Place): boolean {
-    const { atlas, replicaCount } = this.world;
-    if (place.standby) return false;
-    const voters = this.holdings((voter) => !atlas.hasDamageIn(voter, Zone.grid));
-    return hasLastCheckpoint(voters, place.index, quorumsFor(replicaCount).replication);
-  }
-
-  private holdings(isIntact: (voter: number) => boolean): Holding[] {
-    const { atlas, layout, places, replicaCount } = this.world;
-    this.facts ??= new DiskFacts(layout, places, atlas);
-    const { facts } = this;
-    return places.slice(0, replicaCount).map(({ index }) => {
-      facts.started(index);
-      const { checkpointOp, syncing } = facts.superblock(index);
-      return { checkpointOp, syncing, intact: isIntact(index) };
-    });
-  }
-
-  private readonly zones = [Zone.headers, Zone.prepares, Zone.prepares, Zone.replies, Zone.grid];
-
   strike(place: Place, kind: "rot" | "latent"): void {
-    const zone = this.zones[this.random.below(this.zones.length)]!;
+    const zone = zones[this.random.below(zones.length)]!;
     const index = this.findVictim(place, zone);
     if (index === -1) return;
     const { atlas } = this.world;
@@ -140,19 +95,14 @@ export class DiskDamage {
     if (kind === "latent") {
       place.disk.makeUnreadable(sector);
     } else {
-      place.disk.peek(sector, this.one, 0);
+      place.disk.peek(sector, one.words, 0);
       const flips = this.random.range(1, 8);
       for (let flip = 0; flip < flips; flip += 1) {
-        this.one[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
+        one.words[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
       }
-      // One rotten header and a later torn write to its slot would hide the head, and two replicas need both votes.
-      if (zone === Zone.headers && this.world.replicaCount === 2) {
-        for (let at = 0; at < sectorWords; at += headerSize / 4)
-          this.one[at + frame.word.checksum] = 0;
-      }
-      place.disk.overwrite(sector, this.one);
+      place.disk.overwrite(sector, one.words);
     }
-    this.spoil(place, zone, index);
+    this.budget.spend(place, zone, index);
     const name = kind === "rot" ? "rotten sectors" : "unreadable sectors";
     this.owner.happened(name, place, () => this.describe(sector * sectorSize), zone, index);
   }
@@ -163,66 +113,65 @@ export class DiskDamage {
     const { disk } = place;
     const fileAt = atlas.startOf(Zone.grid, index);
     const sector = fileAt / sectorSize;
-    if (!atlas.mayDamage(place.index, Zone.grid, index) || this.needsBlocks(place)) return;
+    if (!this.budget.mayDamage(place, Zone.grid, index)) return;
     if (disk.isBlank(sector) || !disk.isQuiet(fileAt, layout.blockSize)) return;
-    disk.peek(sector, this.one, 0);
-    this.one[0]! ^= 1 << this.random.below(32);
-    disk.overwrite(sector, this.one);
-    this.spoil(place, Zone.grid, index);
+    disk.peek(sector, one.words, 0);
+    one.words[0]! ^= 1 << this.random.below(32);
+    disk.overwrite(sector, one.words);
+    this.budget.spend(place, Zone.grid, index);
     this.owner.happened("rot at a start", place, () => this.describe(fileAt), index);
   }
 
-  /** The slot of the newest prepare whose header is in place; −1 if there is none that may be damaged. */
-  private tailSlot(place: Place): number {
-    const { atlas, layout } = this.world;
+  /** The slot of the newest prepare. In the narrow budget, its header must be in place. −1 if there is none. */
+  newestSlot({ disk }: Place): number {
+    const { layout } = this.world;
+    const { wide, copies } = this.budget;
     let newest = -1;
-    let newestOp = 0;
+    let newestOp = -1;
     for (let slot = 0; slot < layout.slotCount; slot += 1) {
-      place.disk.peek(layout.prepareAt(slot) / sectorSize, this.one, 0);
-      if (this.oneBytes[frame.at.command] !== Command.prepare) continue;
-      const op = headerOp(this.one, 0);
-      if (op <= newestOp || !this.slotSettled(place, slot)) continue;
+      disk.peek(layout.prepareAt(slot) / sectorSize, one.words, 0);
+      const fault = checkSlotHeader(one, 0, layout.options.cluster, slot, layout.slotCount);
+      if (fault !== Fault.none || isReserved(one.bytes, 0)) continue;
+      const op = headerOp(one.words, 0);
+      if (op <= newestOp || !(wide || copies.isSettled(disk, slot))) continue;
       newest = slot;
       newestOp = op;
     }
-    if (newest === -1 || !atlas.mayDamage(place.index, Zone.prepares, newest)) return -1;
-    return this.isNeeded(place, newest) ? -1 : newest;
+    return newest;
+  }
+
+  headerAt(slot: number): number {
+    return this.world.layout.headerSectorAt(slot) + (slot % headersPerSector) * headerSize;
   }
 
   /** Damages both the prepare and the header of a dead process's newest op, if the budget allows it. */
   hideHead(place: Place): void {
+    const { budget } = this;
     const { atlas, layout } = this.world;
-    if (!atlas.mayLose(place.index) || atlas.damaged(place.index) > 0) return;
-    const slot = this.tailSlot(place);
-    if (slot === -1) return;
-    const headerAt = layout.headerSectorAt(slot) + (slot % headersPerSector) * headerSize;
-    for (const fileAt of [layout.prepareAt(slot), headerAt]) {
-      const sector = Math.floor(fileAt / sectorSize);
-      place.disk.peek(sector, this.one, 0);
-      this.oneBytes[fileAt % sectorSize]! ^= 1;
-      place.disk.overwrite(sector, this.one);
-    }
-    this.spoil(place, Zone.prepares, slot);
-    atlas.hideHead(place.index, slot);
+    const slot = this.newestSlot(place);
+    if (slot === -1 || !budget.mayBlind(place)) return;
+    if (!budget.mayDamage(place, Zone.prepares, slot)) return;
+    const mayDamageHeader = budget.wide
+      ? budget.mayDamage(place, Zone.headers, sectorOf(slot))
+      : atlas.damaged(place.index) === 0;
+    if (!mayDamageHeader) return;
+    this.ruin(place, layout.prepareAt(slot), headerSize, "flipped");
+    this.ruin(place, this.headerAt(slot), headerSize, "flipped");
+    budget.spend(place, Zone.prepares, slot);
+    budget.spend(place, Zone.headers, sectorOf(slot));
     this.world.note(place, "lost head", `the prepare and the header in slot ${slot}`);
   }
 
   /** The newest prepare of a dead process. */
   strikeTail(place: Place): void {
-    const { atlas } = this.world;
-    const newest = this.tailSlot(place);
-    if (newest === -1) return;
-    const sector = atlas.startOf(Zone.prepares, newest) / sectorSize;
-    place.disk.peek(sector, this.one, 0);
-    const newestOp = headerOp(this.one, 0);
-    const empty = isReserved(this.oneBytes, 0);
-    if (empty) place.emptySlotDamaged = newest;
-    this.one[this.random.below(64)]! ^= 1 << this.random.below(32);
-    place.disk.overwrite(sector, this.one);
-    this.spoil(place, Zone.prepares, newest);
-    const what = (): string =>
-      empty ? `slot ${newest}, empty` : `op ${newestOp} in slot ${newest}`;
-    this.owner.happened("rotten tails", place, what, newest);
+    const slot = this.newestSlot(place);
+    if (slot === -1 || !this.budget.mayDamage(place, Zone.prepares, slot)) return;
+    const fileAt = this.world.layout.prepareAt(slot);
+    place.disk.peek(fileAt / sectorSize, one.words, 0);
+    const op = headerOp(one.words, 0);
+    this.ruin(place, fileAt, headerSize, "flipped");
+    this.budget.spend(place, Zone.prepares, slot);
+    this.owner.happened("rotten tails", place, () => `op ${op} in slot ${slot}`, slot);
   }
 
   /** One of the sectors of a place that are in use. */
@@ -234,12 +183,6 @@ export class DiskDamage {
     return this.random.below(used);
   }
 
-  private spoil(place: Place, zone: number, index: number): void {
-    const { atlas } = this.world;
-    place.disk.spoil(atlas.startOf(zone, index), atlas.sizeOf(zone));
-    atlas.add(place.index, zone, index);
-  }
-
   private describe(fileAt: number): string {
     return this.world.layout.describeOffset(fileAt);
   }
@@ -249,11 +192,11 @@ export class DiskDamage {
     const { atlas } = this.world;
     place.disk.misdirectRead = this.owner.moments.later("read", (fileAt, length) => {
       const { zone, index } = atlas.areaAt(fileAt);
-      if (!atlas.mayDamage(place.index, zone, index)) return -1;
-      // Misread data counts as lost: the replica may report it and write it again.
+      if (!this.budget.mayDamage(place, zone, index) || length > atlas.sizeOf(zone)) return -1;
       const elsewhere = this.elsewhere(place, zone, index, length);
-      if (elsewhere === -1 || !this.mayStrike(place, zone, index)) return -1;
-      this.spoil(place, zone, index);
+      if (elsewhere === -1) return -1;
+      // Misread data counts as lost: the replica may report it and write it again.
+      this.budget.spend(place, zone, index);
       this.owner.happened("misdirected reads", place, () => this.describe(fileAt), zone, index);
       return elsewhere;
     });
@@ -271,63 +214,48 @@ export class DiskDamage {
     return -1;
   }
 
-  misdirectWrite(place: Place): void {
+  /** The next write to one of these zones lands on another place of its zone. Its own place keeps what it had. */
+  misdirectWrite(place: Place, among: readonly number[]): void {
     if (place.disk.misdirectWrite !== null) return;
     const { atlas } = this.world;
+    const { budget } = this;
     place.disk.misdirectWrite = this.owner.moments.later("write", (fileAt, length) => {
       const { zone, index } = atlas.areaAt(fileAt);
-      // A prepare that never reached its slot, in a crash before its header, would look like one
-      // that never was. Blocks and replies are only ever read by reference.
-      if (zone !== Zone.grid && zone !== Zone.replies) return -1;
-      if (!atlas.mayDamage(place.index, zone, index)) return -1;
+      if (!among.includes(zone) || !budget.mayMisplace(place, zone, index)) return -1;
       const victim = this.findVictim(place, zone);
       if (victim === -1 || victim === index) return -1;
       const elsewhere = atlas.startOf(zone, victim);
       if (!place.disk.isQuiet(elsewhere, length)) return -1;
-      this.spoil(place, zone, index);
-      this.spoil(place, zone, victim);
-      this.owner.happened("misdirected writes", place, () => this.describe(fileAt), zone, index);
+      budget.spend(place, zone, index);
+      budget.spend(place, zone, victim);
+      atlas.misplace(place.index, zone, index);
+      const inJournal = zone === Zone.headers || zone === Zone.prepares;
+      const name = inJournal ? "misplaced journal writes" : "misdirected writes";
+      const detail = (): string => `${this.describe(fileAt)} to ${this.describe(elsewhere)}`;
+      this.owner.happened(name, place, detail, zone, index);
       return elsewhere;
     });
   }
 
   /**
    * Damages one copy, and only while all are intact and none is being written. The power may fail during the next
-   * update, which leaves another one torn.
+   * update, which leaves another one torn. wrecks.ts damages more.
    */
   strikeSuperblock(place: Place): void {
     const copy = this.random.below(superblockCopies);
     const latent = this.random.chance(0.5);
-    if (this.world.atlas.damaged(place.index) > 0 || !this.superblockSound(place)) return;
+    if (!this.budget.wide && this.world.atlas.damaged(place.index) > 0) return;
+    if (!this.budget.isSuperblockSound(place)) return;
     const sector =
       (copy * superblockCopySpacing) / sectorSize +
       this.random.below(superblockCopySize / sectorSize);
     if (latent) {
       place.disk.makeUnreadable(sector);
     } else {
-      place.disk.peek(sector, this.one, 0);
-      this.one[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
-      place.disk.overwrite(sector, this.one);
+      place.disk.peek(sector, one.words, 0);
+      one.words[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
+      place.disk.overwrite(sector, one.words);
     }
     this.owner.happened("superblock copies", place, () => `copy ${copy}`, copy);
-  }
-
-  /** True when its superblocks are all the same, and are not being written. */
-  private superblockSound(place: Place): boolean {
-    if (!place.disk.isQuiet(0, superblockCopies * superblockCopySpacing)) return false;
-    const sectors = superblockCopySize / sectorSize;
-    for (let copy = 1; copy < superblockCopies; copy += 1) {
-      for (let sector = 0; sector < sectors; sector += 1) {
-        const there = (copy * superblockCopySpacing) / sectorSize + sector;
-        if (place.disk.isUnreadable(sector) || place.disk.isUnreadable(there)) return false;
-        place.disk.peek(sector, this.one, 0);
-        place.disk.peek(there, this.other, 0);
-        // Checksum and copy number differ; what the checksum covers must not.
-        for (let word = sector === 0 ? coveredFrom : 0; word < sectorWords; word += 1) {
-          if (this.one[word] !== this.other[word]) return false;
-        }
-      }
-    }
-    return true;
   }
 }

@@ -201,6 +201,11 @@ export class DiskSectors {
     return this.pool.store(words, 0);
   }
 
+  garbage(): number {
+    for (let at = 0; at < sectorWords; at += 1) mixtureWords[at] = this.random.u32();
+    return this.pool.store(mixtureWords, 0);
+  }
+
   /** See `SimulatedDisk.spoil`. */
   spoil(first: number, end: number): void {
     for (let index = 0; index < this.volatileSector.length; index += 1) {

@@ -43,6 +43,8 @@ export interface DiskHost {
   complete(completion: Completion): void;
   /** This range was written whole, so any damage to it is gone. */
   onRewritten(fileAt: number): void;
+  /** Whether the write to this offset may be left partly done. Default: yes. */
+  mayTear?(fileAt: number): boolean;
   /** A write of words[at … at + count) is submitted. */
   onSubmitted?(fileAt: number, words: Uint32Array, at: number, count: number): void;
   fail(reason: string): never;
@@ -79,6 +81,8 @@ export class SimulatedDisk {
   timing: DiskTiming = { readUs: 0, writeUs: 0, syncUs: 0 };
   /** At a power cut most writes in flight are torn, rather than some. */
   tearsMore = false;
+  /** Half of the torn sectors hold garbage, rather than old and new parts. */
+  garbles = false;
   /** Multiplies the times while the disk is slow. */
   slowness = 1;
   /** The next write, or sync, fails with −EIO, and every one after it. */
@@ -368,7 +372,9 @@ export class SimulatedDisk {
     const { sectors, fileAt } = operation;
     this.completedWrites += 1;
     const first = fileAt / sectorSize;
-    const fate = this.tearsMore ? 4 : random.below(5);
+    let fate = this.tearsMore ? 4 : random.below(5);
+    // A whole write that stays volatile can still be torn by a later power cut.
+    if (fate > (power ? 1 : 0) && this.host.mayTear?.(fileAt) === false) fate = 0;
     const mixtures = this.tearsMore ? 0.8 : 0.3;
     const prefix = fate === 2 ? random.below(sectors.length + 1) : 0;
     for (let index = 0; index < sectors.length; index += 1) {
@@ -378,10 +384,12 @@ export class SimulatedDisk {
         if (power) this.medium.setStable(first + index, content);
         else this.medium.setVolatile(first + index, content, this.completedWrites, fate !== 1);
       } else if (power && fate === 4 && random.chance(mixtures)) {
-        this.medium.setStable(
-          first + index,
-          this.medium.mixture(this.medium.content(first + index), content),
-        );
+        const { medium } = this;
+        const garbled = this.garbles && random.chance(0.5);
+        const torn = garbled
+          ? medium.garbage()
+          : medium.mixture(medium.content(first + index), content);
+        medium.setStable(first + index, torn);
         this.pool.unref(content);
       } else {
         this.pool.unref(content);

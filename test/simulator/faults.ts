@@ -1,13 +1,14 @@
 /**
  * What goes wrong, and when: for each kind of fault a stream of moments, with exponential pauses
- * between them, until the cluster is to be healed. Faults of disks ask the atlas first.
+ * between them, until the cluster is to be healed. Faults of disks ask the budget first.
  */
 import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Ambush, ambushDownUs } from "./ambush.ts";
 import { Amnesia } from "./amnesia.ts";
-import type { Atlas } from "./atlas.ts";
+import { type Atlas, Zone } from "./atlas.ts";
+import { Budget } from "./budget.ts";
 import { CleanStops } from "./clean-stops.ts";
 import { skewUsMax } from "./clock.ts";
 import { DiskDamage } from "./disk-damage.ts";
@@ -24,9 +25,11 @@ import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Sockets } from "./sockets.ts";
 import { StaleReads } from "./stale-reads.ts";
+import { Stragglers } from "./stragglers.ts";
 import { exponential, logarithmicRange } from "./streams.ts";
 import type { FaultOptions } from "./swarm.ts";
 import { type Counts, Kind, type Trace } from "./trace.ts";
+import { Wrecks } from "./wrecks.ts";
 
 export interface FaultsOwner {
   readonly seed: bigint;
@@ -43,9 +46,12 @@ export interface FaultsOwner {
   readonly atlas: Atlas;
   readonly layout: DataFileLayout;
   readonly rollout: Rollout;
+  readonly wideBudget: boolean;
+  readonly committedOps: number;
   crash(place: Place, power: boolean, downUs: number): void;
   loseDisk(place: Place, downUs: number): void;
   note(place: Place, event: string, detail: string): void;
+  fail(reason: string): never;
 }
 
 /** A slow disk is slower by a factor up to this, for up to this time. Microseconds. */
@@ -61,13 +67,19 @@ const apartUsMax = 5_000_000;
 /** Who dies after a partition does so within this time. Microseconds. */
 const backUsMax = 2_000_000;
 
+/** A process starts this long after its machine, as the first one of a seed does, plus up to a fifth. Microseconds. */
+const bootUs = 1_000_000;
+
 export class Faults {
   active = false;
+  readonly budget: Budget;
+  readonly wrecks: Wrecks;
   readonly raiseAmbush: RaiseAmbush;
   readonly amnesia: Amnesia;
   readonly echoes: Echoes;
   readonly staleReads: StaleReads;
   private readonly ambush: Ambush;
+  private readonly stragglers: Stragglers;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
   private readonly traps: DiskTraps;
@@ -75,6 +87,8 @@ export class Faults {
   private readonly stops: CleanStops;
   /** Per replica: the fault that it died of, or "". */
   private readonly deaths: string[] = [];
+  /** Machines that have lost their power since their last start. */
+  private readonly switchedOff = new Set<Place>();
 
   constructor(
     private readonly owner: FaultsOwner,
@@ -82,6 +96,7 @@ export class Faults {
     readonly random: Prng,
     readonly moments: Moments,
   ) {
+    this.budget = new Budget(owner, owner.wideBudget);
     this.ambush = new Ambush(this);
     this.raiseAmbush = new RaiseAmbush(this, this.ambush);
     this.damage = new DiskDamage(this);
@@ -92,6 +107,8 @@ export class Faults {
     this.amnesia = new Amnesia(this, this.damage);
     this.echoes = new Echoes(this);
     this.staleReads = new StaleReads(this);
+    this.wrecks = new Wrecks(this, this.damage);
+    this.stragglers = new Stragglers(this);
   }
 
   get world(): FaultsOwner {
@@ -110,13 +127,13 @@ export class Faults {
     this.repeat("clog", options.clogUs, () => this.clog());
     this.repeat("clock-jump", options.clockJumpUs, () => this.jumpClock());
     this.repeat("slow-disk", options.slowDiskUs, () => this.slowDisk());
-    this.repeat("rot", options.rotUs, () => this.damage.strike(this.pick(), "rot"));
-    this.repeat("latent", options.latentUs, () => this.damage.strike(this.pick(), "latent"));
+    this.repeat("rot", options.rotUs, () => this.damage.strike(this.pickDisk(), "rot"));
+    this.repeat("latent", options.latentUs, () => this.damage.strike(this.pickDisk(), "latent"));
     this.repeat("misdirected-read", options.misdirectedReadUs, () =>
-      this.damage.misdirectRead(this.pick()),
+      this.damage.misdirectRead(this.pickDisk()),
     );
     this.repeat("misdirected-write", options.misdirectedWriteUs, () =>
-      this.damage.misdirectWrite(this.pick()),
+      this.damage.misdirectWrite(this.pickDisk(), [Zone.grid, Zone.replies]),
     );
     this.repeat("superblock", options.superblockUs, () =>
       this.damage.strikeSuperblock(this.pick()),
@@ -124,7 +141,11 @@ export class Faults {
     this.repeat("disk-error", options.diskErrorUs, () => this.failDisk());
     this.repeat("failed-sync", options.failedSyncUs, () => this.failedSyncs.strike(this.pick()));
     this.repeat("disk-full", options.diskFullUs, () => this.fillDisk());
-    this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk(this.pick()));
+    this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk(this.pickDisk()));
+    this.repeat("slot-rot", options.slotRotUs, () => this.wrecks.rotSlots(this.pickDisk()));
+    this.repeat("zone-rot", options.zoneRotUs, () => this.wrecks.rotZones(this.pickDisk()));
+    this.repeat("misplaced-journal", options.misplacedJournalUs, () => this.misplaceJournal());
+    this.repeat("straggler", options.stragglerUs, () => this.stragglers.strike(this.pick()));
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     this.again("stop", options.stopUs, () => this.stops.strike(), this.stops.random);
@@ -175,6 +196,14 @@ export class Faults {
     return this.owner.places[this.random.below(this.owner.places.length)]!;
   }
 
+  private pickDisk(): Place {
+    const { atlas, places } = this.owner;
+    const { sameDiskShare } = this.options;
+    const any = this.pick();
+    if (sameDiskShare === 0 || any.standby || !this.random.chance(sameDiskShare)) return any;
+    return places.find(({ index, standby }) => !standby && atlas.damaged(index) > 0) ?? any;
+  }
+
   private unavailable(): number {
     let count = 0;
     for (const place of this.owner.places) {
@@ -202,10 +231,22 @@ export class Faults {
     return this.deaths[place.index] ?? "";
   }
 
+  /** Call before a process starts. */
+  boot(place: Place): void {
+    const { random, options } = this;
+    if (!this.switchedOff.delete(place) || options.rebootShare === 0) return;
+    this.moments.strike(`reboot of ${place.name} after ${this.deathOf(place)}`, () => {
+      if (!random.chance(options.rebootShare)) return;
+      place.clock.reboot(bootUs + random.below(bootUs / 5));
+      this.happened("reboots", place, () => "");
+    });
+  }
+
   /** A replica begins to open its file: some die again before they have. */
   onStart(place: Place): void {
     this.failedSyncs.onStart(place);
     if (!this.active) return;
+    this.stragglers.onStart(place);
     const origin = this.deathOf(place);
     this.moments.strike(`relapse of ${place.name} after ${origin}`, () => this.relapse(place));
     const { startRotShare } = this.options;
@@ -312,7 +353,7 @@ export class Faults {
     owner.callbacks.after(random.below(backUsMax), strike);
   }
 
-  private primary(): Place | undefined {
+  primary(): Place | undefined {
     let primary: Place | undefined;
     let view = -1;
     for (const place of this.owner.places) {
@@ -360,12 +401,18 @@ export class Faults {
     this.happened("slow disks", place, () => `${slowness} times for ${durationUs} µs`);
   }
 
+  private misplaceJournal(): void {
+    const zone = this.random.chance(0.7) ? Zone.prepares : Zone.headers;
+    this.damage.misdirectWrite(this.pickDisk(), [zone]);
+  }
+
   /** A machine has stopped: sometimes what it wrote last does not survive. */
-  onCrash(place: Place): void {
+  onCrash(place: Place, power: boolean): void {
     const { moments, damage } = this;
     const { origin } = moments;
     this.deaths[place.index] = origin;
     if (!this.active) return;
+    if (power) this.switchedOff.add(place);
     moments.strike(`rotten tail of ${place.name} after ${origin}`, () => {
       if (this.random.chance(this.options.tailRotShare)) damage.strikeTail(place);
     });
@@ -381,8 +428,7 @@ export class Faults {
 
   loseDisk(place: Place): void {
     const downUs = exponential(this.random, this.options.downMeanUs);
-    if (!this.owner.atlas.mayLose(place.index)) return;
-    if (this.owner.places.some(({ syncing }) => syncing)) return;
+    if (!this.budget.mayLose(place)) return;
     this.happened("disks lost", place, () => `for ${downUs} µs`);
     this.owner.loseDisk(place, downUs);
   }

@@ -21,17 +21,17 @@ export const simulatedCluster = new Uint32Array([0x5eed, 0x51ab, 0, 1]);
 const images = new Map<string, DiskImage>();
 const memory = new SharedMemory();
 
-/** @param recovering - In place of a file that was lost: `pacioli recover`. */
+/** @param filesLost - If not 0, `pacioli recover` replaces that file of the replica. Each gets a later id. */
 export function formattedImage(
   pool: SectorPool,
   format: FormatOptions,
-  recovering: boolean,
+  filesLost: number,
   release: Release,
 ): DiskImage {
-  const key = JSON.stringify({ ...format, cluster: [], recovering, release: release.name });
+  const key = JSON.stringify({ ...format, cluster: [], filesLost, release: release.name });
   let image = images.get(key);
   if (image === undefined) {
-    image = formatOnce(pool, format, recovering, release);
+    image = formatOnce(pool, format, filesLost, release);
     images.set(key, image);
   }
   return image;
@@ -40,7 +40,7 @@ export function formattedImage(
 function formatOnce(
   pool: SectorPool,
   format: FormatOptions,
-  recovering: boolean,
+  filesLost: number,
   release: Release,
 ): DiskImage {
   const place = new PlaceMemory(memory, 0);
@@ -50,8 +50,8 @@ function formatOnce(
     if (error !== null) throw new Error(`formatting failed: ${error.message}`);
     done = true;
   };
-  const fileId = Uint32Array.of(recovering ? 2 : 1, 0);
-  release.formatDataFile(io, 0, format, ownRelease, onDone, recovering, fileId);
+  const fileId = Uint32Array.of(1 + filesLost, filesLost);
+  release.formatDataFile(io, 0, format, ownRelease, onDone, filesLost > 0, fileId);
   io.finish();
   assert(done, "formatting ends");
   place.release();

@@ -103,14 +103,3 @@ test("of an op nothing decisive is left out, and what repeats itself is one line
   // Before anybody had the op, logs without it say nothing.
   expect(lines.join()).not.toContain("head op 2");
 });
-
-test("a slot that was empty is not shown as a torn op", () => {
-  const text = told("nothing is going to happen any more", [
-    ["r1", "log", "op 30 was torn: journal slot 30"],
-    ["r1", "log", "op 31 was torn: journal slot 31"],
-    ["r1", "not torn", "journal slot 31 was empty when a fault damaged it"],
-  ]);
-  const [course] = text.split("\n\n");
-  expect(course).toContain("op 30 was torn");
-  expect(course).not.toContain("31");
-});

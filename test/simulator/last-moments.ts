@@ -50,10 +50,6 @@ export class LastMoments {
 
   private addToCourse(event: LogEvent): void {
     const last = this.course.at(-1);
-    if (event.event === "not torn") {
-      if (last?.who === event.who) this.course.pop();
-      return;
-    }
     if (last?.event.event !== event.event || last.event.detail !== event.detail) {
       this.course.push({ event, who: event.who });
     } else {

@@ -1,10 +1,10 @@
-/** What the log says of a replica that is down, and of one whose journal was damaged where it held nothing. */
+/** What the log says of a replica that is down. */
 import { expect, test } from "vitest";
 import { createLoad } from "./clients/load.ts";
 import { Simulation, SimulationFailure } from "./simulation.ts";
 import type { LogEvent } from "./trace.ts";
 
-test("a replica that is down misses messages; an empty slot that was damaged is not a torn op", () => {
+test("a replica that is down misses messages", () => {
   const lines: LogEvent[] = [];
   const simulation = new Simulation({
     seed: 1n,
@@ -15,8 +15,7 @@ test("a replica that is down misses messages; an empty slot that was damaged is 
     onLog: (event) => lines.push(event),
     untilUs: 6_000_000,
   });
-  const [, damaged, down] = simulation.places;
-  simulation.faults["damage"].strikeTail(damaged!);
+  const [, , down] = simulation.places;
   simulation.callbacks.after(3_000_000, () => simulation.crash(down!, false, 2_000_000));
   expect(() => simulation.run()).toThrow(SimulationFailure);
 
@@ -28,13 +27,4 @@ test("a replica that is down misses messages; an empty slot that was damaged is 
   expect(eventsOf("r2", 2_000_000, 3_000_000)).not.toContain("misses");
   expect(eventsOf("r2", 3_000_000, 5_000_000)).toEqual(new Set(["misses"]));
   expect(eventsOf("r2", 5_100_000, 6_000_000)).toContain("receive");
-
-  const ofDamaged = lines.filter(({ who }) => who === "r1");
-  const fault = ofDamaged.find(({ event }) => event === "rotten tails")!;
-  const [, slot] = /^fault \d+: slot (\d+), empty$/.exec(fault.detail)!;
-  const torn = ofDamaged.findIndex(({ detail }) => detail.startsWith(`op ${slot} was torn: `));
-  expect(ofDamaged[torn + 1]).toMatchObject({
-    event: "not torn",
-    detail: `journal slot ${slot} was empty when a fault damaged it`,
-  });
 });

@@ -51,6 +51,8 @@ export class Packet extends SimulatedEvent {
   to = 0;
   size = 0;
   corrupted = false;
+  /** It belongs to no connection, and passes cut links. */
+  late = false;
   sentUs = 0;
   epoch = 0;
   bytes: Uint8Array;
@@ -86,6 +88,8 @@ export class Network {
   healed = false;
   /** Told of every message that is sent as a packet. */
   onSend: ((from: number, bytes: Uint8Array) => void) | null = null;
+  /** The same, for stragglers.ts. */
+  onSent: ((from: number, to: number, bytes: Uint8Array, size: number) => void) | null = null;
   /** Called with every packet that has arrived. */
   onArrival: (packet: Packet) => void = () => {};
   /** The packet that its receiver is looking at: the last one, when that throws. */
@@ -131,6 +135,7 @@ export class Network {
       this.counters.queueFull += 1;
       return false;
     }
+    if (this.onSent !== null) this.onSent(from, to, bytes, size);
     if (this.cut[link] === 1 || this.happens(this.options.loss)) {
       this.counters.lost += 1;
       return true;
@@ -165,6 +170,7 @@ export class Network {
     packet.from = from;
     packet.to = to;
     packet.size = size;
+    packet.late = false;
     packet.sentUs = this.queue.nowUs;
     packet.epoch = this.epochs[link]!;
     packet.corrupted = this.happens(this.options.corruption);
@@ -211,11 +217,11 @@ export class Network {
   /** Internal: the time of a packet has come. */
   arrive(packet: Packet): void {
     const link = packet.from * this.ends + packet.to;
-    if (packet.epoch !== this.epochs[link]) {
+    if (!packet.late && packet.epoch !== this.epochs[link]) {
       this.give(packet);
       return;
     }
-    if (this.cut[link] === 1) {
+    if (!packet.late && this.cut[link] === 1) {
       this.counters.lost += 1;
     } else {
       this.arriving = packet;
@@ -229,11 +235,24 @@ export class Network {
       this.onArrival(packet);
     }
     // The receiver may have broken the connection.
-    if (packet.epoch === this.epochs[link]) this.onWay[link]! -= 1;
+    if (!packet.late && packet.epoch === this.epochs[link]) this.onWay[link]! -= 1;
     this.give(packet);
   }
 
   // ── Faults ───────────────────────────────────────────────────────────────────────────────────
+
+  /** A message that was sent long ago arrives, whatever has become of its link. */
+  deliverLate(from: number, to: number, bytes: Uint8Array, delayUs: number): void {
+    const packet = this.take(bytes.length);
+    packet.bytes.set(bytes);
+    packet.from = from;
+    packet.to = to;
+    packet.size = bytes.length;
+    packet.late = true;
+    packet.corrupted = false;
+    packet.sentUs = this.queue.nowUs;
+    this.queue.schedule(packet, delayUs);
+  }
 
   /** Nothing gets from one end to the other until `restore`. */
   cutLink(from: number, to: number): void {

@@ -15,6 +15,7 @@ import type { Atlas } from "./atlas.ts";
 import { Zone } from "./atlas.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { type Place, PlaceState } from "./place.ts";
+import { waitsForOthers } from "./stuck-quorum.ts";
 
 export interface OutagesOwner {
   readonly queue: EventQueue;
@@ -130,8 +131,7 @@ export class Outages {
       this.served = true;
       for (const place of owner.places) owner.startPlace(place);
       if (this.count < this.wanted) this.lay();
-    } else if (owner.places.some(({ syncing }) => syncing)) {
-      // One that fetches a checkpoint has no vote before it has all of it: the others are needed.
+    } else if (waitsForOthers(owner.places)) {
       for (const place of owner.places) owner.startPlace(place);
     }
     if (!this.served && owner.queue.nowUs - this.struckAtUs > serviceUsMax) {

@@ -4,7 +4,8 @@
  *   safety    faults of the seed's mix, until the log is long enough or the time is over
  *   liveness  a core of replicas, large enough to decide, is healed; the rest is left as it is or
  *             taken away; everything that is asked must be answered in bounded time. Many seeds have a
- *             night first, in which nobody asks for anything
+ *             night first, in which nobody asks for anything. The rest returns if the core must wait for it
+ *             (stuck-quorum.ts)
  *   end       the core is at rest and is compared
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
@@ -14,6 +15,7 @@ import { type Place, PlaceState } from "./place.ts";
 import { exitUs, type Replicas } from "./replicas.ts";
 import type { Simulation } from "./simulation.ts";
 import { holdLog } from "./state-query.ts";
+import { waitsForOthers } from "./stuck-quorum.ts";
 import { Kind } from "./trace.ts";
 
 /** Progress must be seen in this time once the core is healed. Microseconds. */
@@ -114,6 +116,7 @@ export class Phases {
       else this.simulation.rollout.step();
       return;
     }
+    this.growCore();
     if (long && nowUs >= this.nightUntilUs) this.enough = true;
     const moved = load.answered !== this.answeredThen || committedMax !== this.committedThen;
     // If no client is waiting, no progress is due: clients may think for a long time.
@@ -191,19 +194,29 @@ export class Phases {
   }
 
   private chooseCore(): number[] {
-    const { places, atlas, replicaCount } = this.simulation;
+    const { places, faults, replicaCount } = this.simulation;
     const voters = places.filter((place) => !place.standby);
     const all = voters.map((place) => place.index);
-    const sound = all.filter(
-      (index) => atlas.damaged(index) === 0 && !atlas.isLost(index) && !places[index]!.syncing,
-    );
+    const sound = all.filter((index) => faults.budget.isSound(places[index]!));
     const { viewChange } = quorumsFor(replicaCount);
-    // Repair may need every remaining copy, and a replica that lacks blocks does not vote.
+    // Repair may need every remaining copy.
     if (sound.length < viewChange || sound.length < all.length) return all;
     while (sound.length > viewChange && this.random.chance(0.6)) {
       sound.splice(this.random.below(sound.length), 1);
     }
     return sound;
+  }
+
+  private growCore(): void {
+    const { places, network, trace } = this.simulation;
+    const missing = places.filter(({ index, standby }) => !standby && !this.core.includes(index));
+    if (missing.length === 0 || !waitsForOthers(this.core.map((index) => places[index]!))) return;
+    network.restoreLinks();
+    for (const place of missing) {
+      this.core.push(place.index);
+      this.simulation.faults.moments.part(`recall of ${place.name}`, () => this.healPlace(place));
+    }
+    if (trace.logging) trace.log("-", "healed", `core ${this.core.join(" ")}`);
   }
 
   private healPlace(place: Place): void {

@@ -113,8 +113,8 @@ export class Place implements Receiver, SocketHost {
   diskFull = false;
   /** It has moved to a checkpoint of the cluster's, whose blocks it may not have yet. */
   syncing = false;
-  /** Journal slot that a fault has damaged while it was empty, until the process has opened its file; −1: none. */
-  emptySlotDamaged = -1;
+  /** Data files that were replaced through `recover`. */
+  filesLost = 0;
   readonly name: string;
 
   private packetBus: PacketBus | null = null;
@@ -221,7 +221,7 @@ export class Place implements Receiver, SocketHost {
         });
       },
       gridBlocksMax,
-      log: (text) => this.logged(text),
+      log: (text) => this.owner.note(this, "log", text),
       onMoved: () => {
         if (generation === this.generation) this.owner.onMoved(this);
       },
@@ -239,19 +239,10 @@ export class Place implements Receiver, SocketHost {
         return;
       }
       this.state = PlaceState.up;
-      this.emptySlotDamaged = -1;
       if (options.format.replicaCount === 1) this.listen();
       this.active();
       this.owner.onOpened(this);
     });
-  }
-
-  /** A replica cannot tell a damaged slot that was empty from one whose op was torn. */
-  private logged(text: string): void {
-    const { owner, emptySlotDamaged: slot } = this;
-    owner.note(this, "log", text);
-    if (slot === -1 || !text.includes(`op ${slot} was torn`)) return;
-    owner.note(this, "not torn", `journal slot ${slot} was empty when a fault damaged it`);
   }
 
   /** When unsure, stop: nothing is acknowledged any more. The process ends a little later. */
@@ -285,7 +276,7 @@ export class Place implements Receiver, SocketHost {
     assert(this.state === PlaceState.down, "nobody uses the file");
     this.fileBytes = 0;
     this.syncing = false;
-    this.emptySlotDamaged = -1;
+    this.filesLost += 1;
   }
 
   pause(durationUs: number): void {

@@ -20,6 +20,7 @@ import { type Place, PlaceState } from "./place.ts";
 import { stepClusterTime } from "./pulse-border.ts";
 import { watchReplacement } from "./reach/replacements.ts";
 import type { Simulation } from "./simulation.ts";
+import { slowDownSync } from "./slow-syncs.ts";
 import { holdLog } from "./state-query.ts";
 import { type Counts, Kind } from "./trace.ts";
 
@@ -76,6 +77,7 @@ export class Replicas {
     if (place.starts > 0) this.count("restarts");
     load.onReplicaStart(place.index);
     this.raise.onStart(place);
+    faults.boot(place);
     place.start();
     faults.onStart(place);
   }
@@ -84,7 +86,7 @@ export class Replicas {
     const { trace, load, faults, callbacks, clientCount, phases } = this.simulation;
     this.raise.onCrash(place);
     place.crash(power);
-    faults.onCrash(place);
+    faults.onCrash(place, power);
     trace.record(Kind.crash, place.index, power ? 1 : 0, place.starts);
     load.onReplicaCrash(place.index);
     for (let client = 0; client < clientCount; client += 1) load.onDisconnect(client, place.index);
@@ -107,7 +109,8 @@ export class Replicas {
 
   /** A lost replica counts again when all that was committed by then is durable on its new disk. */
   noticeRecovered(): void {
-    const { places, atlas, trace } = this.simulation;
+    const { places, atlas, trace, faults } = this.simulation;
+    faults.budget.review();
     for (const place of places) {
       if (!atlas.isLost(place.index) || place.state !== PlaceState.up) continue;
       const { superblock } = place.parts!;
@@ -167,6 +170,7 @@ export class Replicas {
     faults.amnesia.onComposed(place, parts);
     faults.echoes.onComposed(place, parts);
     faults.staleReads.onComposed(place, parts);
+    slowDownSync(faults, place, parts);
     this.canary?.install(parts, { place, simulation });
   }
 
@@ -208,6 +212,7 @@ export class Replicas {
     if (trace.logging) {
       trace.log(place.name, "open", `view ${replica.view} committed ${replica.commitMin}`);
     }
+    this.simulation.faults.wrecks.onOpened(place);
     load.onReplicaOpen(place.index);
   }
 
@@ -232,7 +237,9 @@ export class Replicas {
   onFatal(place: Place, text: string): void {
     const { simulation } = this;
     simulation.note(place, "gave up", text);
-    const refuses = this.raise.isRefusal(place);
+    const { budget, wrecks } = simulation.faults;
+    const unusable = budget.isDoomed(place) && /superblock/i.test(text);
+    const refuses = unusable || this.raise.isRefusal(place) || wrecks.explainsRefusal(place, text);
     if (!refuses && !place.fatalAllowed && !place.disk.failing && !place.diskFull) {
       simulation.fail(`${place.name} gave up: ${text}`);
     }
@@ -242,7 +249,12 @@ export class Replicas {
       if (place.generation !== generation) return;
       const { moments } = simulation.faults;
       const laterUs = moments.part(`return of ${place.name}`, () => this.random.below(2_000_000));
-      this.crash(place, false, 10 * exitUs + laterUs);
+      if (unusable) {
+        this.count("files recovered after damage");
+        this.loseDisk(place, 10 * exitUs + laterUs);
+      } else {
+        this.crash(place, false, 10 * exitUs + laterUs);
+      }
     });
   }
 }

@@ -6,7 +6,6 @@ import { expect, test } from "vitest";
 import { everyNth, sweep } from "../support/sweeps.ts";
 import { Zone } from "./atlas.ts";
 import { createLoad } from "./clients/load.ts";
-import { DiskDamage } from "./disk-damage.ts";
 import { runCounts } from "./observe-runs.ts";
 import { Simulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 
@@ -79,8 +78,8 @@ test("faults spare the last prepare of an op that only one checkpoint covers", (
     const op = Math.max(...ops);
     if (ops.filter((each) => each === op).length === 1 && !spared.includes(true)) {
       const victim = voters[ops.indexOf(op)]!;
-      const damage = new DiskDamage(simulation.faults);
-      const mayStrike = () => damage["mayStrike"](victim, Zone.prepares, layout.slotOf(op));
+      const { budget } = simulation.faults;
+      const mayStrike = () => !budget["isLast"](victim, Zone.prepares, layout.slotOf(op));
       const amongOthers = mayStrike();
       const { isDamaged } = atlas;
       atlas.isDamaged = (replica, zone) => zone === Zone.prepares && replica !== victim.index;

@@ -39,6 +39,7 @@ import { Sockets } from "./sockets.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } from "./swarm.ts";
 import { addCounts, type Counts, Kind, type LogEvent, Trace } from "./trace.ts";
+import { hasWideBudget } from "./wide-faults.ts";
 import { Acquaintances } from "./words.ts";
 
 /** The failure of a seed. */
@@ -180,18 +181,19 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     return { ...preset, cluster: this.cluster, replica, replicaCount };
   }
 
-  private imageOf(member: number, recovering: boolean): DiskImage {
+  private imageOf(member: number, filesLost: number): DiskImage {
     const { rollout } = this;
     const levelMax = rollout.formatLevelMax;
     const format = { ...this.formatOf(member), ...(levelMax === undefined ? {} : { levelMax }) };
-    return formattedImage(pool, format, recovering, rollout.formatter(member));
+    return formattedImage(pool, format, filesLost, rollout.formatter(member));
   }
 
   private createPlace(index: number, fileSize: number): Place {
     const drawn = this.swarm.replicas[index]!;
     const host: DiskHost = {
       complete: (completion) => this.places[index]!.complete(completion),
-      onRewritten: (fileAt) => this.atlas.rewritten(index, fileAt),
+      onRewritten: (fileAt) => this.faults.budget.onRewritten(this.places[index]!, fileAt),
+      mayTear: (fileAt) => this.faults.budget.mayTear(this.places[index]!, fileAt),
       onSubmitted: (...write) => this.replicas.raise.onWrite(this.places[index]!, ...write),
       fail: (reason) => this.fail(`${this.places[index]!.name}: ${reason}`),
     };
@@ -204,8 +206,9 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     );
     disk.timing = drawn.timing;
     disk.pageCache = drawn.pageCache;
+    disk.garbles = this.wideBudget;
     const format = this.formatOf(index);
-    disk.load(this.imageOf(index, false));
+    disk.load(this.imageOf(index, 0));
     const wallClocks = drawClocks(this.seed);
     const clock = new ReplicaClock(this.queue, wallClocks);
     if (wallClocks.aimed) clock.aim = new PulseAim(() => this.load.expiries?.() ?? []);
@@ -245,9 +248,10 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   /** A dead machine gets an empty disk, which `pacioli recover` has formatted. */
   replaceDisk(place: Place): void {
     place.disk.clear();
-    place.disk.load(this.imageOf(place.index, true));
     place.forgetFile();
+    place.disk.load(this.imageOf(place.index, place.filesLost));
     this.atlas.lose(place.index);
+    this.faults.budget.onDiskLost(place);
   }
 
   // ── The run ──────────────────────────────────────────────────────────────────────────────────
@@ -375,6 +379,10 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
 
   get committedOps(): number {
     return this.replicas.committedMax;
+  }
+
+  get wideBudget(): boolean {
+    return hasWideBudget(this.swarm.rollout);
   }
 
   /** See levels/large-rows.ts. */

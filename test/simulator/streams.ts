@@ -27,6 +27,10 @@ export const Stream = {
   amnesia: "amnesia",
   /** Which old messages they get then. */
   echoes: "echoes",
+  /** Which faults of the wide budget a seed has. */
+  wide: "wide",
+  /** Which messages stay in the network. */
+  stragglers: "stragglers",
   /** When clients read from members that lag or are deposed. */
   staleness: "staleness",
   /** Which release each start runs, and with which flags. */

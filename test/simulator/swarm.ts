@@ -21,10 +21,11 @@ import { drawRollout, type RolloutPlan, towardsBooks } from "./levels/rollout.ts
 import type { NetworkOptions } from "./network.ts";
 import { drawStaleReadUs } from "./stale-reads.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
+import { drawWideFaults, hasWideBudget, noWideFaults, type WideFaults } from "./wide-faults.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
 /** Mean time between faults of a kind, over the whole cluster. Microseconds; 0: never. */
-export interface FaultOptions {
+export interface FaultOptions extends WideFaults {
   readonly crashUs: number;
   /** Share of the crashes that cut the power; in others the process alone dies. */
   readonly powerShare: number;
@@ -176,6 +177,14 @@ export const faultNames = {
   "rebuild-gap": "rebuildGapUs",
   echo: "echoShare",
   "stale-read": "staleReadUs",
+  "slot-rot": "slotRotUs",
+  "zone-rot": "zoneRotUs",
+  "misplaced-journal": "misplacedJournalUs",
+  "same-disk": "sameDiskShare",
+  "stop-rot": "stopRotShare",
+  straggler: "stragglerUs",
+  reboot: "rebootShare",
+  "slow-sync": "slowSyncShare",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
@@ -395,7 +404,10 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     nightUs:
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
-    faults: leaveOut(calm ? noFaults : drawFaults(seed, random, replicaCount), without),
+    faults: leaveOut(
+      calm ? noFaults : drawFaults(seed, random, replicaCount, hasWideBudget(rollout)),
+      without,
+    ),
     rollout: bookShare > 0 || copies ? towardsBooks(rollout) : rollout,
     replicas,
   };
@@ -522,9 +534,10 @@ const noFaults: FaultOptions = {
   rebuildGapUs: 0,
   echoShare: 0,
   staleReadUs: 0,
+  ...noWideFaults,
 };
 
-function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOptions {
+function drawFaults(seed: bigint, random: Prng, replicaCount: number, wide: boolean): FaultOptions {
   /** Mean time between two, or never. */
   const every = (probability: number, minSeconds: number, maxSeconds: number): number => {
     const drawn = logarithmicRange(random, minSeconds * second, maxSeconds * second);
@@ -566,5 +579,6 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOpti
     stopUs: drawStopUs(seed, replicaCount),
     ...drawAmnesia(seed, replicaCount),
     staleReadUs: drawStaleReadUs(seed, replicaCount),
+    ...(wide ? drawWideFaults(seed, replicaCount) : noWideFaults),
   };
 }

@@ -12,7 +12,7 @@ import type { FormatSettings } from "../../../src/core/format-level.ts";
 import { headerSize, headerWords, sectorSize } from "../../../src/core/limits.ts";
 import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
 import { superblockCopies, superblockCopySpacing } from "../../../src/wal/data-file.ts";
-import { headerOp } from "../../../src/wal/headers.ts";
+import { headerIntact, headerOp } from "../../../src/wal/headers.ts";
 import { checkpointLayout, superblockLayout } from "../../../src/wal/superblock-layout.ts";
 import { prepareHeader } from "../../../src/wire/header.ts";
 import { prepareLevel } from "../../../src/wire/upgrade.ts";
@@ -154,6 +154,8 @@ export class FormatLevels {
     if (zone === Zone.prepares) this.writesPrepare(replica, words, at);
     if (zone !== Zone.headers) return;
     for (let header = at; header < at + count; header += headerWords) {
+      // Recovery writes damaged headers back, and no release reads a level from them.
+      if (!headerIntact(new Uint8Array(words.buffer, words.byteOffset), header * 4)) continue;
       const level = prepareLevel(words, header);
       this.mustBeReady(replica, level, `journals the header of op ${headerOp(words, header)}`);
     }
