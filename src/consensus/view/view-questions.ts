@@ -18,8 +18,8 @@ import { Timer } from "../timers.ts";
 /** Minimum ticks between requests for the log of a newer view, however many of its messages arrive. */
 const noticeTicks = 5;
 
-/** Until a replica that does not know its head logs a warning, and between warnings: 10 s and a minute. */
-const patienceTicks = 1000;
+/** Until a replica that does not know its head logs a warning, and between warnings: 5 s and a minute. */
+const patienceTicks = 500;
 const warningTicks = 6000;
 
 /** The way out of a wait that damage on several disks can make endless. */
