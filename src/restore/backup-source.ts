@@ -6,7 +6,8 @@ import { holdsLastRows, type LastRows } from "../backup/last-rows.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../backup/plan.ts";
 import { positionOf } from "../backup/prepares.ts";
 import { logOf, rebuild } from "../backup/rebuild.ts";
-import { committed, type Mark, markOf, type SourceLog } from "./reach.ts";
+import { committed, linkOf, type Mark } from "../server/known-log.ts";
+import type { SourceLog } from "./reach.ts";
 
 export class BackupSource implements SourceLog {
   readonly kind = "backup";
@@ -39,10 +40,10 @@ export class BackupSource implements SourceLog {
   /** A log may have millions of ops, so only those are marked that another source can be compared with. */
   async markLog(all: readonly SourceLog[]): Promise<void> {
     const { base } = this.plan;
-    this.marks.set(base.op, markOf(base.state.words, 0, committed));
+    this.marks.set(base.op, { ...linkOf(base.state.words, 0), standing: committed });
     await logOf(this.plan).walk(positionOf(base.state.words), async ({ words }, { op }) => {
       const isWanted = all.some((other) => other.op === op || other.marks.has(op));
-      if (isWanted) this.marks.set(op, markOf(words, 0, committed));
+      if (isWanted) this.marks.set(op, { ...linkOf(words, 0), standing: committed });
     });
   }
 

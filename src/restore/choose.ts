@@ -1,5 +1,6 @@
 /**
- * Chooses among surviving data files and backups the one that reaches furthest (reach.ts).
+ * Chooses among surviving data files and backups the one that reaches furthest. A file reaches as far as the journals
+ * of all files continue its checkpoint (reach.ts).
  *
  * Invariants:
  * - The chosen source is proven to continue every other: by the hash chain where their logs meet, and otherwise by the
@@ -15,9 +16,17 @@ import type { OnProgress } from "../backup/plan.ts";
 import { DataFileError } from "../core/data-file-error.ts";
 import { UserError } from "../core/user-error.ts";
 import { draftOf } from "../server/draft-file.ts";
+import type { Link } from "../server/known-log.ts";
 import { BackupSource } from "./backup-source.ts";
 import { FileSource } from "./file-source.ts";
-import { type Coverage, coverageOf, reachOf, twoHistories } from "./reach.ts";
+import {
+  agreedLog,
+  type Coverage,
+  coverageOf,
+  joinedLog,
+  type Prepare,
+  twoHistories,
+} from "./reach.ts";
 
 export type Source = FileSource | BackupSource;
 
@@ -25,6 +34,12 @@ export interface Reach {
   readonly source: Source;
   /** The last op that a restore from it keeps. */
   readonly op: number;
+  /** The last op that it keeps without a prepare from another file. */
+  readonly opOwn: number;
+  /** The ops after a file's checkpoint. Empty for a backup. */
+  readonly log: readonly Prepare<FileSource>[];
+  /** The ops after `opOwn` are certainly not those of this source. */
+  readonly isOverruled: boolean;
 }
 
 export interface Choice extends Reach, Coverage {
@@ -32,6 +47,8 @@ export interface Choice extends Reach, Coverage {
   readonly sources: readonly Source[];
   /** Why sources that reach as far were not taken, as clauses. */
   readonly passedOver: readonly string[];
+  /** Intact prepares continue the log from `op` up to here, but a later view may have discarded them. */
+  readonly opDoubted: number;
 }
 
 interface ChooseOptions {
@@ -102,23 +119,66 @@ function isUnused(source: Source): boolean {
   return source.kind === "file" && source.voter === null && source.opKnown + source.logView === 0;
 }
 
+export function filesAmong(sources: readonly Source[]): FileSource[] {
+  return sources.filter((source) => source.kind === "file");
+}
+
 async function choose(given: readonly Source[], options: ChooseOptions): Promise<Choice> {
   const sources = given.every(isUnused) ? given : given.filter((source) => !isUnused(source));
-  let reaches = given.map((source) => ({ source, op: source.op }));
+  let reaches = given.map((source) => reachesOf([source])[0]!);
   try {
     checkIdentities(sources);
+    const files = filesAmong(sources);
+    for (const file of files) file.markLog(files);
     for (const source of sources) if (source.kind === "backup") await source.markLog(sources);
-    reaches = given.map((source) => ({ source, op: reachOf(source, sources) }));
+    const joined = reachesOf(sources);
+    reaches = reaches.map((alone) => joined[sources.indexOf(alone.source)] ?? alone);
   } finally {
     options.onReaches(reaches);
   }
   const ranked = reaches.filter(({ source }) => sources.includes(source)).sort(furthestFirst);
   const coverage = coverageOf(sources, sources[0]!.identity.replicaCount);
-  const choice = { ...(await firstSound(ranked, options)), ...coverage, sources };
+  const sound = await firstSound(ranked, options);
+  const opDoubted = lastDoubted(sound, sources, coverage.opKnown);
+  const choice = { ...sound, ...coverage, sources, opDoubted };
   if (!options.damaged) checkNothingLost(choice, sources);
-  for (const other of ranked) await proveContinues(choice.source, other, options);
+  for (const other of ranked) await proveContinues(choice, other, options);
   if (!options.damaged && !options.hasUntil) checkBackupsReached(choice, sources);
   return choice;
+}
+
+/** In the order of the sources. @throws {UserError} if they contradict each other. */
+export function reachesOf(sources: readonly Source[]): Reach[] {
+  const agreed = agreedLog(sources);
+  const { opKnown } = coverageOf(sources, sources[0]!.identity.replicaCount);
+  return sources.map((source) => {
+    if (source.kind === "backup") {
+      return { source, op: source.op, opOwn: source.op, log: [], isOverruled: false };
+    }
+    const log = joinedLog(source, filesAmong(sources), agreed);
+    const op = source.checkpointOp + log.length;
+    const opOwn = (log.find(({ holder }) => holder !== source)?.op ?? op + 1) - 1;
+    const isOverruled = opOwn < source.op && (agreed.has(opOwn + 1) || opOwn >= opKnown);
+    return { source, op, opOwn, log, isOverruled };
+  });
+}
+
+function linkAt({ source, log }: Reach, op: number): Link | undefined {
+  return log.find((prepare) => prepare.op === op) ?? source.marks.get(op);
+}
+
+function lastDoubted(reach: Reach, sources: readonly Source[], opKnown: number): number {
+  const files = filesAmong(sources);
+  const follows = ({ checksum }: Link): Link | undefined =>
+    files.flatMap((file) =>
+      file.links.filter((link) => link.parent === checksum && file.hasPrepare(link)),
+    )[0];
+  if (reach.source.kind === "backup" || agreedLog(sources).has(reach.op + 1)) return reach.op;
+  let last = linkAt(reach, reach.op)!;
+  for (let next = follows(last); next !== undefined && next.op <= opKnown; next = follows(last)) {
+    last = next;
+  }
+  return last.op;
 }
 
 function checkIdentities(sources: readonly Source[]): void {
@@ -130,19 +190,26 @@ function checkIdentities(sources: readonly Source[]): void {
   }
 }
 
-/** Among equals, a whole backup comes first, because it is verified already. */
+/** Among equals, a source that needs no other comes first, and a whole backup before a file: it is verified already. */
 function furthestFirst(a: Reach, b: Reach): number {
   const rank = ({ source }: Reach): number =>
     (source.opKnown > source.op ? 2 : 0) + (source.kind === "file" ? 1 : 0);
-  return b.op - a.op || rank(a) - rank(b) || (a.source.path < b.source.path ? -1 : 1);
+  return (
+    b.op - a.op ||
+    b.opOwn - a.opOwn ||
+    rank(a) - rank(b) ||
+    (a.source.path < b.source.path ? -1 : 1)
+  );
 }
 
 async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: ChooseOptions) {
-  const furthest = ranked.filter(({ op }) => op === ranked[0]!.op);
   const passedOver: string[] = [];
   let lastResort: Reach | null = null;
-  for (const reach of furthest) {
-    const { source } = reach;
+  let furthest = ranked[0]!.op;
+  for (const reach of ranked) {
+    const { source, op } = reach;
+    if (op < furthest && (!damaged || lastResort !== null)) break;
+    furthest = op;
     if (source.kind === "file" && source.incompleteness !== null) {
       passedOver.push(source.incompleteness);
     } else if (source.kind === "file" && !(await source.hasIntactBlocks(onProgress))) {
@@ -155,11 +222,17 @@ async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: Cho
     }
   }
   if (damaged && lastResort !== null) return { ...lastResort, passedOver };
-  const next = ranked[furthest.length];
-  const remedy =
-    next === undefined
-      ? "use another replica's copy"
-      : `leave that out to go back to op ${next.op}`;
+  const rest = ranked.filter(({ op }) => op < furthest).map(({ source }) => source);
+  const next = ranked.find(
+    ({ source }) =>
+      rest.includes(source) && (source.kind === "backup" || source.incompleteness === null),
+  );
+  let remedy = "use another replica's copy";
+  if (next !== undefined && lastResort === null) {
+    remedy = `add another replica's file, or give --damaged to go back to op ${next.op}`;
+  } else if (next !== undefined) {
+    remedy = `leave that out to go back to op ${reachesOf(rest)[rest.indexOf(next.source)]!.op}`;
+  }
   const orElse =
     lastResort === null ? "" : ", or see 'pacioli inspect integrity' and give --damaged";
   throw new UserError(`${passedOver.join("; ")}; ${remedy}${orElse}.`);
@@ -167,11 +240,11 @@ async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: Cho
 
 function checkNothingLost(choice: Choice, sources: readonly Source[]): void {
   if (choice.op >= choice.opKnown && choice.voters >= choice.votersNeeded) return;
-  for (const source of sources) {
-    if (source.kind !== "file" || !source.hasLostOp) continue;
-    if (Math.max(source.op + 1, source.opKnown) <= choice.op) continue;
+  for (const file of filesAmong(sources)) {
+    const lost = file.lostOpAfter(choice.op);
+    if (lost === null) continue;
     throw new UserError(
-      `'${source.path}' has lost op ${source.op + 1} of its log, and all later ops; use another copy, or give ` +
+      `'${file.path}' has lost op ${lost} of its log, and all later ops; add another copy with --from, or give ` +
         `--damaged to restore the ops up to ${choice.op}.`,
     );
   }
@@ -190,12 +263,10 @@ function checkBackupsReached({ op, source: chosen }: Choice, sources: readonly S
   }
 }
 
-async function proveContinues(
-  chosen: Source,
-  { source, op }: Reach,
-  options: ChooseOptions,
-): Promise<void> {
-  const [ours, theirs] = [chosen.marks.get(op), source.marks.get(op)];
+async function proveContinues(choice: Choice, other: Reach, options: ChooseOptions): Promise<void> {
+  const [chosen, { source }] = [choice.source, other];
+  const op = Math.min(other.opOwn, choice.op);
+  const [ours, theirs] = [linkAt(choice, op), linkAt(other, op)];
   if (ours !== undefined && ours.checksum === theirs?.checksum) return;
   // The other log ends before the chosen checkpoint, which has decided the fate of its uncommitted ops.
   const verdict = await holdsRowsOf(chosen, source, options);

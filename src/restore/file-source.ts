@@ -1,6 +1,7 @@
 /**
  * A data file as the source of a restore. It stays locked until `close`, and only a resize writes to it. Every
- * replica is restored from one file, so nothing that it lacks can be repaired: its checkpoint must be intact.
+ * replica is restored from one checkpoint, which must be intact because no replica could repair it. A file without
+ * such a checkpoint, or without a vote, still supplies the prepares in its journal.
  */
 import { existsSync } from "node:fs";
 import type { Draft, DraftRequest } from "../backup/host.ts";
@@ -13,12 +14,12 @@ import { readU64 } from "../backup/prepares.ts";
 import { Replay } from "../backup/replay.ts";
 import { Steps } from "../backup/steps.ts";
 import { systemHost } from "../backup/system-host.ts";
-import { blockSize, messageSizeMax, sectorSize } from "../core/limits.ts";
+import { blockSize, headerSize, messageSizeMax, sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import { fileError, isBlockDevice } from "../io/files.ts";
 import type { FileIo } from "../io/io.ts";
 import { ownRelease } from "../protocol/release.ts";
-import { type OpenCopy, openCopy } from "../server/adopt-copy.ts";
+import { damageAfter, type OpenCopy, openCopy } from "../server/adopt-copy.ts";
 import {
   FileAtRest,
   FileIoAtRest,
@@ -27,29 +28,38 @@ import {
   usable,
 } from "../server/at-rest/file-at-rest.ts";
 import { checkGrid } from "../server/at-rest/grid.ts";
-import { DataFileLayout, sectorCeil } from "../wal/data-file.ts";
+import { committed, knownLog, type Link, linkOf, linksOf, type Mark } from "../server/known-log.ts";
+import { DataFileLayout, sectorCeil, u128Text } from "../wal/data-file.ts";
 import {
-  chainConnects,
-  headerCommit,
+  bodyIntact,
+  checkSlotHeader,
+  Fault,
+  headerIntact,
   headerMessageSize,
-  headerView,
+  isReserved,
   type Memory,
   scratchMemory,
 } from "../wal/headers.ts";
 import { historyText } from "../wal/history.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
-import { committed, type Mark, markOf, type SourceLog } from "./reach.ts";
+import type { JournalLog } from "./reach.ts";
 
-export class FileSource implements SourceLog {
+export class FileSource implements JournalLog {
   readonly kind = "file";
+  readonly checkpointOp: number;
   readonly op: number;
   readonly opCommitted: number;
   readonly opKnown: number;
   readonly logView: number;
   readonly voter: number | null;
-  readonly marks = new Map<number, Mark>();
-  /** The op after `op` was written, but is damaged. */
-  readonly hasLostOp: boolean;
+  /** Damage may hide an op after `opKnown`. */
+  readonly mayHideOp: boolean;
+  marks: ReadonlyMap<number, Mark>;
+  /** Every header in its journal, also of discarded ops and of ops that the checkpoint covers. */
+  readonly links: readonly Link[];
+  private readonly memory = scratchMemory(messageSizeMax);
+  /** By checksum, for the prepares that have been read. */
+  private readonly isIntact = new Map<string, boolean>();
 
   /** @throws {UserError | DataFileError | BackupError} */
   static async open(path: string): Promise<FileSource> {
@@ -91,42 +101,85 @@ export class FileSource implements SourceLog {
     readonly content: SuperblockContent,
     private readonly copy: OpenCopy,
   ) {
-    const { op, opKnown, damaged } = copy.log;
+    const { journal, superblock, recovery, log } = copy;
     const { replica, replicaCount } = content.format;
-    this.op = op;
-    this.opKnown = Math.max(op, opKnown);
-    this.hasLostOp = damaged;
+    this.checkpointOp = content.checkpointOp;
+    this.op = log.op;
+    this.opKnown = Math.max(log.opKnown, recovery.commitKnown);
     this.logView = content.logView;
     // It may have been formatted in the place of a lost file that had acknowledged ops.
     const isBlank = replicaCount > 1 && this.opKnown + this.logView === 0;
-    const isUncertain = isBlank || copy.recovery.headUncertain || (damaged && opKnown <= op);
-    this.voter = replica >= replicaCount || content.recovering || isUncertain ? null : replica;
-    this.markLog();
-    let last = op;
+    this.mayHideOp = recovery.headUncertain || (log.damaged && log.opKnown <= log.op);
+    const isWitness = !isBlank && !this.mayHideOp && this.incompleteness === null;
+    this.voter = replica < replicaCount && isWitness ? replica : null;
+    const links = [linkOf(content.checkpointHeader, 0), ...linksOf(journal), ...this.readLinks()];
+    // The root is left out, because the files of a resized cluster may have different ones.
+    this.links = [...new Map(links.map((link) => [link.checksum, link])).values()].filter(
+      ({ op }) => op > 0,
+    );
+    this.marks = knownLog(journal, superblock);
+    let last = log.op;
     while (this.marks.get(last)!.standing !== committed) last -= 1;
     this.opCommitted = last;
   }
 
-  /** The chain back from the head is the log view's. Before a gap, the journal may hold ops that a view discarded. */
-  private markLog(): void {
-    const { marks, content } = this;
-    const { journal, recovery } = this.copy;
-    const { headers } = journal;
-    const { checkpointOp } = content;
-    const isAlone = content.format.replicaCount === 1;
-    marks.set(checkpointOp, markOf(content.checkpointHeader, 0, committed));
-    for (let op = checkpointOp + 1; op <= this.op; op += 1) {
-      const at = journal.headerAt(op);
-      const isCommitted = isAlone || op <= headerCommit(headers, journal.headerAt(this.op));
-      marks.set(op, markOf(headers, at, isCommitted ? committed : headerView(headers, at)));
+  /** From both rings as they are on disk. Recovery leaves out what this replica's own log does not need. */
+  private *readLinks(): Generator<Link> {
+    const { layout } = this.copy;
+    const { memory } = this;
+    const { slotCount, cluster } = layout.options;
+    for (let slot = 0; slot < slotCount; slot += 1) {
+      for (const place of [layout.prepareAt(slot), layout.headerRingAt + slot * headerSize]) {
+        const at = place % sectorSize;
+        if (!this.file.read(memory.bytes, sectorSize, place - at)) continue;
+        if (checkSlotHeader(memory, at, cluster, slot, slotCount) !== Fault.none) continue;
+        if (!isReserved(memory.bytes, at)) yield linkOf(memory.words, at / 4);
+      }
     }
-    for (let op = this.opKnown; op > checkpointOp && journal.hasHeader(op); op -= 1) {
-      const at = journal.headerAt(op);
-      if (op < this.opKnown && !chainConnects(headers, at, headers, journal.headerAt(op + 1)))
-        break;
-      const isCommitted = isAlone || op <= recovery.commitKnown;
-      marks.set(op, markOf(headers, at, isCommitted ? committed : this.logView));
-    }
+  }
+
+  /** Follows its log further, through the headers of all these files. They must be of one history. */
+  markLog(files: readonly FileSource[]): void {
+    const others = files.flatMap((file) => (file === this ? [] : file.links));
+    this.marks = knownLog(this.copy.journal, this.copy.superblock, this.links, others);
+  }
+
+  /** Whether a copy of this file recovers these ops after its checkpoint by itself. */
+  hasAlone(log: readonly Link[]): boolean {
+    const { journal } = this.copy;
+    return log.every(
+      ({ op, checksum }) =>
+        op <= this.op && u128Text(journal.headers, journal.headerAt(op)) === checksum,
+    );
+  }
+
+  hasPrepare(link: Link): boolean {
+    const isIntact = this.isIntact.get(link.checksum) ?? this.tryRead(link, this.memory);
+    this.isIntact.set(link.checksum, isIntact);
+    return isIntact;
+  }
+
+  /** Reads it into the start of `memory`, and verifies it again. @throws {DataFileError} */
+  readPrepare(link: Link, memory: Memory): Memory {
+    if (!this.tryRead(link, memory)) throw fileError(this.path, "EIO");
+    const { bytes, words } = memory;
+    return { bytes: bytes.subarray(0, headerMessageSize(words, 0)), words };
+  }
+
+  private tryRead({ op, checksum }: Link, { bytes, words }: Memory): boolean {
+    const { layout } = this.copy;
+    const at = layout.prepareAt(layout.slotOf(op));
+    if (!this.file.read(bytes, sectorSize, at)) return false;
+    if (!headerIntact(bytes, 0) || u128Text(words, 0) !== checksum) return false;
+    const size = headerMessageSize(words, 0);
+    return this.file.read(bytes, sectorCeil(size), at) && bodyIntact(bytes, 0, size);
+  }
+
+  /** The damaged op that keeps its journal from continuing a log that ends at `op`, or null. */
+  lostOpAfter(op: number): number | null {
+    const { journal, recovery, log } = this.copy;
+    // A single server's own rules find damage that the slots do not show.
+    return damageAfter(op, journal, recovery) ?? (log.damaged && op === log.op ? op + 1 : null);
   }
 
   /** As a backup of this replica would state it. */
@@ -144,7 +197,7 @@ export class FileSource implements SourceLog {
     };
   }
 
-  /** Why no restore can use it, as a clause; or null. */
+  /** Why no restore can use its checkpoint, as a clause; or null. */
   get incompleteness(): string | null {
     const { recovering, syncOpMax } = this.content;
     if (!recovering && syncOpMax === 0) return null;
@@ -213,17 +266,13 @@ export class FileSource implements SourceLog {
 
   /** Replays the committed ops on a temporary copy next to `beside`. */
   lastRows(beside: string, onProgress: OnProgress): Promise<LastRows> {
-    const { layout, journal } = this.copy;
-    const memory = scratchMemory(messageSizeMax);
     const onCopied = (bytes: number, all: number): void => onProgress("comparing", bytes, all);
     return this.withCopy({ path: beside, keeps: false }, onCopied, async (draft) => {
       const copy = new OfflineFile(this.path, draft.quickIo, draft.file);
       const replay = new Replay(systemHost, draft, await copy.openSuperblock(), copy);
       await replay.open();
       for (let op = this.content.checkpointOp + 1; op <= this.opCommitted; op += 1) {
-        const size = headerMessageSize(journal.headers, journal.headerAt(op));
-        const bytes = this.read(memory, size, layout.prepareAt(layout.slotOf(op)));
-        await replay.execute({ bytes, words: memory.words });
+        await replay.execute(this.readPrepare(this.marks.get(op)!, this.memory));
       }
       await replay.finish();
       return replay.lastRows;

@@ -51,6 +51,8 @@ import {
 } from "../server/draft-file.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
 import type { FileSource } from "./file-source.ts";
+import { joinDraft } from "./join-draft.ts";
+import type { Prepare } from "./reach.ts";
 
 export interface Targets {
   /** One for each replica in order, or a single one. */
@@ -88,30 +90,36 @@ export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<Las
 }
 
 /**
- * @param from - Checked and locked (file-source.ts), with a log that reaches `op`.
+ * @param source - Checked and locked.
+ * @param log - The ops after its checkpoint.
  * @throws {UserError | DataFileError | BackupError}
  */
-export function restoreFromFile(from: string, op: number, targets: Targets): Promise<void> {
-  const { paths, replica, replicaCount } = targets;
-  const nonce = paths.length === replicaCount ? systemHost.randomWords(4) : undefined;
+export function restoreFromFile(
+  source: FileSource,
+  log: readonly Prepare<FileSource>[],
+  targets: Targets,
+): Promise<void> {
+  const { paths, replica, replicaCount, resizes, onProgress } = targets;
+  const op = source.checkpointOp + log.length;
+  const isForAll = paths.length === replicaCount;
+  const nonce = isForAll ? systemHost.randomWords(4) : undefined;
+  const options = { replica, fileId: drawFileId(), nonce };
+  const joins = !source.hasAlone(log);
   return new NewFiles(targets).create(async (files) => {
-    const { fd } = await files.copy(from, paths[0]!);
-    const options = { replica, fileId: drawFileId(), nonce };
-    await withIo((io) => new OfflineFile(paths[0]!, io, fd).adopt(op, options));
-  });
-}
-
-/** As `restoreFromFile`, for a cluster of another size. */
-export function resizeFromFile(source: FileSource, op: number, targets: Targets): Promise<void> {
-  const { paths, replica, replicaCount, onProgress } = targets;
-  return new NewFiles(targets).create(async (files) => {
+    if (!joins && !resizes) {
+      const { fd } = await files.copy(source.path, paths[0]!);
+      await withIo((io) => new OfflineFile(paths[0]!, io, fd).adopt(op, options));
+      return;
+    }
     const path = files.name(paths[0]!);
-    const options = { path, op, replica, replicaCount, isForAll: paths.length === replicaCount };
-    await source.withCopy(
-      { path, keeps: true },
-      (bytes, all) => onProgress("copying", bytes, all),
-      (draft) => resizeDraft(systemHost, draft, options),
-    );
+    const onCopied = (bytes: number, all: number): void => onProgress("copying", bytes, all);
+    await source.withCopy({ path, keeps: true }, onCopied, async (draft) => {
+      const endsSessions = joins && (await joinDraft(systemHost, draft, path, log));
+      if (resizes)
+        await resizeDraft(systemHost, draft, { path, op, replica, replicaCount, isForAll });
+      else
+        await new OfflineFile(path, draft.io, draft.file).adopt(op, { ...options, endsSessions });
+    });
     files.drafts.push(openDataFile(path, { directIo: false }));
   });
 }

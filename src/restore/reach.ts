@@ -1,35 +1,20 @@
 /**
- * Decides how far each surviving log is valid, by the rules of a view change. The longest log is not always the best:
- * an isolated primary keeps preparing ops that the next view discards.
+ * Joins the surviving logs into one, by the rules of a view change. The longest log is not always the best: an isolated
+ * primary keeps preparing ops that the next view discards. So an op counts only if it is committed, or known to be in
+ * the log of the latest view (server/known-log.ts). Any journal may then supply its prepare.
  *
  * Invariants:
  * - A committed op is never cut off. Two different committed ops with one number mean two histories.
  * - So do two different prepares of one view, because a primary prepares each op once.
+ * - A joined log is one hash chain from its source's checkpoint.
  */
 import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { UserError } from "../core/user-error.ts";
-import { u128Text } from "../wal/data-file.ts";
-import { headerView } from "../wal/headers.ts";
-
-/** The standing of a committed op, which no view overrules. */
-export const committed = Number.POSITIVE_INFINITY;
-
-/** What a source knows of one op. */
-export interface Mark {
-  readonly checksum: string;
-  /** The view that prepared it. */
-  readonly view: number;
-  /** The latest view whose log is known to hold it, or `committed`. */
-  readonly standing: number;
-}
-
-export function markOf(words: Uint32Array, at: number, standing: number): Mark {
-  return { checksum: u128Text(words, at), view: headerView(words, at), standing };
-}
+import { committed, type Link, type Mark } from "../server/known-log.ts";
 
 export interface SourceLog {
   readonly path: string;
-  /** The last op before any gap. */
+  /** The last op that it can restore alone. */
   readonly op: number;
   /** The last of those that is known to be committed. */
   readonly opCommitted: number;
@@ -40,7 +25,14 @@ export interface SourceLog {
   /** The voting replica that certainly acknowledged nothing after `opKnown`, or null. */
   readonly voter: number | null;
   /** By op. */
-  readonly marks: Map<number, Mark>;
+  readonly marks: ReadonlyMap<number, Mark>;
+}
+
+/** A data file. */
+export interface JournalLog extends SourceLog {
+  readonly checkpointOp: number;
+  /** Whether its journal has this prepare intact, as part of any log. */
+  hasPrepare(link: Link): boolean;
 }
 
 export function twoHistories(a: SourceLog, b: SourceLog, reason: string): UserError {
@@ -49,42 +41,56 @@ export function twoHistories(a: SourceLog, b: SourceLog, reason: string): UserEr
   );
 }
 
-/** The last op of `log` that none of the others overrules. @throws {UserError} if they contradict each other. */
-export function reachOf(log: SourceLog, all: readonly SourceLog[]): number {
-  let reach = Math.min(log.op, viewLimit(log, all));
-  for (const other of all) {
+/** The ops that count, by op. @throws {UserError} if the sources contradict each other. */
+export function agreedLog(all: readonly SourceLog[]): Map<number, Mark> {
+  const view = latestView(all);
+  const agreed = new Map<number, Mark>();
+  for (const log of all) {
     for (const [op, own] of log.marks) {
-      const theirs = other.marks.get(op);
-      if (theirs === undefined || theirs.checksum === own.checksum) continue;
-      if (theirs.view === own.view || theirs.standing === own.standing) {
-        throw twoHistories(log, other, `they differ at op ${op}`);
+      for (const other of all) {
+        const theirs = other.marks.get(op);
+        if (theirs === undefined || theirs.checksum === own.checksum) continue;
+        if (theirs.view === own.view || theirs.standing === own.standing) {
+          throw twoHistories(log, other, `they differ at op ${op}`);
+        }
       }
-      if (theirs.standing > own.standing) reach = Math.min(reach, op - 1);
+      if (own.standing >= (agreed.get(op)?.standing ?? view)) agreed.set(op, own);
     }
   }
-  return reach;
+  return agreed;
 }
 
-/** The logs of the latest view, and the backups. */
-function newest(all: readonly SourceLog[]): SourceLog[] {
-  const view = Math.max(...all.map(({ logView }) => logView ?? 0));
-  return all.filter(({ logView }) => logView === null || logView === view);
-}
-
-/** A view begins with every op that earlier views committed. It has discarded their ops beyond its head. */
-function viewLimit(log: SourceLog, all: readonly SourceLog[]): number {
-  let limit = log.opKnown;
-  for (const { logView, opKnown } of newest(all)) {
-    if (logView === null || log.logView === null || logView === log.logView) continue;
-    // That view may have failed, and a still later one taken up the longer log.
-    const isOverturned = all.some(({ marks }) =>
-      [...marks].some(
-        ([op, mark]) => op > opKnown && mark.standing === committed && mark.view < logView,
-      ),
+/** A view begins with every op that earlier views committed, and discards their other ops unless its log has them. */
+function latestView(all: readonly SourceLog[]): number {
+  const marks = all.flatMap((log) => [...log.marks.values()]);
+  // A view may have failed, and a still later one taken up a longer log.
+  const isOverturned = ({ logView, opKnown }: SourceLog): boolean =>
+    marks.some(
+      ({ op, view, standing }) => op > opKnown && standing === committed && view < logView!,
     );
-    if (!isOverturned) limit = Math.min(limit, Math.max(opKnown, log.opCommitted));
+  const files = all.filter(({ logView }) => logView !== null);
+  return Math.max(0, ...files.map((log) => (isOverturned(log) ? 0 : log.logView!)));
+}
+
+export interface Prepare<Log> extends Link {
+  readonly holder: Log;
+}
+
+/** The prepares that continue the checkpoint of `log`. Each is its own if possible. */
+export function joinedLog<Log extends JournalLog>(
+  log: Log,
+  journals: readonly Log[],
+  agreed: ReadonlyMap<number, Mark>,
+): Prepare<Log>[] {
+  const holders = [...journals].sort((a, b) => Number(b === log) - Number(a === log));
+  const prepares: Prepare<Log>[] = [];
+  for (let last: Link = log.marks.get(log.checkpointOp)!; ; last = prepares.at(-1)!) {
+    const next = agreed.get(last.op + 1);
+    if (next?.parent !== last.checksum) return prepares;
+    const holder = holders.find((one) => one.hasPrepare(next));
+    if (holder === undefined) return prepares;
+    prepares.push({ ...next, holder });
   }
-  return limit;
 }
 
 export interface Coverage {
@@ -96,13 +102,19 @@ export interface Coverage {
 }
 
 export function coverageOf(all: readonly SourceLog[], replicaCount: number): Coverage {
-  const heads = newest(all).map((log) => {
-    const reach = reachOf(log, all);
+  const agreed = agreedLog(all);
+  const view = Math.max(...all.map(({ logView }) => logView ?? 0));
+  const heads = all.map(({ logView, marks, opKnown }) => {
+    if (logView !== null && logView < view) return 0;
     // A backup from a later view may have overruled its end.
-    return log.op === log.opKnown ? reach : log.opKnown;
+    const overruled = [...marks.values()].filter(
+      ({ op, checksum }) => checksum !== (agreed.get(op)?.checksum ?? checksum),
+    );
+    return Math.min(opKnown, ...overruled.map(({ op }) => op - 1));
   });
+  const commits = [...agreed.values()].filter(({ standing }) => standing === committed);
   return {
-    opKnown: Math.max(...heads, ...all.map(({ opCommitted }) => opCommitted)),
+    opKnown: Math.max(...heads, ...commits.map(({ op }) => op)),
     voters: new Set(all.flatMap(({ voter }) => voter ?? [])).size,
     votersNeeded: quorumsFor(replicaCount).nack,
   };

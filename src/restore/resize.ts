@@ -13,16 +13,12 @@
  */
 import { FileAtRest, readSuperblock, usable } from "../server/at-rest/file-at-rest.ts";
 import { type Retirement, withoutSuccessors, writeRetirement } from "../wal/retirement.ts";
-import type { Source } from "./choose.ts";
+import { filesAmong, type Source } from "./choose.ts";
 import type { FileSource } from "./file-source.ts";
 import { rewriteInPlace, type Targets } from "./new-files.ts";
 import { coverageOf } from "./reach.ts";
 
 type NewCluster = Pick<Targets, "paths" | "replica" | "replicaCount">;
-
-export function filesAmong(sources: readonly Source[]): FileSource[] {
-  return sources.filter((source) => source.kind === "file");
-}
 
 /** Why a log up to `op` may lack acknowledged ops, and how to avoid that. Null if it provably has them all. */
 export function riskOfLoss(sources: readonly Source[], op: number): string | null {

@@ -9,8 +9,7 @@
  *
  * For the same reason, no peer can supply what the copy lacks. A stopped replica may have a gap in its journal, which
  * its peers would have filled. If all files had that gap, the cluster would wait forever. So the log ends before the
- * first gap: it is the longest chain of prepares from the checkpoint. The chain's hashes prove that a primary once had
- * exactly this log, and it contains everything that this replica had executed.
+ * first gap. It ends earlier still if the ops below the gap may have been discarded (known-log.ts).
  *
  * The files start a new history (wal/history.ts). Its id is random if one run creates them all. Otherwise it is a hash
  * of the log, so that separate runs agree on it. Their view jumps far ahead: an old primary's prepares then count as
@@ -34,7 +33,7 @@ import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
 import { editionMask } from "../protocol/feed.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
-import { chainConnects, copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
+import { copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
 import { historyLayout, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
@@ -43,6 +42,7 @@ import { writeRetirement } from "../wal/retirement.ts";
 import { Decision } from "../wal/slot-state.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
+import { knownLog } from "./known-log.ts";
 
 const word = superblockLayout.word;
 
@@ -81,7 +81,7 @@ export interface AdoptedLog {
   readonly op: number;
   /** The highest op that the copy knows of. Higher than `op` if the log has a gap. */
   readonly opKnown: number;
-  /** The op after `op` was written but is damaged. It may have been acknowledged. */
+  /** Damage ends the log, and may have taken an acknowledged op. */
   readonly damaged: boolean;
 }
 
@@ -124,6 +124,7 @@ export function openCopy(
       checkpointHeaderAt: 0,
       commitMax: superblock.commitMax,
       single: layout.options.replicaCount === 1 && !refused,
+      log: superblock,
     };
     // Opening starts with a sync, which makes the copied data durable.
     journal.open(start, (recovery) => {
@@ -134,23 +135,27 @@ export function openCopy(
       }
       const opKnown = layViewOver(journal, superblock);
       const op = endOfLog(journal, superblock);
-      const next = recovery.decisions[(op + 1) % layout.slotCount];
-      const damaged = refused || next === Decision.lost || next === Decision.unknown;
+      const damaged =
+        refused || recovery.doubt !== null || damageAfter(op, journal, recovery) !== null;
       onOpen({ superblock, layout, journal, recovery, log: { op, opKnown, damaged } });
     });
   };
   superblock.open((error) => (error === null ? openJournal(false) : onFatal(error.message)));
 }
 
-function endOfLog(journal: Journal, { checkpointOp, checkpointHeader }: Superblock): number {
-  let op = checkpointOp;
-  let words = checkpointHeader;
-  let at = 0;
-  while (journal.hasPrepare(op + 1)) {
-    const next = journal.headerAt(op + 1);
-    if (!chainConnects(words, at, journal.headers, next)) break;
-    words = journal.headers;
-    at = next;
+/** The first op after `op` that the journal lacks, if its slot is damaged and it may have been acknowledged. */
+export function damageAfter(op: number, journal: Journal, recovery: Recovery): number | null {
+  let next = op + 1;
+  while (journal.hasPrepare(next)) next += 1;
+  if (next <= journal.checkpointed || next > journal.opMax) return null;
+  const decision = recovery.decisions[next % journal.slotCount];
+  return decision === Decision.lost || decision === Decision.unknown ? next : null;
+}
+
+function endOfLog(journal: Journal, superblock: Superblock): number {
+  const marks = knownLog(journal, superblock);
+  let op = superblock.checkpointOp;
+  while (journal.hasPrepare(op + 1) && marks.get(op + 1)?.parent === marks.get(op)!.checksum) {
     op += 1;
   }
   return op;
@@ -208,6 +213,7 @@ class Adoption {
     words.fill(0, word.peerFileIds, word.peerFileIds + 2 * replicasMax);
     // Peers that knew the previous file must not mistake this one for its equivalent.
     words[word.replacement] = 0;
+    words[word.lostView] = 0;
     u64WriteNumber(words, word.restoredOp, end);
     u64WriteNumber(words, word.commitMax, Math.min(superblock.commitMax, end));
     words.fill(0, word.viewHeaders, word.viewHeaders + viewHeadersMax * headerWords);

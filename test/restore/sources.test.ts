@@ -1,16 +1,15 @@
 /** `restore` with several sources takes the furthest, and only if all are of one history. */
-import { closeSync, ftruncateSync, openSync, readFileSync, writeSync } from "node:fs";
+import { closeSync, openSync, readFileSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { Completion } from "../../src/io/io.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
-import { Cluster, fromReplica, type Node } from "../consensus/cluster.ts";
+import { Cluster, fromReplica } from "../consensus/cluster.ts";
 import { newClient } from "../consensus/copies.ts";
 import { cleanUp, copyDataFile, format, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { memoryBuffer } from "../wal/memory-file-io.ts";
 import { inspect, restore } from "./restoring.ts";
+import { save } from "./saved-files.ts";
 
 const folder = temporaryFolder();
 const at = (name: string): string => join(folder, name);
@@ -81,7 +80,17 @@ test("damage costs no op unasked, and the source stays as it is", async () => {
   const blocks = [1, 2, 3, 4, 5, 6, 7, 8].map((block) => layout.blockAt(block));
   rot("near", "bad-blocks", blocks);
   expect((await dry("bad-blocks", "near")).stdout).toContain(`taking '${at("near")}'`);
-  expect((await dry("bad-blocks", "early")).stderr).toMatch(
+  expect((await dry("bad-blocks", "early")).stdout).toContain(
+    `from the journal of '${at("bad-blocks")}'`,
+  );
+  rot(
+    "late",
+    "late-bad-blocks",
+    Array.from({ length: 64 }, (_, block) => layout.blockAt(1 + block)).filter(
+      (place) => place < statSync(at("late")).size,
+    ),
+  );
+  expect((await dry("late-bad-blocks", "early")).stderr).toMatch(
     /is damaged.*leave that out to go back/,
   );
   expect((await dry("bad-blocks", "late")).stderr).toContain("cannot tell whether");
@@ -94,21 +103,6 @@ test("damage costs no op unasked, and the source stays as it is", async () => {
   expect((await dry("bad-log", "near-backup")).stdout).toContain(`taking '${at("near-backup")}'`);
   expect(readFileSync(at("bad-log")).equals(before)).toBe(true);
 });
-
-function save({ io, index, format }: Node): string {
-  const path = at(`replica-${index}`);
-  const fd = openSync(path, "w");
-  const [buffer, zeros] = [memoryBuffer(2 ** 16), Buffer.alloc(2 ** 16)];
-  const size = new DataFileLayout(format).blockAt(64);
-  for (let offset = 0; offset < size; offset += zeros.length) {
-    io.read(new Completion(() => {}), 0, buffer, 0, zeros.length, offset);
-    io.run();
-    if (!zeros.equals(buffer.bytes)) writeSync(fd, buffer.bytes, 0, zeros.length, offset);
-  }
-  ftruncateSync(fd, size);
-  closeSync(fd);
-  return path;
-}
 
 test("the longer log of an isolated primary loses against the next view", async () => {
   const cluster = new Cluster(3);

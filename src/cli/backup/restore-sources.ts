@@ -1,7 +1,7 @@
 /** `pacioli restore`: says what the sources hold and which one it takes, and restores from that one. */
 import { readCatalog } from "../../backup/catalog.ts";
 import { type Choice, isFolder, type Reach, withChoice } from "../../restore/choose.ts";
-import { resizeFromFile, restoreFromFile, type Targets } from "../../restore/new-files.ts";
+import { restoreFromFile, type Targets } from "../../restore/new-files.ts";
 import { riskOfFork } from "../../restore/resize.ts";
 import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
@@ -45,6 +45,7 @@ async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   const targets = run.targets(source.identity.replicaCount);
   for (const reason of choice.passedOver) run.print(reason);
   if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
+  for (const line of borrowedText(choice)) run.print(line);
   if (targets.resizes) return resize(choice, targets, run, (next) => create(choice, next, run));
   const fork = riskOfFork(choice.sources, null);
   if (fork !== null) throw new CommandError(`${fork}.`);
@@ -53,30 +54,49 @@ async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
     run.print(coverageText(choice));
 }
 
-async function create(
-  { source, op, opKnown }: Choice,
-  targets: Targets,
-  run: RestoreRun,
-): Promise<void> {
+async function create(choice: Choice, targets: Targets, run: RestoreRun): Promise<void> {
+  const { source, op, log } = choice;
   if (source.kind === "backup") return restoreBackup(source.plan.catalog, targets, run);
-  if (!run.settings.dryRun) {
-    if (targets.resizes) await resizeFromFile(source, op, targets);
-    else await restoreFromFile(source.path, op, targets);
-  }
-  const missing =
-    opKnown > op ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped` : "";
-  run.printRestored(targets, `op ${op}${missing}`);
+  if (!run.settings.dryRun) await restoreFromFile(source, log, targets);
+  run.printRestored(targets, `op ${op}${leftOutText(choice)}`);
 }
 
-function reachText({ source, op }: Reach): string {
+function leftOutText({ op, opDoubted, opKnown, sources }: Choice): string {
+  const ops =
+    opDoubted === op + 1
+      ? `op ${opDoubted}, so it is`
+      : `ops ${op + 1} to ${opDoubted}, so they are`;
+  const doubted = opDoubted > op ? `; a later view may have discarded ${ops} left out` : "";
+  if (opKnown <= opDoubted) return doubted;
+  const lack = sources.length === 1 ? "the copy lacks" : "the files lack";
+  const later = opKnown > opDoubted + 1 ? `, so later ops up to ${opKnown} are dropped` : "";
+  return `${doubted}; ${lack} op ${opDoubted + 1}${later}`;
+}
+
+function borrowedText({ source, log }: Choice): string[] {
+  const borrowed = log.filter(({ holder }) => holder !== source);
+  return [...new Set(borrowed.map(({ holder }) => holder))].map((file) => {
+    const ops = borrowed.filter(({ holder }) => holder === file).map(({ op }) => op);
+    const what =
+      ops.length === 1 ? `op ${ops[0]}` : `${ops.length} of the ops ${ops[0]} to ${ops.at(-1)}`;
+    return `adding ${what} from the journal of '${file.path}'`;
+  });
+}
+
+function reachText({ source, opOwn: op, isOverruled }: Reach): string {
   const parts = [
     source.kind === "backup"
       ? `a backup, reaches ${momentText(source.plan.last)}`
       : `replica ${source.content.format.replica} in view ${source.logView}, reaches op ${op}`,
   ];
-  if (op < source.op) parts.push(`a later view discarded its ops up to ${source.op}`);
-  else if (source.kind === "file" && source.hasLostOp) parts.push(`op ${op + 1} is damaged`);
+  const lost = source.kind === "file" ? source.lostOpAfter(op) : null;
+  if (op < source.op) {
+    parts.push(
+      `a later view ${isOverruled ? "" : "may have "}discarded its ops up to ${source.op}`,
+    );
+  } else if (lost !== null) parts.push(`op ${lost} is damaged`);
   else if (op < source.opKnown) parts.push(`a gap cuts off its ops up to ${source.opKnown}`);
+  if (source.kind === "file" && source.mayHideOp) parts.push("damage may hide a later op");
   return `'${source.path}': ${parts.join("; ")}`;
 }
 

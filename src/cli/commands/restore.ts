@@ -77,8 +77,8 @@ export const restoreCommand = defineCommand({
   summary: "Restore a whole cluster, from a backup or data files",
   description:
     "Creates the data files of a cluster: name one FILE for each replica, in order. Of several " +
-    "sources, it takes the one that reaches furthest. Stop all replicas, and start them on the " +
-    "new files. To replace one lost file in a running cluster, use `pacioli recover`.",
+    "sources, it takes the one that reaches furthest; data files fill each other's gaps. Stop all " +
+    "replicas, and start them on the new files. To replace one lost file in a running cluster, use `pacioli recover`.",
   options,
   positionals: ["FILE..."],
   examples: [

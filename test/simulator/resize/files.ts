@@ -7,8 +7,10 @@ import { sectorSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { ownRelease } from "../../../src/protocol/release.ts";
 import { FileSource } from "../../../src/restore/file-source.ts";
+import { joinDraft } from "../../../src/restore/join-draft.ts";
 import { writeMembers } from "../../../src/restore/new-files.ts";
 import { writePromotion } from "../../../src/restore/promote.ts";
+import type { Prepare } from "../../../src/restore/reach.ts";
 import { formatDataFile } from "../../../src/wal/format.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
 import { fileSizeOf, type Image, withDraft } from "../backup/data-files.ts";
@@ -55,8 +57,9 @@ export class Files {
 
   /** @param history - Checks and learns the ops that the resize executes, which no replica may ever see. */
   async resize(
-    source: Image,
-    op: number,
+    image: Image,
+    source: FileSource,
+    log: readonly Prepare<FileSource>[],
     replicaCount: number,
     history: History,
   ): Promise<Image[]> {
@@ -65,12 +68,14 @@ export class Files {
       history.commit(headerOp(prepare.words, 0), prepare.bytes.slice());
       return execute.call(this, prepare);
     };
+    const op = source.checkpointOp + log.length;
     const options = { path: "resized", op, replica: 0, replicaCount, isForAll: true };
-    const first = await this.change(source, (draft, host) =>
-      resizeDraft(host, draft, options).finally(() => {
-        Replay.prototype.execute = execute;
-      }),
-    );
+    const first = await this.change(image, async (draft, host) => {
+      if (!source.hasAlone(log)) await joinDraft(host, draft, options.path, log);
+      await resizeDraft(host, draft, options);
+    }).finally(() => {
+      Replay.prototype.execute = execute;
+    });
     const ids = Array.from({ length: replicaCount }, () => this.drawId());
     const images: Image[] = [];
     for (const replica of ids.keys())

@@ -8,8 +8,8 @@
  */
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import { reachesOf } from "../../../src/restore/choose.ts";
 import type { FileSource } from "../../../src/restore/file-source.ts";
-import { reachOf } from "../../../src/restore/reach.ts";
 import { riskOfLoss } from "../../../src/restore/resize.ts";
 import { startClients } from "../backup/clients.ts";
 import type { Image } from "../backup/data-files.ts";
@@ -32,6 +32,7 @@ const situations = [
   "resized at checkpoint 0",
   "resized with uncommitted ops",
   "resized while others ran",
+  "resized from several journals",
   "resize refused",
   "standby promoted",
   "standby took the primary's index",
@@ -135,11 +136,12 @@ export class ResizeScenario {
       await world.loop.sleep(exponential(random, 300));
     }
     const sources = [...images.keys()];
-    const op = Math.max(...sources.map((source) => reachOf(source, sources)));
-    const source = sources.find(
-      (one) => reachOf(one, sources) === op && one.incompleteness === null,
-    );
-    if (source === undefined || riskOfLoss(sources, op) !== null) {
+    for (const source of sources) source.markLog(sources);
+    const reaches = reachesOf(sources);
+    const op = Math.max(...reaches.map((reach) => reach.op));
+    // Any of them must do, also one that takes most of its log from the others.
+    const able = sources.filter((one, at) => reaches[at]!.op === op && one.incompleteness === null);
+    if (able.length === 0 || riskOfLoss(sources, op) !== null) {
       this.reach("resize refused");
       for (const place of given) cluster.start(place);
       return;
@@ -150,6 +152,9 @@ export class ResizeScenario {
     }
     if (op < history.head)
       fail(`the resize ends at op ${op}, but op ${history.head} was committed`);
+    const source = anyOf(random, able);
+    const { log } = reaches[sources.indexOf(source)]!;
+    if (!source.hasAlone(log)) this.reach("resized from several journals");
     if (op > history.head) this.reach("resized with uncommitted ops");
     if (source.content.checkpointOp === 0) this.reach("resized at checkpoint 0");
     const before = cluster.voters.length;
@@ -161,7 +166,7 @@ export class ResizeScenario {
     );
     this.reach(count > before ? "grown" : "shrunk", `to ${count}, from op ${op} of ${source.path}`);
     cluster.end();
-    await this.begin(await files.resize(images.get(source)!, op, count, history));
+    await this.begin(await files.resize(images.get(source)!, source, log, count, history));
     if (random.chance(0.5)) await this.heal();
   }
 
