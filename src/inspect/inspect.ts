@@ -136,6 +136,6 @@ async function checkAll(
   const fatal = journal.fatal ?? replies.fatal;
   const isReadable = blocks.length + grid.problems.length === 0 && !isSyncing(superblock);
   const totals = isReadable ? await checkTotals(file, layout, superblock) : null;
-  const view = integrityView(superblock, fatal, grid, damaged, missing, totals);
+  const view = integrityView(superblock, fatal, grid, damaged, missing, totals, journal.doubt);
   return { ...view, damaged: !view.intact };
 }

@@ -149,14 +149,15 @@ function journalFacts(journal: JournalSummary): [string, string][] {
   if (journal.fatal === null) facts.push(["log", logText(journal)]);
   facts.push(["committed", `op ${journal.commitKnown} or later`]);
   if (journal.headUncertain) facts.push(["head", "uncertain: a newer op may have been lost"]);
-  facts.push(...startFacts(journal.fatal));
+  facts.push(...startFacts(journal.fatal, journal.doubt));
   for (const note of journal.notes) facts.push(["note", note]);
   return facts;
 }
 
-/** @param fatal - Why a start would refuse, or null. */
-function startFacts(fatal: string | null): [string, string][] {
-  return fatal === null ? [] : [["start", `would refuse: ${fatal}`]];
+/** @param fatal - Why a start would refuse, or null. @param doubt - See `JournalSummary`. */
+function startFacts(fatal: string | null, doubt: string | null = null): [string, string][] {
+  if (fatal !== null) return [["start", `would refuse: ${fatal}`]];
+  return doubt === null ? [] : [["start", doubt]];
 }
 
 export function journalView(journal: JournalSummary, content: JournalContent | null): View {
@@ -315,6 +316,7 @@ export function summaryView(all: Everything): View {
         opHead: all.journal.opHead,
         commitKnown: all.journal.commitKnown,
         fatal: all.journal.fatal,
+        doubt: all.journal.doubt,
         notes: all.journal.notes,
         content: all.content,
       },
@@ -359,7 +361,7 @@ export function damageText(
     damage.place,
     String(damage.offset),
     damage.what,
-    consequence(damage),
+    damage.consequence ?? consequence(damage),
   ]);
   return `\nDAMAGE\n${formatTable(["place", "byte offset", "what", "consequence"], rows)}`;
 }
@@ -372,6 +374,7 @@ export function blockDamage(layout: DataFileLayout, block: DamagedBlock): Damage
 /**
  * @param fatal - Why a start would refuse because of damage outside the grid, or null.
  * @param missing - What a state sync has yet to fetch.
+ * @param doubt - See `JournalSummary`.
  */
 export function integrityView(
   superblock: SuperblockContent,
@@ -380,6 +383,7 @@ export function integrityView(
   damaged: readonly Damage[],
   missing: readonly Damage[],
   totals: TotalsReport | string | null = null,
+  doubt: string | null = null,
 ): View & { readonly intact: boolean } {
   const problems = isSyncing(superblock) ? [] : [...grid.problems, ...totalsProblems(totals)];
   const places = damaged.length + problems.length;
@@ -398,7 +402,7 @@ export function integrityView(
       problem,
     ]),
     ...stateFacts(superblock),
-    ...startFacts(fatal),
+    ...startFacts(fatal, doubt),
     ...aloneFacts(superblock, fatal, damaged),
     ["result", intact ? intactText(missing.length) : unread ? unreadText : damagedPlaces(places)],
   ]);
@@ -412,6 +416,7 @@ export function integrityView(
       missing,
       problems,
       startWouldRefuse: fatal,
+      doubt,
     },
     text: facts + damageText(damaged, superblock) + missingText(missing),
     intact,
@@ -441,9 +446,8 @@ function aloneFacts(
   fatal: string | null,
   damaged: readonly Damage[],
 ): [string, string][] {
-  if (format.replicaCount > 1 || fatal !== null || !damaged.some((damage) => damage.serious)) {
-    return [];
-  }
+  const isOpen = damaged.some(({ serious, consequence }) => serious && consequence === undefined);
+  if (format.replicaCount > 1 || fatal !== null || !isOpen) return [];
   const sentence = `may refuse, or stop later when it reads the damaged data: ${lossRemedy(1)}`;
   return [["start", sentence]];
 }

@@ -2,9 +2,9 @@
  * What a data file at rest holds, as plain objects for people: superblock, journal, client
  * replies. Nothing is written, and nothing here is trusted by a running replica.
  *
- * Every damaged place is named. *Serious* damage needs a backup or another replica; the rest heals
- * at the next start (a broken superblock copy, a redundant header, a torn write that was never
- * acknowledged).
+ * Every damaged place is named. *Serious* damage needs a backup or another replica. The rest heals at the next start
+ * (a broken superblock copy, a redundant header, a torn write), unless its `consequence` says otherwise. The journal
+ * is judged by the code and the inputs of a start.
  */
 import { headerSize, headerWords, replySlotSize, sectorSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
@@ -38,7 +38,7 @@ import {
   scratchMemory,
 } from "./headers.ts";
 import { historyText, isOriginal, readHistory } from "./history.ts";
-import { concludeRecovery, JournalScan } from "./journal-scan.ts";
+import { concludeRecovery, JournalScan, type Recovery } from "./journal-scan.ts";
 import type { RecordedLog } from "./recorded-log.ts";
 import { type Retirement, readRetirement } from "./retirement.ts";
 import { Decision } from "./slot-state.ts";
@@ -66,6 +66,8 @@ export interface Damage {
   readonly offset: number;
   readonly what: string;
   readonly serious: boolean;
+  /** Present where neither the next start nor another replica simply repairs it. */
+  readonly consequence?: string;
 }
 
 interface SuperblockCopySummary {
@@ -236,6 +238,8 @@ export interface JournalSummary {
   readonly headUncertain: boolean;
   /** Why a start would refuse, or null. */
   readonly fatal: string | null;
+  /** What a start would do about an op after `opHead` that may have been acknowledged, or null. */
+  readonly doubt: string | null;
   readonly notes: readonly string[];
   readonly damaged: readonly Damage[];
   readonly slots: readonly SlotSummary[];
@@ -261,9 +265,8 @@ export function inspectJournal(
   const ringMemory = scratchMemory(layout.headerRingSize);
   const ring = { ...ringMemory, sizeBytes: layout.headerRingSize, id: -1 };
   const scan = new JournalScan(layout, ring);
-  const damaged: Damage[] = [];
   scanRing(reader, layout, scan);
-  const padding = scanPrepares(reader, layout, scan);
+  const unused = scanPrepares(reader, layout, scan, superblock.checkpointOp);
   const before: SlotSummary[] = [];
   for (let slot = 0; slot < layout.slotCount; slot += 1) {
     before.push({
@@ -284,29 +287,85 @@ export function inspectJournal(
   const slots = before.map((summary, slot) => {
     return { ...summary, decision: decisionNames[recovery.decisions[slot]!]! };
   });
-  for (let slot = 0; slot < layout.slotCount; slot += 1) {
-    const ringFault = scan.ringFaults[slot]! as Fault;
-    if (ringFault !== Fault.none) {
-      const offset = layout.headerRingAt + slot * headerSize;
-      const place = layout.describeOffset(offset);
-      damaged.push({ place, offset, what: faultText(ringFault), serious: false });
-    }
-    const fault = (scan.prepareFaults[slot] || padding[slot]) as Fault;
-    if (fault === Fault.none) continue;
-    const decision = recovery.decisions[slot]! as Decision;
-    const cleared = recovery.fatal === null && recovery.slotsToClear.includes(slot);
-    const offset = layout.prepareAt(slot);
-    const place = layout.describeOffset(offset);
-    const serious = !cleared && scan.prepareFaults[slot] !== Fault.none && isNeeded(decision);
-    damaged.push({ place, offset, what: faultText(fault), serious });
-  }
+  const damaged = slots.flatMap(({ slot }) =>
+    slotDamage(scan, recovery, slot, unused[slot] as Fault),
+  );
   const { checkpointOp, opHead, commitKnown, headUncertain, fatal, notes } = recovery;
   const headSlot = opHead % layout.slotCount;
   const level =
     recovery.ops[headSlot] === opHead && opHead > checkpointOp
       ? prepareLevel(recovery.headers, headSlot * headerWords)
       : superblock.checkpointLevel;
-  return { checkpointOp, opHead, level, commitKnown, headUncertain, fatal, notes, damaged, slots };
+  const doubt = doubtText(recovery);
+  return {
+    checkpointOp,
+    opHead,
+    level,
+    commitKnown,
+    headUncertain,
+    fatal,
+    doubt,
+    notes,
+    damaged,
+    slots,
+  };
+}
+
+function doubtText({ doubt, headUncertain, opHead }: Recovery): string | null {
+  if (doubt !== null) return `would end the log at op ${opHead}: ${doubt}`;
+  if (!headUncertain) return null;
+  return (
+    `would not vote until a primary has sent it the log, because damage may hide an op after op ${opHead}; if the ` +
+    "other replicas cannot elect one, run 'pacioli restore' with --from for each data file"
+  );
+}
+
+/** @param unused - A fault in bytes that a start does not read. */
+function slotDamage(scan: JournalScan, recovery: Recovery, slot: number, unused: Fault): Damage[] {
+  const { layout } = scan;
+  const { checkpointOp, opHead, fatal, doubt } = recovery;
+  const decision = recovery.decisions[slot]! as Decision;
+  const isSingle = layout.options.replicaCount === 1;
+  const ahead = (slot - layout.slotOf(opHead + 1) + layout.slotCount) % layout.slotCount;
+  const isAfterHead = opHead + 1 + ahead <= checkpointOp + layout.slotCount;
+  const isNext = isAfterHead && ahead === 0;
+  const damaged: Damage[] = [];
+  const add = (offset: number, fault: Fault, serious: boolean, consequence?: string): void => {
+    if (fault === Fault.none) return;
+    const damage = {
+      place: layout.describeOffset(offset),
+      offset,
+      what: faultText(fault),
+      serious,
+    };
+    damaged.push(consequence === undefined ? damage : { ...damage, consequence });
+  };
+  const addHeader = add.bind(
+    null,
+    layout.headerRingAt + slot * headerSize,
+    scan.ringFaults[slot] as Fault,
+  );
+  const addPrepare = add.bind(null, layout.prepareAt(slot), scan.prepareFaults[slot] as Fault);
+  if (fatal !== null) {
+    const stays = "not repaired, because a start would refuse";
+    addHeader(false, stays);
+    addPrepare(isNeeded(decision), isNeeded(decision) ? undefined : stays);
+  } else if ((doubt !== null && isNext) || (decision === Decision.unknown && isAfterHead)) {
+    const hides = isSingle ? "an acknowledged op may be lost" : "may hide an acknowledged op";
+    addHeader(true, hides);
+    addPrepare(true, hides);
+  } else if (recovery.slotsToClear.includes(slot)) {
+    addHeader(false);
+    addPrepare(
+      false,
+      isSingle && isNext ? "dropped at the next start, as an unfinished write" : undefined,
+    );
+  } else {
+    addHeader(decision === Decision.unknown);
+    addPrepare(isNeeded(decision));
+  }
+  add(layout.prepareAt(slot), unused, false, "not needed; a later op overwrites it");
+  return damaged;
 }
 
 /** A slot with this decision holds, or may hold, an op that was acknowledged. */
@@ -331,9 +390,14 @@ function scanRing(reader: FileReader, layout: DataFileLayout, scan: JournalScan)
   }
 }
 
-/** Reads every prepare whole. Returns which have bad padding: damage, though nothing is lost. */
-function scanPrepares(reader: FileReader, layout: DataFileLayout, scan: JournalScan): Uint8Array {
-  const padding = new Uint8Array(layout.slotCount);
+/** Reads every prepare whole. Returns the faults that a start does not see: in padding, and in bodies of expired ops. */
+function scanPrepares(
+  reader: FileReader,
+  layout: DataFileLayout,
+  scan: JournalScan,
+  checkpointOp: number,
+): Uint8Array {
+  const unused = new Uint8Array(layout.slotCount);
   const memory = scratchMemory(prepareSlotSize);
   const { bytes, words } = memory;
   for (let slot = 0; slot < layout.slotCount; slot += 1) {
@@ -347,19 +411,20 @@ function scanPrepares(reader: FileReader, layout: DataFileLayout, scan: JournalS
     if (scan.prepareFaults[slot] !== Fault.none) continue;
     const size = headerMessageSize(words, 0);
     const length = sectorCeil(size);
+    const faults = headerOp(words, 0) > checkpointOp ? scan.prepareFaults : unused;
     if (length > sectorSize && !reader.read(bytes, length, at)) {
-      scan.prepareFaults[slot] = Fault.unreadable;
+      faults[slot] = Fault.unreadable;
     } else if (
       !headerIntact(bytes, 0) ||
       !sameHeader(words, 0, scan.prepares.words, slot * headerWords) ||
       !bodyIntact(bytes, 0, size)
     ) {
-      scan.prepareFaults[slot] = Fault.bodyChecksum;
+      faults[slot] = Fault.bodyChecksum;
     } else if (!isZero(bytes, size, length)) {
-      padding[slot] = Fault.padding;
+      unused[slot] = Fault.padding;
     }
   }
-  return padding;
+  return unused;
 }
 
 function headerSummary(memory: Memory, faults: Uint8Array, slot: number): HeaderSummary | null {
@@ -407,7 +472,12 @@ export function inspectReplies(
     if (needed) {
       const place = layout.describeOffset(offset);
       // A reply with bad padding is whole; another that was not replaced since is lost.
-      damaged.push({ place, offset, what: faultText(fault), serious: fault !== Fault.padding });
+      const damage = { place, offset, what: faultText(fault), serious: fault !== Fault.padding };
+      damaged.push(
+        damage.serious
+          ? damage
+          : { ...damage, consequence: "not needed; a later reply overwrites it" },
+      );
     }
     if (fault !== Fault.none && fault !== Fault.padding) {
       const state = fault === null ? "empty" : needed ? "damaged" : "not needed";
