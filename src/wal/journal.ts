@@ -19,7 +19,7 @@
 
 import { assert } from "../core/assert.ts";
 import { JournalCounters } from "../core/counters.ts";
-import { headerSize, headerWords, messageSizeMax } from "../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax, sectorSize } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { writeFailureText } from "../io/write-failure.ts";
@@ -31,6 +31,7 @@ import {
   headerMessageSize,
   headerOp,
   sameHeader,
+  writeReservedHeader,
 } from "./headers.ts";
 import { type JournalStart, type Recovery, recoverJournal } from "./journal-recovery.ts";
 import { applyRecovery } from "./journal-restore.ts";
@@ -76,6 +77,9 @@ export class Journal {
 
   private readonly writes: JournalWrites;
   private readonly reads: PrepareReads;
+  /** For `clearFaultyAbove`: the slot being cleared or −1, and what is written there. */
+  private clearing = -1;
+  private readonly reserved: IoBuffer;
 
   private readonly flushCompletion: Completion;
   private onFlushed: (() => void) | null = null;
@@ -116,6 +120,7 @@ export class Journal {
       onLost: (op) => this.lose(op),
       onEnded: () => this.endRead(),
     });
+    this.reserved = this.io.allocate(sectorSize);
     this.flushCompletion = new Completion(() => this.onSynced());
   }
 
@@ -305,6 +310,31 @@ export class Journal {
     this.prepareWrites += 1;
     this.writes.start(buffer, onDurable);
   }
+
+  /**
+   * Begins to empty one faulty slot above `head`, if there is one. Otherwise its damage would make the head uncertain at
+   * every start, until the log reaches it.
+   * @param head - The end of a log that is known to hold every op that this replica acknowledged, or to have dropped it.
+   */
+  clearFaultyAbove(head: number): void {
+    if (this.clearing !== -1) return;
+    for (let slot = 0; slot < this.slotCount; slot += 1) {
+      const op = this.faultyOps[slot]!;
+      if (op <= head || !this.canWrite(op)) continue;
+      this.clearing = slot;
+      this.writing[slot] = 1;
+      this.ops[slot] = noOp;
+      this.reserved.bytes.fill(0);
+      writeReservedHeader(this.reserved, 0, this.layout.options.cluster, slot);
+      this.writes.start(this.reserved, this.onCleared);
+      return;
+    }
+  }
+
+  private readonly onCleared = (): void => {
+    this.faultyOps[this.clearing] = noOp;
+    this.clearing = -1;
+  };
 
   private onWritten({ words }: IoBuffer, onDurable: () => void): void {
     const op = headerOp(words, 0);

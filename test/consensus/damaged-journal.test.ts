@@ -153,6 +153,19 @@ test("a discarded op is not reported as part of a newer log", () => {
   expectKept(cluster, op, [first, second]);
 });
 
+test("damage above the head is cleared once a primary has sent the log", () => {
+  const [cluster, primary, damaged, other] = begin();
+  damaged.stop();
+  for (const ahead of [1, 2, 20]) damage(damaged, primary.replica.op + ahead, "prepare", "header");
+  damaged.start();
+  reach(cluster, () => cluster.level([0, 1, 2]));
+  wait(cluster, 0.1);
+  for (const node of cluster.nodes) node.stop();
+  damaged.start();
+  other.start();
+  cluster.ask();
+});
+
 test("replicas that cannot vote for good name the way out", () => {
   const [cluster, primary, one, two] = begin();
   const { op } = primary.replica;

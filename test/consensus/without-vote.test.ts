@@ -8,6 +8,7 @@ import {
   commandOf,
   damage,
   expectKept,
+  headOf,
   holds,
   opOf,
   otherClient,
@@ -59,15 +60,55 @@ test("an op that only a replacement holds is found there", () => {
   expectKept(cluster, op, [primary, behind]);
 });
 
+test.each(["primary", "follower"])("an idle cluster of two rebuilds the file of its %s", (role) => {
+  const [cluster, primary, follower] = begin(2);
+  const lost = role === "primary" ? primary : follower;
+  replaceFile(lost);
+  reach(cluster, () => !lost.parts!.superblock.recovering, 9);
+});
+
+test.each([1, 2])(
+  "a discarded op does not block the election after a lost file, beneath a gap of %i",
+  (gap) => {
+    const [cluster, first, second, third] = begin();
+    const clients = Array.from({ length: 2 * gap + 1 }, () => otherClient(cluster));
+    reach(cluster, () => cluster.level([0, 1, 2]));
+    const committed = headOf(first);
+    cluster.lost.add(Command.prepare);
+    for (const { send } of clients.slice(0, gap)) send(first);
+    first.stop();
+    cluster.lost.clear();
+    reach(cluster, () => cluster.primary === second && cluster.level([third.index]));
+    // The third replica gets only the last of the new ops, and so knows no header of the others.
+    cluster.lost.add(Command.headers);
+    cluster.loses = (_, __, bytes) =>
+      commandOf(bytes) === Command.prepare && opOf(bytes) <= committed.op + gap;
+    for (const { send } of clients.slice(gap)) send(second);
+    expect(third.replica.op).toBe(committed.op + gap + 1);
+    replaceFile(second);
+    cluster.lost.clear();
+    cluster.loses = () => false;
+    first.start();
+    reach(cluster, () => !second.parts!.superblock.recovering);
+    cluster.ask();
+  },
+);
+
 test("the ops that a syncing replica acknowledged survive the loss of the primary's file", () => {
   const [cluster, primary, syncing, away] = begin();
   const missed = primary.replica.op + 1;
   withhold(cluster, syncing, missed);
   cluster.ask();
-  away.stop();
+  reach(cluster, () => cluster.level([away.index]));
+  // The third replica gets no more ops, but shows that it is ahead.
+  const withholds = cluster.loses;
+  cluster.loses = (from, to, bytes) =>
+    withholds(from, to, bytes) || (to === away.index && commandOf(bytes) === Command.prepare);
   askUntilCheckpoint(cluster, missed - 1);
   const op = acknowledged(cluster);
   reach(cluster, () => isSyncing(syncing));
+  expect(holds(away, op)).toBe(false);
+  away.stop();
   cluster.loses = () => false;
   replaceFile(primary);
   away.start();
@@ -116,18 +157,21 @@ test("a stuck replica keeps its checkpoint while only the primary has a newer on
   reach(cluster, () => isSyncing(stuck));
 });
 
-test("of two stuck replicas, one at a time gives up its checkpoint", () => {
-  const [cluster, primary, one, two] = begin();
-  askUntilCheckpoint(cluster, 0);
-  wait(cluster, 0.5);
-  const missed = primary.replica.op + 1;
-  // Each acknowledges the op that the other lacks.
-  const lacks = (to: number, bytes: Uint8Array) =>
-    commandOf(bytes) === Command.prepare && opOf(bytes) === missed + (to === one.index ? 0 : 1);
-  cluster.loses = (_, to, bytes) => lacks(to, bytes) || commandOf(bytes) === Command.block;
-  askUntilCheckpoint(cluster, missed);
-  wait(cluster, 20);
-  expect([one, two].map(isSyncing)).toEqual([true, false]);
-  cluster.loses = (_, to, bytes) => lacks(to, bytes);
-  reach(cluster, () => cluster.level([0, 1, 2]));
-});
+test.each([0, 1])(
+  "of two stuck replicas, one at a time gives up its checkpoint (number %i)",
+  (number) => {
+    const [cluster, primary, one, two] = begin();
+    askUntilCheckpoint(cluster, number - 1);
+    wait(cluster, 0.5);
+    const missed = primary.replica.op + 1;
+    // Each acknowledges the op that the other lacks.
+    const lacks = (to: number, bytes: Uint8Array) =>
+      commandOf(bytes) === Command.prepare && opOf(bytes) === missed + (to === one.index ? 0 : 1);
+    cluster.loses = (_, to, bytes) => lacks(to, bytes) || commandOf(bytes) === Command.block;
+    askUntilCheckpoint(cluster, missed);
+    wait(cluster, 20);
+    expect([one, two].map(isSyncing)).toEqual([true, false]);
+    cluster.loses = (_, to, bytes) => lacks(to, bytes);
+    reach(cluster, () => cluster.level([0, 1, 2]));
+  },
+);

@@ -329,7 +329,9 @@ export class PeerWatch {
     const highest = this.highestHeard();
     const { lostView } = state.superblock;
     if (highest === -1 || highest > lostView) return -1;
-    if (this.votersThere(state.replica) < this.viewChangeQuorum) return -1;
+    // In a cluster of two, the peer changes views alone while this replica has no vote.
+    const needed = Math.min(this.viewChangeQuorum, state.replicaCount - 1);
+    if (this.votersThere(state.replica) < needed) return -1;
     // If the primary stays the same, clients need not look for another.
     const present = state.primaryOf(highest);
     const fits = (primary: number): boolean =>

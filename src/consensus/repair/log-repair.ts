@@ -77,6 +77,9 @@ export class LogRepair {
   tick(): void {
     this.ticks += 1;
     if (this.timer.tick()) this.run();
+    // In normal status the head is certain, and the log view that ends there is durable.
+    const { status, journal, op } = this.state;
+    if (status === Status.normal) journal.clearFaultyAbove(op);
   }
 
   /** Drops all requests, because the next view may have a different log. */

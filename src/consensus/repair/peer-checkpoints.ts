@@ -45,8 +45,6 @@ export class PeerCheckpoints {
   /** Whether a replication quorum has a checkpoint without this replica. In a cluster of two, the peer must do. */
   get suffice(): boolean {
     const { replicaCount, quorums, superblock } = this.state;
-    // Every file begins with the checkpoint at op 0.
-    if (superblock.checkpointOp === 0) return true;
     if (this.comparedOp !== superblock.checkpointOp) return false;
     return bitCount(this.ahead) >= Math.min(quorums.replication, replicaCount - 1);
   }

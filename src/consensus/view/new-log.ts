@@ -13,7 +13,7 @@
 import { assert } from "../../core/assert.ts";
 import { headerWords, pipelinePrepareMax } from "../../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
-import { copyHeader, headerOp, sameHeader } from "../../wal/headers.ts";
+import { copyHeader, headerOp, headerView, sameHeader } from "../../wal/headers.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { isBlankHeader } from "../../wire/replica-messages.ts";
@@ -167,13 +167,14 @@ export class NewLog {
   /** True when this replica has certainly never acknowledged the canonical prepare of this op. */
   private hasNacked(end: LogEnd, logView: number, op: number): boolean {
     assert(end.logView <= logView, "no log is newer than the canonical one");
-    if (op > end.op) return true;
     const index = end.indexOf(op);
-    if (index === -1) return false;
-    if ((end.nack & (1 << index)) !== 0) return true;
-    if (end.headerAt(op) === -1 || this.headerAt(op) === -1) return false;
-    // It holds another prepare there, from an older view.
-    return end.logView < logView && !this.agrees(end, op);
+    if (op > end.op || (index !== -1 && (end.nack & (1 << index)) !== 0)) return true;
+    if (end.logView === logView) return false;
+    // A replica knows the header of every uncommitted op that it adopted. So an unknown one is of the canonical view.
+    const at = this.headerAt(op);
+    const preparedIn = at === -1 ? logView : headerView(this.chain, at);
+    // Its log is older than the prepare, or has another one in that place.
+    return end.logView < preparedIn || (end.headerAt(op) !== -1 && !this.agrees(end, op));
   }
 
   private waitFor(op: number): number {
