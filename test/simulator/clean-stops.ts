@@ -11,6 +11,7 @@ import { closeLog } from "../../src/consensus/close-log.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { WindDown } from "../../src/server/wind-down.ts";
+import { checkClosedLog } from "./checkers/closed-log.ts";
 import type { Faults } from "./faults.ts";
 import { thisRelease } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
@@ -178,6 +179,8 @@ class Stop {
     const { replica, superblock } = this.parts;
     const detail = `at op ${replica.op}, checkpoint ${superblock.checkpointOp}`;
     this.faults.world.note(this.place, "stopped", detail);
+    const { world } = this.faults;
+    checkClosedLog(this.place.disk, world.layout, replica.commitMax, (why) => world.fail(why));
     if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
     // Operators also stop a server to switch its machine off.
     this.exit(this.plan.power);

@@ -26,6 +26,8 @@ export class DiskSectors {
   private touchedEnd = 0;
   /** Content that only memory has, and which no sync will save. */
   readonly cleanPages: CleanPages;
+  /** Called for each sector that changes on stable storage. */
+  onStable: ((sector: number) => void) | null = null;
 
   /** @param onRewritten - A sync has made a sector stable that was written again, and is sound. */
   constructor(
@@ -95,6 +97,7 @@ export class DiskSectors {
     this.pool.unref(this.stable[sector]!);
     this.stable[sector] = content;
     this.unreadable[sector] = 0;
+    this.onStable?.(sector);
   }
 
   /**
@@ -139,6 +142,7 @@ export class DiskSectors {
       if (sector !== -1) {
         this.pool.unref(this.stable[sector]!);
         this.stable[sector] = this.volatileContent[settled]!;
+        this.onStable?.(sector);
         if (this.newest[sector] === settled + 1) this.newest[sector] = 0;
         if (this.volatileSpoilt[settled] === 0) this.onRewritten(sector);
       }
@@ -171,6 +175,7 @@ export class DiskSectors {
       if (fate === 1 || (fate !== 0 && this.random.chance(0.5))) {
         this.pool.unref(this.stable[sector]!);
         this.stable[sector] = content;
+        this.onStable?.(sector);
       } else if (kept && last) {
         this.cleanPages.keep(sector, content);
       } else {
@@ -221,6 +226,7 @@ export class DiskSectors {
   makeUnreadable(sector: number): void {
     this.touch(sector);
     this.unreadable[sector] = 1;
+    this.onStable?.(sector);
   }
 }
 

@@ -420,6 +420,11 @@ export class SimulatedDisk {
     this.pool.load(this.medium.stableContent(sector), target, at);
   }
 
+  /** Calls `listener` for each sector that changes on stable storage. */
+  watchStable(listener: (sector: number) => void): void {
+    this.medium.onStable = listener;
+  }
+
   /** True when the sector has never been written, or with zeros, and cannot rot visibly. */
   isBlank(sector: number): boolean {
     return this.medium.content(sector) === 0;

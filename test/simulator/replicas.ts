@@ -7,6 +7,7 @@ import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
+import { DurableStates } from "./checkers/durable-states.ts";
 import { watchPackedWords } from "./checkers/packed-words.ts";
 import { watchStoredReplies } from "./checkers/synced-replies.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";
@@ -32,6 +33,7 @@ export class Replicas {
   viewMax = 0;
   readonly counts: Counts = {};
   readonly raise: RaiseWatch;
+  readonly states: DurableStates;
   /** Per replica: what had been committed when its disk was lost. */
   private readonly lostAt: number[] = [];
   private readonly witness: Witness;
@@ -58,6 +60,7 @@ export class Replicas {
           simulation.acquaintances.message(message),
         ),
     });
+    this.states = new DurableStates(this.witness, canary);
   }
 
   private count(name: string): void {
@@ -77,6 +80,7 @@ export class Replicas {
     if (place.starts > 0) this.count("restarts");
     load.onReplicaStart(place.index);
     this.raise.onStart(place);
+    this.states.onStart(place);
     faults.boot(place);
     place.start();
     faults.onStart(place);
@@ -86,6 +90,7 @@ export class Replicas {
     const { trace, load, faults, callbacks, clientCount, phases } = this.simulation;
     this.raise.onCrash(place);
     place.crash(power);
+    this.states.onCrash();
     faults.onCrash(place, power);
     trace.record(Kind.crash, place.index, power ? 1 : 0, place.starts);
     load.onReplicaCrash(place.index);
@@ -100,6 +105,7 @@ export class Replicas {
   loseDisk(place: Place, downUs: number): void {
     if (place.state !== PlaceState.down) this.crash(place, true, downUs);
     this.raise.checker.losingDisk(place.index);
+    this.states.losingDisk(place);
     this.simulation.replaceDisk(place);
     this.listeners.diskLost(place.index);
     this.simulation.faults.echoes.onDiskLost(place);
@@ -146,6 +152,7 @@ export class Replicas {
       },
     });
     this.witness.follow(parts);
+    this.states.follow(place, parts);
     this.raise.onComposed(place, parts);
     if (current) this.instrument(place, parts);
     const { view, logView } = parts.superblock;

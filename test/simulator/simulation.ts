@@ -161,6 +161,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     for (let index = 0; index < this.replicaTotal; index += 1) {
       const place = this.createPlace(index, gridAt + gridRoom);
       this.places.push(place);
+      this.replicas.states.watch(place);
       receivers.push(place);
     }
     for (let client = 0; client < whole.load.clients; client += 1) {
@@ -194,7 +195,10 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       complete: (completion) => this.places[index]!.complete(completion),
       onRewritten: (fileAt) => this.faults.budget.onRewritten(this.places[index]!, fileAt),
       mayTear: (fileAt) => this.faults.budget.mayTear(this.places[index]!, fileAt),
-      onSubmitted: (...write) => this.replicas.raise.onWrite(this.places[index]!, ...write),
+      onSubmitted: (...write) => {
+        this.replicas.raise.onWrite(this.places[index]!, ...write);
+        this.replicas.states.onWrite(this.places[index]!, write[0]);
+      },
       fail: (reason) => this.fail(`${this.places[index]!.name}: ${reason}`),
     };
     const disk = new SimulatedDisk(
@@ -262,6 +266,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       this.phases.begin();
       while (!this.phases.done) {
         if (!this.queue.runNext()) this.fail("nothing is going to happen any more");
+        this.replicas.states.afterEvent();
         if (this.queue.nowUs > this.untilUs) this.fail("the time that it was given is over");
       }
       return this.result();

@@ -24,6 +24,7 @@ import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
 import { logEndCanaries } from "./log-ends.ts";
+import { promiseCanaries } from "./promises.ts";
 import { readCanaries } from "./reads.ts";
 import { repairCanaries } from "./repair.ts";
 import { runCanaries } from "./runs.ts";
@@ -77,4 +78,5 @@ export const canaries: readonly Canary[] = [
   ...amnesiaCanaries,
   ...shortcutCanaries,
   ...readCanaries,
+  ...promiseCanaries,
 ];

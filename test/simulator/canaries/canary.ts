@@ -4,6 +4,9 @@
  */
 import type { Queue } from "../../../src/client/queue.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import type { NewLog } from "../../../src/consensus/view/new-log.ts";
+import type { Journal } from "../../../src/wal/journal.ts";
+import type { RecoveryPatch } from "../checkers/after-power-cut.ts";
 import type { Place } from "../place.ts";
 import type { Simulation } from "../simulation.ts";
 import type { SwarmOverrides } from "../swarm.ts";
@@ -25,8 +28,24 @@ export interface Canary {
   readonly hasOwnTest?: true;
   /** Called for every incarnation of every replica, before it opens its file. */
   install(parts: ReplicaParts, context: CanaryContext): void;
+  /** The same bug in the recoveries that the checkers imagine (checkers/after-power-cut.ts). */
+  readonly recovery?: RecoveryPatch;
+  /** The same bug in the elections that they imagine (checkers/votes-now.ts). */
+  installChoice?(newLog: NewLog): void;
   /** Called for every client that a program makes, before it has connected. */
   installClient?(client: Queue): void;
+}
+
+/** A bug in a cluster member's journal, in real recoveries and in imagined ones. */
+export function inJournal(name: string, what: string, patch: (journal: Journal) => void): Canary {
+  const install: Canary["install"] = ({ journal }) => patch(journal);
+  return { name, what, replicasMin: 3, install, recovery: { journal: patch } };
+}
+
+/** A bug in the choice of a new log, in real elections and in imagined ones. */
+export function inChoice(name: string, what: string, patch: (log: NewLog) => void): Canary {
+  const install: Canary["install"] = ({ replica }) => patch(replica.viewChange["newLog"]);
+  return { name, what, replicasMin: 3, install, installChoice: patch };
 }
 
 /** Calls back later, unless the process has died by then. */

@@ -3,7 +3,7 @@ import { NewLog } from "../../../src/consensus/view/new-log.ts";
 import { u64ReadNumber, u128Copy } from "../../../src/core/u128.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import { getPrepareHeader } from "../../../src/wire/replica-headers.ts";
-import type { Canary } from "./canary.ts";
+import { type Canary, inChoice, inJournal } from "./canary.ts";
 
 export const countAckTwice: Canary = {
   name: "count-ack-twice",
@@ -49,25 +49,22 @@ export const ackOldView: Canary = {
   },
 };
 
-export const dropWithoutNacks: Canary = {
-  name: "drop-without-nacks",
-  what: "a new primary drops an op that one replica says it never acknowledged",
-  replicasMin: 3,
-  install({ replica }) {
-    const log = replica.viewChange["newLog"];
+export const dropWithoutNacks = inChoice(
+  "drop-without-nacks",
+  "a new primary drops an op that one replica says it never acknowledged",
+  (log) => {
     const decide = NewLog.prototype.decide;
     log.decide = (ends) => decide.call(log, ends, 1);
   },
-};
+);
 
-export const nackLost: Canary = {
-  name: "nack-lost",
-  what: "a replica nacks a prepare that it acknowledged and lost",
-  replicasMin: 3,
-  install({ journal }) {
+export const nackLost = inJournal(
+  "nack-lost",
+  "a replica nacks a prepare that it acknowledged and lost",
+  (journal) => {
     journal.isFaulty = () => false;
   },
-};
+);
 
 export const trustStaleHeaders: Canary = {
   name: "trust-stale-headers",
@@ -112,14 +109,13 @@ export const smallViewQuorum: Canary = {
   },
 };
 
-export const keepStaleOps: Canary = {
-  name: "keep-stale-ops",
-  what: "a restart brings back ops that a view change had cut off",
-  replicasMin: 3,
-  install({ journal }) {
+export const keepStaleOps = inJournal(
+  "keep-stale-ops",
+  "a restart brings back ops that a view change had cut off",
+  (journal) => {
     journal.removeCutOff = () => {};
   },
-};
+);
 
 export const forgetRequestsInLog: Canary = {
   name: "forget-requests-in-log",

@@ -5,7 +5,7 @@
 import { Status } from "../../../src/consensus/replica-state.ts";
 import { LogDecision } from "../../../src/consensus/view/new-log.ts";
 import { frame } from "../../../src/wire/header.ts";
-import type { Canary } from "./canary.ts";
+import { type Canary, inChoice } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
 const leadWhileWriting: Canary = {
@@ -38,12 +38,10 @@ const countOldJoin: Canary = {
   },
 };
 
-const dropUnheld: Canary = {
-  name: "drop-unheld",
-  what: "an op that no offered log holds is dropped without a nack quorum",
-  replicasMin: 3,
-  install({ replica }) {
-    const log = replica.viewChange["newLog"];
+const dropUnheld = inChoice(
+  "drop-unheld",
+  "an op that no offered log holds is dropped without a nack quorum",
+  (log) => {
     const decide = log.decide.bind(log);
     log.decide = (ends, nackQuorum) => {
       if (decide(ends, nackQuorum) === LogDecision.decided) return LogDecision.decided;
@@ -54,7 +52,7 @@ const dropUnheld: Canary = {
       return decision;
     };
   },
-};
+);
 
 const commitChosenLog: Canary = {
   name: "commit-chosen-log",

@@ -7,7 +7,7 @@ import type { LogEnd } from "../../../src/consensus/view/new-log.ts";
 import { pipelinePrepareMax } from "../../../src/core/limits.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
 import { viewBodyHeaderAt } from "../../../src/wire/replica-messages.ts";
-import type { Canary } from "./canary.ts";
+import { type Canary, inJournal } from "./canary.ts";
 
 /** The journal's mark for a slot without an op. */
 const noOp = -1;
@@ -16,11 +16,10 @@ const noOp = -1;
  * A follower acknowledges ops after a view change and restarts with the shorter log that it adopted. If the primary
  * fails before the follower has caught up, that log counts as a nack, and the next view drops committed ops.
  */
-const staleIncludesLogView: Canary = {
-  name: "stale-includes-log-view",
-  what: "restart removes ops above the recorded head even if they were prepared in the log view",
-  replicasMin: 3,
-  install({ journal }) {
+const staleIncludesLogView = inJournal(
+  "stale-includes-log-view",
+  "restart removes ops above the recorded head even if they were prepared in the log view",
+  (journal) => {
     const removeCutOff = journal.removeCutOff.bind(journal);
     journal.removeCutOff = (log) => {
       removeCutOff(log);
@@ -29,17 +28,16 @@ const staleIncludesLogView: Canary = {
       for (const [slot, op] of ops.entries()) if (op > head) ops[slot] = noOp;
     };
   },
-};
+);
 
 /**
  * The last prepare that a follower acknowledged rots, so it restarts with a log that ends one op earlier. If the
  * primary is down, that log and the log of a replica that never had the op form a nack quorum.
  */
-const forgetDamagedHeader: Canary = {
-  name: "forget-damaged-header",
-  what: "recovery forgets the header of a damaged prepare",
-  replicasMin: 3,
-  install({ journal }) {
+const forgetDamagedHeader = inJournal(
+  "forget-damaged-header",
+  "recovery forgets the header of a damaged prepare",
+  (journal) => {
     const load = journal["load"].bind(journal);
     journal["load"] = (recovery) => {
       load(recovery);
@@ -48,7 +46,7 @@ const forgetDamagedHeader: Canary = {
       }
     };
   },
-};
+);
 
 /**
  * A prepare rots while its replica runs, and is never repaired. A follower that has yet to execute it stays stuck until
@@ -172,7 +170,7 @@ function misreading(
       const decide = log.decide.bind(log);
       log.decide = (ends, nackQuorum) => {
         const known = ends.filter((end) => end.known);
-        const offered = known.map(({ commitMax, nack }) => ({ commitMax, nack }));
+        const offered = known.map(({ commitMax, nack, present }) => ({ commitMax, nack, present }));
         const logView = Math.max(...known.map((end) => end.logView));
         for (const end of known) misread(end, end.logView === logView);
         const decision = decide(ends, nackQuorum);
@@ -211,6 +209,8 @@ const olderLogNacks = misreading(
     for (let index = 0; index < end.headerCount; index += 1) {
       if (end.headerAt(end.op - index) !== -1) end.nack |= 1 << index;
     }
+    // A copy that counted would outrank the nack.
+    end.present = 0;
   },
 );
 

@@ -29,6 +29,9 @@ export interface CopiesOptions {
 export class CommittedCopies {
   /** The highest op that any primary has committed. */
   max = 0;
+  /** The last op that each view was the first to commit, oldest first. */
+  readonly newestByView: Committed[] = [];
+  private readonly checksums: number[] = [];
   /** By op: the oldest view whose primary committed it. */
   private readonly views: number[] = [];
   /** Ops that checkpoints do not yet cover on enough replicas, oldest first. */
@@ -54,8 +57,16 @@ export class CommittedCopies {
     this.views[op] = Math.min(this.views[op] ?? view, view);
     if (op <= this.max) return;
     this.max = op;
+    this.checksums[op] = checksum;
     this.open.push({ op, view, checksum });
+    if (this.newestByView.at(-1)?.view === view) this.newestByView.pop();
+    this.newestByView.push({ op, view, checksum });
     if (op % checkedOps === 0) this.check();
+  }
+
+  /** Undefined unless the op is committed. */
+  checksumOf(op: number): number | undefined {
+    return this.checksums[op];
   }
 
   /** The view that has committed this op; 0 if none has. */

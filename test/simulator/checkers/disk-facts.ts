@@ -180,27 +180,40 @@ export class DiskFacts {
    * start clears them: once the journal is recovered there is none.
    */
   private isWhole(replica: number, op: number): boolean {
-    const { layout, prepare, prepareBytes } = this;
-    const { disk, parts } = this.machines[replica]!;
+    const { parts } = this.machines[replica]!;
     if (parts !== null && parts.replica.status !== Status.recovering) return true;
-    const slot = op % layout.slotCount;
-    const first = layout.prepareAt(slot) / sectorSize;
-    disk.peekStable(first, prepare, 0);
+    const slot = op % this.layout.slotCount;
+    return this.readsHeader(replica, slot) && this.readsBody(replica, slot);
+  }
+
+  /** Whether recovery would find a bad prepare in this slot, although the faults have not damaged it. */
+  isTorn(replica: number, slot: number): boolean {
+    if (this.atlas.isDamaged(replica, Zone.prepares, slot)) return false;
+    if (!this.readsHeader(replica, slot)) return true;
+    const { prepare, prepareBytes } = this;
+    if (prepareBytes[prepareHeader.at.operation] === 0) return false;
+    const op = u64ReadNumber(prepare, prepareHeader.word.op);
+    return op > this.superblock(replica).checkpointOp && !this.readsBody(replica, slot);
+  }
+
+  /** Reads the slot's first sector into `prepare`. @returns Whether its header is intact. */
+  private readsHeader(replica: number, slot: number): boolean {
+    const { prepare, prepareBytes } = this;
+    this.machines[replica]!.disk.peekStable(this.layout.prepareAt(slot) / sectorSize, prepare, 0);
+    const checkedAt = frame.at.checksumPadding;
+    return checksumMatches(prepareBytes, 0, prepareBytes, checkedAt, headerSize - checkedAt);
+  }
+
+  /** Reads the rest, after `readsHeader`. @returns Whether the body is intact. */
+  private readsBody(replica: number, slot: number): boolean {
+    const { prepare, prepareBytes } = this;
+    const first = this.layout.prepareAt(slot) / sectorSize;
     const size = Math.min(prepare[frame.word.size]!, prepareSlotSize);
     for (let sector = 1; sector * sectorSize < size; sector += 1) {
-      disk.peekStable(first + sector, prepare, sector * sectorWords);
+      this.machines[replica]!.disk.peekStable(first + sector, prepare, sector * sectorWords);
     }
-    const checkedAt = frame.at.checksumPadding;
-    return (
-      checksumMatches(prepareBytes, 0, prepareBytes, checkedAt, headerSize - checkedAt) &&
-      checksumMatches(
-        prepareBytes,
-        frame.at.checksumBody,
-        prepareBytes,
-        headerSize,
-        size - headerSize,
-      )
-    );
+    const { checksumBody } = frame.at;
+    return checksumMatches(prepareBytes, checksumBody, prepareBytes, headerSize, size - headerSize);
   }
 
   /** The same, where a lost disk counts as well. */

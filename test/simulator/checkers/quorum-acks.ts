@@ -37,6 +37,9 @@ export interface Commits {
 }
 
 export class QuorumAcks {
+  /** The highest op that any replica has acknowledged. */
+  opMax = 0;
+  onAdded: ((replica: number, op: number, checksum: number) => void) | null = null;
   private readonly byOp = new Map<number, Acknowledged[]>();
 
   constructor(
@@ -45,6 +48,8 @@ export class QuorumAcks {
   ) {}
 
   add(replica: number, view: number, op: number, checksum: number): void {
+    this.onAdded?.(replica, op, checksum);
+    this.opMax = Math.max(this.opMax, op);
     let list = this.byOp.get(op);
     if (list === undefined) {
       list = [];
@@ -69,6 +74,11 @@ export class QuorumAcks {
     return list?.some((one) => one.checksum === checksum && (one.bits & bit) !== 0) ?? false;
   }
 
+  /** What this replica has acknowledged as this op, with its present file or a lost one. */
+  by(replica: number, op: number): readonly { view: number; checksum: number }[] {
+    return this.byOp.get(op)?.filter((one) => ((one.bits | one.lost) & (1 << replica)) !== 0) ?? [];
+  }
+
   diskLost(replica: number): void {
     const bit = 1 << replica;
     for (const list of this.byOp.values()) {
@@ -81,17 +91,24 @@ export class QuorumAcks {
 
   /** A replica has adopted the log of a view. That log must hold everything that an older view may still commit. */
   tookLog(replica: number, log: TakenLog, commits: Commits): void {
+    for (const { op, view, checksum, bits } of this.committable(commits)) {
+      const missing = view < log.view ? missingIn(log, op, checksum) : null;
+      if (missing === null) continue;
+      this.fail(
+        `${missing} at r${replica}, and ${names(bits)} acknowledged op ${op} in view ${view}: it may be committed`,
+      );
+    }
+  }
+
+  /** The uncommitted prepares that the primary of their view may commit at any time. */
+  *committable(commits: Commits): Generator<Acknowledged & { readonly op: number }> {
     const committed = commits.max;
     for (const { view } of this.byOp.get(committed + 1) ?? []) {
-      if (view >= log.view || !this.canCommitAll(view, commits)) continue;
+      if (!this.canCommitAll(view, commits)) continue;
       for (let op = committed + 1; ; op += 1) {
         const one = this.byOp.get(op)?.find((other) => other.view === view);
         if (one === undefined || bitCount(one.bits) < this.replicationQuorum) break;
-        const missing = missingIn(log, op, one.checksum);
-        if (missing === null) continue;
-        this.fail(
-          `${missing} at r${replica}, and ${names(one.bits)} acknowledged op ${op} in view ${view}: it may be committed`,
-        );
+        yield { ...one, op };
       }
     }
   }

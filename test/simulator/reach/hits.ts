@@ -19,8 +19,21 @@ export function situation(name: string): number {
   return number;
 }
 
+let step = 1;
+
 export function hit(number: number): void {
-  hits[number]! += 1;
+  hits[number]! += step;
+}
+
+/** Runs production code for a checker. What it reaches, no replica has reached. */
+export function uncounted<Result>(body: () => Result): Result {
+  const before = step;
+  step = 0;
+  try {
+    return body();
+  } finally {
+    step = before;
+  }
 }
 
 /** A seed begins. */
