@@ -148,7 +148,9 @@ class Followed {
     };
     const onDurable = replica["onDurable"].bind(replica);
     replica["onDurable"] = (prepare) => {
-      if (replica.isNormalPrimary) this.acknowledgesOwn(prepare.words, 0);
+      if (replica.isNormalPrimary && !this.isTruncated(prepare.words)) {
+        this.acknowledgesOwn(prepare.words, 0);
+      }
       onDurable(prepare);
     };
     const bus = replica["peers"]["bus"];
@@ -357,6 +359,14 @@ class Followed {
     const { journal } = this.replica;
     if (!this.replica["chain"].trusts(op)) return -1;
     return checksumNumber(journal.headers, journal.headerAt(op));
+  }
+
+  /** A slow write can end after a view change has dropped its op. The primary does not count it. */
+  private isTruncated(prepare: Uint32Array): boolean {
+    const op = headerOp(prepare, 0);
+    if (op > this.replica.op) return true;
+    const checksum = this.checksumOf(op);
+    return checksum !== -1 && checksum !== checksumNumber(prepare, 0);
   }
 
   private tookLog(): void {
