@@ -86,6 +86,13 @@ export function restoreTrailers(parts: ReplicaParts, checkpointOp: number): stri
   );
 }
 
+function damageText({ faultyOps }: Recovery): string | null {
+  const count = faultyOps.filter((op) => op !== -1).length;
+  if (count === 0) return null;
+  const slots = count === 1 ? "1 journal slot is" : `${count} journal slots are`;
+  return `${slots} damaged; repairing the journal from the other replicas; check the disk`;
+}
+
 const noHeaders = new Uint32Array(0);
 
 class Opening {
@@ -245,7 +252,8 @@ class Opening {
       (recovery) => {
         if (this.stopped) return;
         for (const note of recovery.notes) log(note);
-        if (recovery.doubt !== null) warn(recovery.doubt, "journal_damaged");
+        const damage = recovery.doubt ?? damageText(recovery);
+        if (damage !== null) warn(damage, "journal_damaged");
         if (recovery.fatal !== null) {
           this.onDone(recovery.fatal);
           return;

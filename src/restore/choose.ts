@@ -244,8 +244,8 @@ function checkNothingLost(choice: Choice, sources: readonly Source[]): void {
     const lost = file.lostOpAfter(choice.op);
     if (lost === null) continue;
     throw new UserError(
-      `'${file.path}' has lost op ${lost} of its log, and all later ops; add another copy with --from, or give ` +
-        `--damaged to restore the ops up to ${choice.op}.`,
+      `'${file.path}' has lost op ${lost} of its log, and all later ops, if it had them; add another copy with ` +
+        `--from, or if there is none, give --damaged to restore the ops up to ${choice.op}.`,
     );
   }
 }

@@ -134,6 +134,9 @@ export interface Recovery {
 
 const noOp = -1;
 
+/** In a cluster, findings beyond this many are only counted. No crash tears more prepares. */
+const notesMax = 2 * pipelinePrepareMax;
+
 /** Derives the recovery from a complete scan. The scan's ring buffer becomes the recovery's `ring`. */
 export function concludeRecovery(scan: JournalScan, start: JournalStart): Recovery {
   return new Conclusion(scan, start).conclude();
@@ -180,6 +183,10 @@ class Conclusion {
     }
     if (this.result.fatal === null) {
       for (let slot = 0; slot < this.slotCount; slot += 1) this.settle(slot);
+    }
+    const { notes } = this.result;
+    if (!this.start.single && notes.length > notesMax) {
+      notes.push(`and ${notes.splice(notesMax).length} more journal slots are damaged`);
     }
     return this.result;
   }

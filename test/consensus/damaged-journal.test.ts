@@ -159,6 +159,7 @@ test("damage above the head is cleared once a primary has sent the log", () => {
   for (const ahead of [1, 2, 20]) damage(damaged, primary.replica.op + ahead, "prepare", "header");
   damaged.start();
   reach(cluster, () => cluster.level([0, 1, 2]));
+  expect(said(damaged, "3 journal slots are damaged")).toBe(true);
   wait(cluster, 0.1);
   for (const node of cluster.nodes) node.stop();
   damaged.start();
@@ -173,7 +174,7 @@ test("replicas that cannot vote for good name the way out", () => {
   damage(one, op + 14, "prepare", "header");
   damage(two, op + 20, "prepare", "header");
   for (const node of cluster.nodes) node.start();
-  reach(cluster, () => [one, two].every((node) => said(node, "'pacioli restore'")));
+  reach(cluster, () => [one, two].every((node) => said(node, "'pacioli restore ")));
   expect(cluster.primary).toBeNull();
 });
 
