@@ -63,7 +63,7 @@ export class Amnesia {
     this.strike("lost-head", (place, random, downUs) => {
       faults.happened("kills for a lost head", place, () => `for ${downUs} µs`);
       faults.world.crash(place, random.chance(0.5), downUs);
-      this.damage.hideHead(place);
+      faults.moments.part("damage", () => this.damage.hideHead(place));
     });
   }
 

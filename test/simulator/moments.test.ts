@@ -23,7 +23,7 @@ function simulate(
 
 const seeds = [4n, 29n, 60n, 15n, 5n, 26n, 181n];
 /** Only a single server stops cleanly. */
-const stoppingSeed = 13n;
+const stoppingSeed = 10n;
 
 test("these seeds have every kind of fault between them", () => {
   const swarms = seeds.map((seed) => drawSwarm(seed, { replicas: 3 }));

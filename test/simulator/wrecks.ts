@@ -110,16 +110,22 @@ export class Wrecks {
 
   private strike(name: string, place: Place, draw: () => Target[]): void {
     const { faults } = this;
-    const { random, budget, world } = faults;
+    const { random, world } = faults;
     const power = random.chance(0.5);
     const downUs = exponential(random, ambushDownUs);
     if (random.chance(0.6) && place.state !== PlaceState.down && faults.mayStop(place)) {
       faults.happened("kills before damage", place, () => `for ${downUs} µs`);
       world.crash(place, power, downUs);
     }
+    // The crash may have drawn faults of its own, which a shrunk seed leaves out.
+    faults.moments.part("damage", () => this.ruinAllowed(name, place, draw));
+  }
+
+  private ruinAllowed(name: string, place: Place, draw: () => Target[]): void {
+    const { faults } = this;
     const manner = this.drawManner();
     const struck = draw().filter((target) => {
-      if (!budget.mayDamage(place, target.zone, target.index)) return false;
+      if (!faults.budget.mayDamage(place, target.zone, target.index)) return false;
       this.ruin(place, target, manner);
       return true;
     });
