@@ -36,6 +36,7 @@ function writeHeader(
   end.headers[at + prepareHeader.word.parent] = op - 1;
   end.headers[at + prepareHeader.word.parent + 1] = parentView + 1;
   end.headers[at + frame.word.size] = headerSize;
+  end.headers[at + frame.word.view] = view;
   u64WriteNumber(end.headers, at + prepareHeader.word.op, op);
 }
 
@@ -158,6 +159,18 @@ test("another prepare of an older view is no copy of the canonical one", () => {
   ];
   // One nacks it explicitly, the other by holding something else.
   expect(decide(ends, 2)?.op).toBe(3);
+});
+
+test("an older log nacks a prepare of a later view, but not one that it may have acknowledged", () => {
+  const older = tell({ logView: 1, commit: 3, op: 4, ops: [null, here] });
+  older.nack = 0;
+  const withOp4 = (known: Known) => [
+    older,
+    tell({ logView: 2, commit: 3, op: 4, ops: [known, here] }),
+    silent,
+  ];
+  expect(decide(withOp4({ view: 2, parentView: 1 }), 2)?.op).toBe(3);
+  expect(decide(withOp4({ view: 1 }), 2)).toBeNull();
 });
 
 test("an op one pipeline below the head is committed, whichever replica reports that head", () => {
