@@ -60,7 +60,8 @@ export class Replicas {
           simulation.acquaintances.message(message),
         ),
     });
-    this.states = new DurableStates(this.witness, canary);
+    const isDoomed = (place: Place): boolean => simulation.faults.budget.isDoomed(place);
+    this.states = new DurableStates(this.witness, canary, isDoomed);
   }
 
   private count(name: string): void {

@@ -98,9 +98,11 @@ export class DurableStates {
   /** Damage or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
   private harmedOp = -1;
 
+  /** @param isDoomed - Whether the faults may have damaged this superblock beyond what opens. */
   constructor(
     private readonly witness: Witness,
     canary: Canary | null,
+    private readonly isDoomed: (place: Place) => boolean,
   ) {
     const { replicaCount, quorums, checkpointInterval, fail } = witness.options;
     this.fail = fail;
@@ -318,7 +320,9 @@ export class DurableStates {
     const { refusal, logView, checkpointOp, recorded, end, faulty } = restarted;
     voter.restarted = restarted;
     voter.changed = false;
-    if (refusal !== null) this.fail(`after a power cut now, ${name} would not start: ${refusal}`);
+    if (refusal !== null && !(this.isDoomed(voter.place) && /superblock/i.test(refusal))) {
+      this.fail(`after a power cut now, ${name} would not start: ${refusal}`);
+    }
     this.tree.check(`${name} records in its superblock`, logView, checkpointOp, recorded);
     if (end !== null) {
       this.checkHeaders(`after a power cut now, ${name} would report`, end);
@@ -337,7 +341,9 @@ export class DurableStates {
     this.roundDue = false;
     this.changes = 0;
     if (voters.length === 0) return;
-    const disks = voters.map((voter) => (voter.old ? null : this.restart(voter)));
+    const disks = voters.map((voter) =>
+      voter.old || this.restart(voter).refusal !== null ? null : voter.restarted,
+    );
     this.votes.check(disks, [...copies.newestByView, ...acks.committable(copies)]);
     if (this.isUnharmed(disks)) checkSpareCopies(disks, copies, this.fail);
     this.rounds += 1;
