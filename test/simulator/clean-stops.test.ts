@@ -1,6 +1,7 @@
 /** Seeds with one replica run the final checkpoint to each of its ends. */
 import { expect, test } from "vitest";
 import { createLoad } from "./clients/load.ts";
+import { runSeed } from "./seed-run.ts";
 import { Simulation } from "./simulation.ts";
 import { drawSwarm } from "./swarm.ts";
 
@@ -21,6 +22,17 @@ test("stops complete, run out of time and are cut short, also with requests in f
   expect(log).toMatch(/: [1-9] requests in flight.*\nlog: writing a checkpoint/);
   expect(log).toMatch(/takes too long.*\nstopped: /);
   expect(log).toMatch(/writing a checkpoint.*\n(kills|power cuts) during a stop/);
+});
+
+test("after damage that follows a stop, the server refuses to start or has every op", () => {
+  const overrides = { replicas: 1, without: ["night", "rollout", "books"] };
+  const { failure, coverage } = runSeed(10n, { overrides, canary: undefined, twice: false });
+  expect(failure).toBe(null);
+  for (const outcome of ["refuses to start", "starts with every op"]) {
+    expect(coverage[`damage after a clean stop: the server ${outcome}`], outcome).toBeGreaterThan(
+      0,
+    );
+  }
 });
 
 test("a cluster of several is never stopped", () => {

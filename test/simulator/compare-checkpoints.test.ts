@@ -48,7 +48,7 @@ function difference(canary: Canary): string {
   const disks: Sectors[] = [];
   let text = "";
   const simulation = new Simulation({
-    seed: 2n,
+    seed: 6n,
     overrides: { replicas: 2, calm: true },
     createLoad,
     canary,

@@ -68,7 +68,7 @@ function seedThatFinds(canary: string, replicas: number, reason: RegExp, first =
 test("a wrong answer: which row and field, what became of its op, and what had been done", async () => {
   const canary = "wall-clock-expiry";
   const reason = /op \d+: the answer is not the reference's: .*row \d+ .*: \w+ is .+, not /;
-  const seed = seedThatFinds(canary, 1, reason, 4n);
+  const seed = seedThatFinds(canary, 1, reason, 7n);
   const { code, out, error } = await simulate(seed, { canary });
   expect(code).toBe(1);
   expect(error).toMatch(reason);

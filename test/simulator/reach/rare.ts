@@ -9,7 +9,6 @@ export const rare: Readonly<Record<string, string>> = {
   "RepairQueue.leaveLine": "test/storage/repair-line.test.ts",
   "RepairQueue.offer: no": "test/storage/repair.test.ts",
   "RepairQueue.schedule: no": "test/storage/repair-line.test.ts",
-  "NewLog.connects: no": "src/consensus/view/new-log.test.ts",
   "PeerWatch.answersPings": "test/consensus/health.test.ts",
   "PeerWatch.belongs: no": "test/consensus/odd-file.test.ts",
   "PeerWatch.hasDiverged: yes": "test/consensus/peer-watch.test.ts",
@@ -25,9 +24,12 @@ export const rare: Readonly<Record<string, string>> = {
   "StateSync.move: no": "test/consensus/view-change.test.ts",
   "ViewChange.followAsker": "test/consensus/view-change.test.ts",
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
+  "a quorum lacks a prepare, and waits for the other replicas":
+    "test/consensus/without-vote.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
   "create_transfers: overflows_credits": "test/ledger/status-codes.test.ts",
+  "damage after a clean stop: the server refuses to start": "test/simulator/clean-stops.test.ts",
   // Almost only with one replica: a cluster clamps the aimed clock to its agreed time.
   "edge: a pulse has the very time of an expiry": "test/simulator/canaries/finding.test.ts",
   "edge: settled a nanosecond before its expiry": "test/ledger/expiry-edge.test.ts",
