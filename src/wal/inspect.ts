@@ -285,7 +285,11 @@ export function inspectJournal(
     log: readRecordedLog(reader),
   });
   const slots = before.map((summary, slot) => {
-    return { ...summary, decision: decisionNames[recovery.decisions[slot]!]! };
+    const decision = recovery.decisions[slot]!;
+    const isEmpty = decision === Decision.empty || decision === Decision.old;
+    const named =
+      isEmpty && scan.ringFaults[slot] !== Fault.none && layout.options.replicaCount > 1;
+    return { ...summary, decision: named ? "empty, header damaged" : decisionNames[decision]! };
   });
   const damaged = slots.flatMap(({ slot }) =>
     slotDamage(scan, recovery, slot, unused[slot] as Fault),
