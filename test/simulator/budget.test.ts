@@ -70,6 +70,7 @@ test.each([true, false])("beside a lost disk, a second may lose what the third h
   const { simulation, budget, voters, slot } = scene(wide);
   simulation.loseDisk(voters[2], 1);
   expect(budget.mayDamage(voters[0], Zone.prepares, slot)).toBe(wide);
+  expect(budget.mayMisplace(voters[0], Zone.prepares, slot)).toBe(false);
   // As if the third replica lagged.
   simulation.faults["damage"].ruin(voters[1], simulation.layout.prepareAt(slot), 256, "zeroed");
   expect(budget.mayDamage(voters[0], Zone.prepares, slot)).toBe(false);

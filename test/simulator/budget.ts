@@ -109,8 +109,12 @@ export class Budget {
 
   /** Whether the write to this place that has just completed may have gone elsewhere. */
   mayMisplace(place: Place, zone: number, index: number): boolean {
-    if (zone !== Zone.headers && zone !== Zone.prepares) return this.mayDamage(place, zone, index);
-    if (!this.wide || !this.mayDamage(place, zone, index)) return false;
+    if (!this.mayDamage(place, zone, index)) return false;
+    if (zone === Zone.grid) return true;
+    // What is lost is the new content. That a peer has the old one does not help.
+    if (!this.world.atlas.fits(place.index, zone, index, this.absent)) return false;
+    if (zone === Zone.replies) return true;
+    if (!this.wide) return false;
     if (zone === Zone.headers) {
       return !slotsOf(index).some((slot) => this.isOtherBad(place, zone, slot));
     }
