@@ -5,7 +5,7 @@ import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { frame, prepareHeader } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, fromClient, type Node } from "./cluster.ts";
+import { Cluster, type ClusterOptions, fromClient, type Node } from "./cluster.ts";
 
 export const commandOf = (bytes: Uint8Array): number => bytes[frame.at.command]!;
 
@@ -22,8 +22,8 @@ export function reach(cluster: Cluster, done: () => boolean, seconds = 30): void
 }
 
 /** A working cluster, and its replicas in the order in which they will lead. */
-export function begin(replicaCount = 3): [Cluster, Node, Node, Node] {
-  const cluster = new Cluster(replicaCount);
+export function begin(replicaCount = 3, options: ClusterOptions = {}): [Cluster, Node, Node, Node] {
+  const cluster = new Cluster(replicaCount, options);
   cluster.askTimes(2);
   wait(cluster, 1.5);
   const after = (steps: number) => cluster.nodes[(cluster.primary!.index + steps) % replicaCount]!;

@@ -1,16 +1,17 @@
 /** `restore` joins the journals of several files, keeps only ops of the log, and claims no more than it can prove. */
 import { afterAll, expect, test } from "vitest";
-import { headerSize, headerWords, sectorSize } from "../../src/core/limits.ts";
-import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { headerWords } from "../../src/core/limits.ts";
 import { headerOp } from "../../src/wal/headers.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
-import { Cluster, fromReplica, type Node } from "../consensus/cluster.ts";
+import { Command } from "../../src/wire/header.ts";
+import { fromReplica, type Node } from "../consensus/cluster.ts";
 import { newClient } from "../consensus/copies.ts";
+import { begin, commandOf, damage, headOf, opOf, wait } from "../consensus/schedules.ts";
 import { cleanUp } from "../process/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
+import { expectRestored, stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";
-import { load, save } from "./saved-files.ts";
+import { save } from "./saved-files.ts";
 
 afterAll(cleanUp);
 
@@ -19,69 +20,12 @@ const complete = "every op that was acknowledged";
 /** The first checkpoint is at op 20. */
 const roomy = { format: { slotCount: 64, checkpointInterval: 20, barOps: 4 } };
 
-const commandOf = (bytes: Uint8Array) => bytes[frame.at.command];
 const isPrepare = (bytes: Uint8Array, op: number): boolean =>
-  commandOf(bytes) === Command.prepare &&
-  new DataView(bytes.buffer).getUint32(prepareHeader.at.op, true) === op;
-
-/** @returns The cluster, its primary, and the primaries of the next two views. */
-function begin(options = {}): [Cluster, Node, Node, Node] {
-  const cluster = new Cluster(3, options);
-  cluster.askTimes(2);
-  settle(cluster, 1.5);
-  const after = (steps: number) => cluster.nodes[(cluster.primary!.index + steps) % 3]!;
-  return [cluster, after(0), after(1), after(2)];
-}
-
-function settle(cluster: Cluster, seconds = 0.3): void {
-  cluster.until(() => false, seconds);
-}
-
-function headOf({ replica }: Node) {
-  return { op: replica.op, checksum: replica.headChecksum.slice() };
-}
-
-function stopAll(cluster: Cluster): void {
-  for (const node of cluster.nodes) node.stop();
-}
-
-function damage({ io, format }: Node, op: number, what: "prepare" | "both" | "sector"): void {
-  const layout = new DataFileLayout(format);
-  const slot = layout.slotOf(op);
-  const junk = (size: number) => new Uint8Array(size).fill(0xa5);
-  io.poke(layout.prepareAt(slot), junk(sectorSize));
-  if (what === "both") io.poke(layout.headerRingAt + slot * headerSize, junk(headerSize));
-  if (what === "sector") io.poke(layout.headerSectorAt(slot), junk(sectorSize));
-}
+  commandOf(bytes) === Command.prepare && opOf(bytes) === op;
 
 function rewrite({ io }: Node, change: (words: Uint32Array) => void): void {
   openSuperblock(io).rewrite(change, () => {});
   io.run();
-}
-
-/** The restored files end with exactly this op, and a cluster serves on them. @returns What the restore printed. */
-async function expectRestored(
-  cluster: Cluster,
-  sources: readonly string[],
-  head: ReturnType<typeof headOf>,
-  args: readonly string[] = [],
-): Promise<string> {
-  const { stdout, stderr, files } = await restore(sources, 3, args);
-  expect(stdout, stderr).toMatch(new RegExp(`with the log up to op ${head.op}\\b`));
-  const restored = new Cluster(3, cluster.options);
-  stopAll(restored);
-  for (const node of restored.nodes) {
-    load(node, files[node.index]!);
-    expect(openSuperblock(node.io).viewHeaders.slice(0, 4)).toEqual(head.checksum.slice(0, 4));
-    node.start();
-  }
-  // The replies to the old log go out first.
-  settle(restored, 2);
-  newClient(restored);
-  restored.askTimes(8);
-  expect(restored.until(() => restored.level([0, 1, 2]))).toBe(true);
-  expect(restored.primary!.replica.commitMin).toBeGreaterThan(head.op);
-  return stdout;
 }
 
 test("a syncing replica's journal continues the checkpoint of one that lags", async () => {
@@ -106,7 +50,7 @@ test("a syncing replica's journal continues the checkpoint of one that lags", as
 function farBehind(length: number) {
   const [cluster, primary, syncing, away] = begin();
   while (primary.replica.op < 18) cluster.ask();
-  settle(cluster);
+  wait(cluster, 0.3);
   const [awayHead, { checkpointOp }] = [headOf(away), away.parts!.superblock];
   away.stop();
   while (primary.replica.op < checkpointOp + length) cluster.ask();
@@ -136,7 +80,7 @@ test("a gap between two journals costs the later ops only with --damaged", async
 test("prepares below an incomplete checkpoint count up to a gap between them and it", async () => {
   const { syncing, away, awayHead } = farBehind(30);
   const last = awayHead.op + 4;
-  for (const op of [last + 1, last + 2]) damage(syncing, op, "both");
+  for (const op of [last + 1, last + 2]) damage(syncing, op, "prepare", "header");
   const sources = [save(syncing), save(away)];
   const { stdout, stderr } = await restore(sources, 3, ["--dry-run", "--damaged"]);
   expect(stdout, stderr).toContain(`up to op ${last}; the files lack op ${last + 1}`);
@@ -150,12 +94,12 @@ test("an op that only a replacement has intact is taken from it", async () => {
   cluster.loses = (_, to, bytes) => to === fresh.index && isPrepare(bytes, missed);
   fresh.start();
   cluster.until(() => fresh.opened && fresh.replica.isNormalFollower);
-  settle(cluster);
+  wait(cluster, 0.3);
   cluster.cutBetween(primary.index, behind.index);
   cluster.cutBetween(fresh.index, behind.index);
   newClient(cluster);
   primary.receive(cluster.client.register(), fromReplica);
-  settle(cluster);
+  wait(cluster, 0.3);
   const head = headOf(primary);
   expect([fresh.replica.op, fresh.parts!.superblock.recovering]).toEqual([missed + 1, true]);
   stopAll(cluster);
@@ -170,20 +114,20 @@ test("damage to unused slots of two files loses nothing, and proves nothing", as
   const [cluster, primary, one, two] = begin();
   const head = headOf(primary);
   stopAll(cluster);
-  damage(one, head.op + 3, "sector");
-  damage(two, head.op + 20, "both");
+  damage(one, head.op + 3, "prepare", "header sector");
+  damage(two, head.op + 20, "prepare", "header");
   const said = await expectRestored(cluster, cluster.nodes.map(save), head);
   expect(said.match(/damage may hide a later op/g)).toHaveLength(2);
   expect(said).toContain("acknowledged ops may be missing");
 });
 
 test("files that are damaged at different ops repair each other, also for a resize", async () => {
-  const [cluster, primary, one] = begin(roomy);
+  const [cluster, primary, one] = begin(3, roomy);
   cluster.askTimes(10);
-  settle(cluster);
+  wait(cluster, 0.3);
   const head = headOf(primary);
   stopAll(cluster);
-  for (const back of [9, 8, 2]) damage(primary, head.op - back, "both");
+  for (const back of [9, 8, 2]) damage(primary, head.op - back, "prepare", "header");
   for (const back of [7, 6, 0]) damage(one, head.op - back, "prepare");
   const sources = [primary, one].map(save);
   expect(await expectRestored(cluster, sources, head)).toContain(complete);
@@ -197,7 +141,7 @@ test("a file whose newest op may be hidden is no witness of the log's end", asyn
   cluster.ask();
   const { op } = primary.replica;
   stopAll(cluster);
-  damage(holder, op, "sector");
+  damage(holder, op, "prepare", "header sector");
   const sources = [holder, behind].map(save);
   expect((await restore(sources, 3, ["--dry-run"])).stderr).toContain(`has lost op ${op}`);
   const { stdout } = await restore(sources, 3, ["--dry-run", "--damaged"]);
@@ -221,19 +165,19 @@ test("discarded ops above a damaged slot do not make a file a witness", async ()
   first.start();
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   stopAll(cluster);
-  damage(first, op + 3, "both");
+  damage(first, op + 3, "prepare", "header");
   const { stdout, stderr } = await restore([first, second].map(save), 3, ["--dry-run"]);
   expect(stdout, stderr).toContain("acknowledged ops may be missing");
 });
 
 /** A primary prepares an op alone. It later joins the view that has replaced that op, but repairs nothing. */
 function deposed(laterOps: number) {
-  const [cluster, first, second] = begin(roomy);
+  const [cluster, first, second] = begin(3, roomy);
   const kept = headOf(first);
   cluster.lost.add(Command.prepare);
   newClient(cluster);
   first.receive(cluster.client.register(), fromReplica);
-  settle(cluster, 0.05);
+  wait(cluster, 0.05);
   const discarded = first.replica.journal.headerAt(kept.op + 1);
   const header = first.replica.journal.headers.slice(discarded, discarded + headerWords);
   first.stop();
@@ -275,7 +219,7 @@ test("a discarded op that release 0.3.0 has recorded among committed ones is lef
 });
 
 test("ops below a gap stay if a later op of their view proves them", async () => {
-  const [cluster, first, second] = begin(roomy);
+  const [cluster, first, second] = begin(3, roomy);
   const kept = headOf(first);
   cluster.askTimes(3);
   first.stop();
@@ -283,7 +227,7 @@ test("ops below a gap stay if a later op of their view proves them", async () =>
   second.restart();
   cluster.ask();
   stopAll(cluster);
-  for (const op of [kept.op + 1, kept.op + 2]) damage(second, op, "both");
+  for (const op of [kept.op + 1, kept.op + 2]) damage(second, op, "prepare", "header");
   expect(openSuperblock(second.io).checkpointOp).toBe(0);
   const { stdout, stderr } = await restore([save(second)], 3, ["--dry-run", "--damaged"]);
   expect(stdout, stderr).toContain(`up to op ${kept.op}; the copy lacks op ${kept.op + 1}`);
