@@ -17,6 +17,7 @@ export class BackupSource implements SourceLog {
   readonly opCommitted: number;
   readonly opKnown: number;
   readonly logView = null;
+  readonly replica = null;
   readonly voter = null;
   readonly marks = new Map<number, Mark>();
 

@@ -51,6 +51,7 @@ export class FileSource implements JournalLog {
   readonly opCommitted: number;
   readonly opKnown: number;
   readonly logView: number;
+  readonly replica: number;
   readonly voter: number | null;
   /** Damage may hide an op after `opKnown`. */
   readonly mayHideOp: boolean;
@@ -103,6 +104,7 @@ export class FileSource implements JournalLog {
   ) {
     const { journal, superblock, recovery, log } = copy;
     const { replica, replicaCount } = content.format;
+    this.replica = replica;
     this.checkpointOp = content.checkpointOp;
     this.op = log.op;
     this.opKnown = Math.max(log.opKnown, recovery.commitKnown);

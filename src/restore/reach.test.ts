@@ -24,7 +24,7 @@ function log(text: string, logView: number | null, voter: number | null = null):
   const hasPrepare: JournalLog["hasPrepare"] = (link) =>
     marks.get(link.op)?.checksum === link.checksum;
   const ends = { checkpointOp: 0, op, opCommitted, opKnown: ops.length };
-  return { path: text, ...ends, logView, voter, marks, hasPrepare };
+  return { path: text, ...ends, logView, replica: voter, voter, marks, hasPrepare };
 }
 
 test.each([
@@ -65,3 +65,15 @@ test("each voting replica counts once", () => {
   expect(coverageOf(logs, 3)).toMatchObject({ voters: 1, votersNeeded: 2 });
   expect(coverageOf(logs, 5).votersNeeded).toBe(3);
 });
+
+test.each([
+  [1, 2],
+  [2, 1],
+  [3, 1],
+])(
+  "beside a damaged file of view %i, its replica's file of view 2 leaves %i voters",
+  (view, voters) => {
+    const damaged = { ...log("A1", view), replica: 0 };
+    expect(coverageOf([log("A1", 2, 0), damaged, log("A1", 2, 1)], 3).voters).toBe(voters);
+  },
+);

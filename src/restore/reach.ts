@@ -22,7 +22,9 @@ export interface SourceLog {
   readonly opKnown: number;
   /** Null for a backup, which holds only committed ops. */
   readonly logView: number | null;
-  /** The voting replica that certainly acknowledged nothing after `opKnown`, or null. */
+  /** The replica that wrote it. Null for a backup. */
+  readonly replica: number | null;
+  /** That replica, if it votes and had certainly acknowledged nothing after `opKnown`. See `witnessesAmong`. */
   readonly voter: number | null;
   /** By op. */
   readonly marks: ReadonlyMap<number, Mark>;
@@ -93,6 +95,19 @@ export function joinedLog<Log extends JournalLog>(
   }
 }
 
+/**
+ * The logs that show where their replica's acknowledgements end. A file that cannot show that may be a later state of
+ * its replica, unless its log view is older. An intact copy from before then proves nothing either.
+ */
+export function witnessesAmong<Log extends SourceLog>(all: readonly Log[]): Log[] {
+  const doubtful = all.filter(({ voter }) => voter === null);
+  return all.filter(
+    ({ voter, logView }) =>
+      voter !== null &&
+      !doubtful.some((other) => other.replica === voter && other.logView! >= logView!),
+  );
+}
+
 export interface Coverage {
   /** The last op that may have been acknowledged, as far as the sources know. */
   readonly opKnown: number;
@@ -115,7 +130,7 @@ export function coverageOf(all: readonly SourceLog[], replicaCount: number): Cov
   const commits = [...agreed.values()].filter(({ standing }) => standing === committed);
   return {
     opKnown: Math.max(...heads, ...commits.map(({ op }) => op)),
-    voters: new Set(all.flatMap(({ voter }) => voter ?? [])).size,
+    voters: new Set(witnessesAmong(all).map(({ voter }) => voter)).size,
     votersNeeded: quorumsFor(replicaCount).nack,
   };
 }

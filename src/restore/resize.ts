@@ -16,7 +16,7 @@ import { type Retirement, withoutSuccessors, writeRetirement } from "../wal/reti
 import { filesAmong, type Source } from "./choose.ts";
 import type { FileSource } from "./file-source.ts";
 import { rewriteInPlace, type Targets } from "./new-files.ts";
-import { coverageOf } from "./reach.ts";
+import { coverageOf, witnessesAmong } from "./reach.ts";
 
 type NewCluster = Pick<Targets, "paths" | "replica" | "replicaCount">;
 
@@ -26,7 +26,7 @@ export function riskOfLoss(sources: readonly Source[], op: number): string | nul
   const { replicaCount } = sources[0]!.identity;
   const { opKnown, voters, votersNeeded } = coverageOf(sources, replicaCount);
   if (voters < votersNeeded) return tooFewText(replicaCount, votersNeeded, voters);
-  const voting = files.filter(({ voter }) => voter !== null);
+  const voting = witnessesAmong(files);
   const outdated = voting.find((file) => files.some((other) => other.knowsLaterFileThan(file)));
   if (outdated !== undefined) {
     return `replica ${outdated.voter} has had another file since '${outdated.path}'; give that one instead`;

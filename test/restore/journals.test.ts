@@ -150,6 +150,26 @@ test("a file whose newest op may be hidden is no witness of the log's end", asyn
   expect(resized.stderr).toContain("a resize could lose acknowledged ops");
 });
 
+test("an older copy is no witness in the place of its damaged file", async () => {
+  const [cluster, primary, holder, behind] = begin(3, roomy);
+  holder.stop();
+  const older = save(holder);
+  holder.start();
+  cluster.askTimes(3);
+  wait(cluster, 2);
+  behind.stop();
+  cluster.ask();
+  const { op } = primary.replica;
+  stopAll(cluster);
+  damage(holder, op, "prepare", "header");
+  const sources = [save(holder), save(behind), older];
+  expect((await restore(sources, 3, ["--dry-run"])).stderr).toContain(`has lost op ${op}`);
+  const { stdout } = await restore(sources, 3, ["--dry-run", "--damaged"]);
+  expect(stdout).toContain("acknowledged ops may be missing");
+  const resized = await restore(sources, 1, ["--dry-run", "--damaged", "--replica-count=1"]);
+  expect(resized.stderr).toContain("a resize could lose acknowledged ops");
+});
+
 test("discarded ops above a damaged slot do not make a file a witness", async () => {
   const [cluster, first, second] = begin();
   const { op } = first.replica;
