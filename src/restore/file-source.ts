@@ -42,6 +42,8 @@ import {
 } from "../wal/headers.ts";
 import { historyText } from "../wal/history.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
+import type { Recovery } from "../wal/journal-recovery.ts";
+import { Decision } from "../wal/slot-state.ts";
 import type { JournalLog } from "./reach.ts";
 
 export class FileSource implements JournalLog {
@@ -111,7 +113,10 @@ export class FileSource implements JournalLog {
     this.logView = content.logView;
     // It may have been formatted in the place of a lost file that had acknowledged ops.
     const isBlank = replicaCount > 1 && this.opKnown + this.logView === 0;
-    this.mayHideOp = recovery.headUncertain || (log.damaged && log.opKnown <= log.op);
+    this.mayHideOp =
+      recovery.headUncertain ||
+      (log.damaged && log.opKnown <= log.op) ||
+      (replicaCount > 1 && looksTornAfter(this.opKnown, recovery));
     const isWitness = !isBlank && !this.mayHideOp && this.incompleteness === null;
     this.voter = replica < replicaCount && isWitness ? replica : null;
     const links = [linkOf(content.checkpointHeader, 0), ...linksOf(journal), ...this.readLinks()];
@@ -284,6 +289,18 @@ export class FileSource implements JournalLog {
   close(): void {
     this.file.close();
   }
+}
+
+/**
+ * Releases before 0.4.0 acknowledged an op before its redundant header was durable, so a slot that looks torn may have
+ * held one. This applies to every file, because none tells which release wrote its journal: the superblock's `release`
+ * is that of the protocol.
+ */
+function looksTornAfter(op: number, { checkpointOp, decisions }: Recovery): boolean {
+  for (let next = op + 1; next <= checkpointOp + decisions.length; next += 1) {
+    if (decisions[next % decisions.length] === Decision.hole) return true;
+  }
+  return false;
 }
 
 /** Opening repairs a few sectors, and reads some of them back. */

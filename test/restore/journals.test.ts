@@ -6,7 +6,7 @@ import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { Command } from "../../src/wire/header.ts";
 import { fromReplica, type Node } from "../consensus/cluster.ts";
 import { newClient } from "../consensus/copies.ts";
-import { begin, commandOf, damage, headOf, opOf, wait } from "../consensus/schedules.ts";
+import { begin, commandOf, damage, headOf, opOf, placeOf, wait } from "../consensus/schedules.ts";
 import { cleanUp } from "../process/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
@@ -148,6 +148,24 @@ test("a file whose newest op may be hidden is no witness of the log's end", asyn
   expect(stdout).toContain("acknowledged ops may be missing");
   const resized = await restore(sources, 1, ["--dry-run", "--damaged", "--replica-count=1"]);
   expect(resized.stderr).toContain("a resize could lose acknowledged ops");
+});
+
+test("a slot that looks torn may hide an op that a release before 0.4.0 has acknowledged", async () => {
+  const [cluster, primary, holder, behind] = begin(3, roomy);
+  behind.stop();
+  const op = primary.replica.op + 1;
+  const [at, size] = placeOf(holder, op, "header");
+  const reserved = holder.io.peek(at, size).slice();
+  cluster.ask();
+  stopAll(cluster);
+  holder.io.poke(at, reserved);
+  damage(holder, op, "prepare");
+  const sources = [holder, behind].map(save);
+  const { stdout, stderr } = await restore(sources, 3, ["--dry-run"]);
+  expect(stdout, stderr).toContain("acknowledged ops may be missing");
+  const resized = await restore(sources, 1, ["--dry-run", "--replica-count=1"]);
+  expect(resized.stderr).toContain("a resize could lose acknowledged ops");
+  expect((await restore([...sources, save(primary)], 3, ["--dry-run"])).stdout).toContain(complete);
 });
 
 test("an older copy is no witness in the place of its damaged file", async () => {
