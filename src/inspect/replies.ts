@@ -10,14 +10,11 @@ import {
   lostReplyText,
   ReplyLoss,
   replyLoss,
-  takeStoredReply,
 } from "../consensus/clients/stored-replies.ts";
 import { PrepareRequests } from "../consensus/log/prepare-requests.ts";
-import { replySlotSize } from "../core/limits.ts";
-import { u64ReadNumber } from "../core/u128.ts";
-import { type FileAtRest, FileIoAtRest } from "../server/at-rest/file-at-rest.ts";
+import type { FileAtRest } from "../server/at-rest/file-at-rest.ts";
 import { readSessions } from "../server/at-rest/grid.ts";
-import { ClientReplies, ReplyRead } from "../wal/client-replies.ts";
+import { loadReplies } from "../server/at-rest/replies.ts";
 import { type DataFileLayout, prepareSlotSize } from "../wal/data-file.ts";
 import { scratchMemory } from "../wal/headers.ts";
 import {
@@ -27,7 +24,6 @@ import {
   type RepliesSummary,
   type SuperblockContent,
 } from "../wal/inspect.ts";
-import { replyHeader } from "../wire/header.ts";
 import { isSyncing } from "./views.ts";
 
 export interface RepliesAtRest extends RepliesSummary {
@@ -82,30 +78,6 @@ function otherReplies(
     const what = state === "good" ? "holds an older or newer reply than its session" : "is empty";
     return [{ place: layout.describeOffset(offset), offset, what, serious: true }];
   });
-}
-
-/** Loads the replies of the checkpoint's sessions. Returns the slots that hold another reply, and the highest op. */
-async function loadReplies(
-  file: FileAtRest,
-  layout: DataFileLayout,
-  sessions: ClientSessions,
-): Promise<{ readonly missing: readonly number[]; readonly opMax: number }> {
-  const io = new FileIoAtRest(file);
-  const replies = new ClientReplies({ io, file: 0, layout, onFatal: () => {} });
-  const buffer = io.allocate(replySlotSize);
-  const read = (slot: number): Promise<ReplyRead> =>
-    new Promise((resolve) => replies.read(slot, buffer, (_, result) => resolve(result)));
-  const missing: number[] = [];
-  let opMax = 0;
-  for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
-    if (!sessions.replyStored(slot)) continue;
-    const result = await read(slot);
-    if (result === ReplyRead.ok) {
-      opMax = Math.max(opMax, u64ReadNumber(buffer.words, replyHeader.word.op));
-    }
-    if (!takeStoredReply(sessions, slot, result, buffer)) missing.push(slot);
-  }
-  return { missing, opMax };
 }
 
 /** Advances the sessions by the ops that a start is certain to execute, which recreates their replies. */

@@ -205,10 +205,12 @@ function furthestFirst(a: Reach, b: Reach): number {
 async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: ChooseOptions) {
   const passedOver: string[] = [];
   let lastResort: Reach | null = null;
+  // Sound, but a restore from them would end all sessions.
+  const lacking: Reach[] = [];
   let furthest = ranked[0]!.op;
   for (const reach of ranked) {
     const { source, op } = reach;
-    if (op < furthest && (!damaged || lastResort !== null)) break;
+    if (op < furthest && (!damaged || lastResort !== null || lacking.length > 0)) break;
     furthest = op;
     if (source.kind === "file" && source.incompleteness !== null) {
       passedOver.push(source.incompleteness);
@@ -217,10 +219,16 @@ async function firstSound(ranked: readonly Reach[], { damaged, onProgress }: Cho
         `the checkpoint in '${source.path}' is damaged, and no replica could repair it`,
       );
       lastResort ??= reach;
+    } else if (source.kind === "file" && (await source.lacksReplies(reach.log))) {
+      lacking.push(reach);
     } else {
-      return { ...reach, passedOver };
+      const reasons = lacking.map(
+        (one) => `'${one.source.path}' lacks a reply that a client may ask for again`,
+      );
+      return { ...reach, passedOver: [...passedOver, ...reasons] };
     }
   }
+  if (lacking.length > 0) return { ...lacking[0]!, passedOver };
   if (damaged && lastResort !== null) return { ...lastResort, passedOver };
   const rest = ranked.filter(({ op }) => op < furthest).map(({ source }) => source);
   const next = ranked.find(

@@ -14,6 +14,8 @@ import { readU64 } from "../backup/prepares.ts";
 import { Replay } from "../backup/replay.ts";
 import { Steps } from "../backup/steps.ts";
 import { systemHost } from "../backup/system-host.ts";
+import { followRequests, ReplyLoss, replyLoss } from "../consensus/clients/stored-replies.ts";
+import { PrepareRequests } from "../consensus/log/prepare-requests.ts";
 import { blockSize, headerSize, messageSizeMax, sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import { fileError, isBlockDevice } from "../io/files.ts";
@@ -27,7 +29,8 @@ import {
   type StoppedFile,
   usable,
 } from "../server/at-rest/file-at-rest.ts";
-import { checkGrid } from "../server/at-rest/grid.ts";
+import { checkGrid, readSessions } from "../server/at-rest/grid.ts";
+import { loadReplies } from "../server/at-rest/replies.ts";
 import { committed, knownLog, type Link, linkOf, linksOf, type Mark } from "../server/known-log.ts";
 import { DataFileLayout, sectorCeil, u128Text } from "../wal/data-file.ts";
 import {
@@ -44,7 +47,7 @@ import { historyText } from "../wal/history.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { Decision } from "../wal/slot-state.ts";
-import type { JournalLog } from "./reach.ts";
+import type { JournalLog, Prepare } from "./reach.ts";
 
 export class FileSource implements JournalLog {
   readonly kind = "file";
@@ -218,6 +221,31 @@ export class FileSource implements JournalLog {
       onProgress("checking", done, all),
     );
     return damaged.length + problems.length === 0;
+  }
+
+  /**
+   * Whether a cluster that is restored from it with this log would lack a reply that a client may ask for again. No
+   * replica could supply it. A single server needs no check: it starts without the replies from before a restore.
+   */
+  async lacksReplies(log: readonly Prepare<FileSource>[]): Promise<boolean> {
+    const { file, content, checkpointOp } = this;
+    const { layout, superblock } = this.copy;
+    if (content.format.replicaCount === 1) return false;
+    const sessions = await readSessions(file, layout, content);
+    if (sessions === null) return false;
+    const { missing } = await loadReplies(file, layout, sessions);
+    if (missing.length === 0) return false;
+    const buffer = { ...this.memory, sizeBytes: messageSizeMax, id: -1 };
+    const requests = new PrepareRequests({ timestampDelta: () => 0 });
+    for (const prepare of log) {
+      prepare.holder.readPrepare(prepare, buffer);
+      if (requests.open(buffer)) followRequests(sessions, requests, prepare.op);
+    }
+    return missing.some(
+      (slot) =>
+        replyLoss(sessions, slot, checkpointOp, 0) === ReplyLoss.lost &&
+        sessions.session(slot) > superblock.sessionsEndedOp,
+    );
   }
 
   /** See `holdsLastRows`. */

@@ -103,22 +103,24 @@ export function restoreFromFile(
   const op = source.checkpointOp + log.length;
   const isForAll = paths.length === replicaCount;
   const nonce = isForAll ? systemHost.randomWords(4) : undefined;
-  const options = { replica, fileId: drawFileId(), nonce };
+  const adopt = async (file: OfflineFile, hasReplayed: boolean): Promise<void> => {
+    const endsSessions = hasReplayed || (await source.lacksReplies(log));
+    await file.adopt(op, { replica, fileId: drawFileId(), nonce, endsSessions });
+  };
   const joins = !source.hasAlone(log);
   return new NewFiles(targets).create(async (files) => {
     if (!joins && !resizes) {
       const { fd } = await files.copy(source.path, paths[0]!);
-      await withIo((io) => new OfflineFile(paths[0]!, io, fd).adopt(op, options));
+      await withIo((io) => adopt(new OfflineFile(paths[0]!, io, fd), false));
       return;
     }
     const path = files.name(paths[0]!);
     const onCopied = (bytes: number, all: number): void => onProgress("copying", bytes, all);
     await source.withCopy({ path, keeps: true }, onCopied, async (draft) => {
-      const endsSessions = joins && (await joinDraft(systemHost, draft, path, log));
+      const hasReplayed = joins && (await joinDraft(systemHost, draft, path, log));
       if (resizes)
         await resizeDraft(systemHost, draft, { path, op, replica, replicaCount, isForAll });
-      else
-        await new OfflineFile(path, draft.io, draft.file).adopt(op, { ...options, endsSessions });
+      else await adopt(new OfflineFile(path, draft.io, draft.file), hasReplayed);
     });
     files.drafts.push(openDataFile(path, { directIo: false }));
   });

@@ -33,5 +33,6 @@ export async function expectRestored(
   restored.askTimes(8);
   expect(restored.until(() => restored.level([0, 1, 2]))).toBe(true);
   expect(restored.primary!.replica.commitMin).toBeGreaterThan(head.op);
+  expect(restored.nodes.map(({ parts }) => parts!.sessions.missingReplies)).toEqual([0, 0, 0]);
   return stdout;
 }
