@@ -47,6 +47,7 @@ import { historyText } from "../wal/history.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { Decision } from "../wal/slot-state.ts";
+import { FailingFile } from "./failing-file.ts";
 import type { JournalLog, Prepare } from "./reach.ts";
 
 export class FileSource implements JournalLog {
@@ -66,6 +67,8 @@ export class FileSource implements JournalLog {
   private readonly memory = scratchMemory(messageSizeMax);
   /** By checksum, for the prepares that have been read. */
   private readonly isIntact = new Map<string, boolean>();
+  /** The latest result of `hasIntactBlocks`. */
+  private hadIntactBlocks = false;
 
   /** @throws {UserError | DataFileError | BackupError} */
   static async open(path: string): Promise<FileSource> {
@@ -94,7 +97,7 @@ export class FileSource implements JournalLog {
       const steps = new Steps(path);
       const place = { io: withWritesInMemory(file), file: 0, release: ownRelease };
       const copy = await steps.wait<OpenCopy>((done) => openCopy(place, steps.fail, done));
-      return new FileSource(path, file, content, copy);
+      return new FileSource(path, new FailingFile(path, file), content, copy);
     } catch (error) {
       file.close();
       throw error;
@@ -103,7 +106,7 @@ export class FileSource implements JournalLog {
 
   private constructor(
     readonly path: string,
-    readonly file: StoppedFile,
+    readonly file: FailingFile,
     readonly content: SuperblockContent,
     private readonly copy: OpenCopy,
   ) {
@@ -220,7 +223,8 @@ export class FileSource implements JournalLog {
     const { damaged, problems } = await checkGrid(file, copy.layout, content, (done, all) =>
       onProgress("checking", done, all),
     );
-    return damaged.length + problems.length === 0;
+    this.hadIntactBlocks = damaged.length + problems.length === 0;
+    return this.hadIntactBlocks;
   }
 
   /**
@@ -271,10 +275,24 @@ export class FileSource implements JournalLog {
     return !replacement || Number(known >> 32n) > fileId[1]!;
   }
 
+  /**
+   * Copies the file, with damage in the place of unreadable sectors. A sector may have failed since it was checked, so
+   * the checkpoint is then checked again. The caller verifies the log and the replies.
+   * @throws {DataFileError}
+   */
+  async copyTo(write: Draft["write"], onProgress: OnProgress): Promise<void> {
+    const isWhole = this.file.copy((bytes, at) => {
+      onProgress("copying", at, this.file.sizeBytes);
+      write(bytes, at);
+    });
+    if (isWhole || !this.hadIntactBlocks) return;
+    if (!(await this.hasIntactBlocks(onProgress))) throw fileError(this.path, "EIO");
+  }
+
   /** Lends a copy of the file. If it `keeps`, the copy gets the name `path` afterwards. */
   withCopy<T>(
     { path, keeps }: Pick<DraftRequest, "keeps" | "path">,
-    onCopied: (bytes: number, all: number) => void,
+    onProgress: OnProgress,
     use: (draft: Draft) => Promise<T>,
   ): Promise<T> {
     const { sizeBytes } = this.file;
@@ -284,24 +302,15 @@ export class FileSource implements JournalLog {
       format: this.copy.layout.options,
       sizeBytes: sectorCeil(sizeBytes),
     };
-    const memory = scratchMemory(messageSizeMax);
     return systemHost.withDraft(request, async (draft) => {
-      for (let at = 0; at < sizeBytes; at += messageSizeMax) {
-        onCopied(at, sizeBytes);
-        draft.write(this.read(memory, Math.min(messageSizeMax, sizeBytes - at), at), at);
-      }
+      await this.copyTo((bytes, at) => draft.write(bytes, at), onProgress);
       return use(draft);
     });
   }
 
-  private read({ bytes }: Memory, length: number, at: number): Uint8Array {
-    if (!this.file.read(bytes, length, at)) throw fileError(this.path, "EIO");
-    return bytes.subarray(0, length);
-  }
-
   /** Replays the committed ops on a temporary copy next to `beside`. */
   lastRows(beside: string, onProgress: OnProgress): Promise<LastRows> {
-    const onCopied = (bytes: number, all: number): void => onProgress("comparing", bytes, all);
+    const onCopied: OnProgress = (_, done, all) => onProgress("comparing", done, all);
     return this.withCopy({ path: beside, keeps: false }, onCopied, async (draft) => {
       const copy = new OfflineFile(this.path, draft.quickIo, draft.file);
       const replay = new Replay(systemHost, draft, await copy.openSuperblock(), copy);

@@ -28,6 +28,7 @@ import type { OnProgress } from "../backup/plan.ts";
 import { type ReplayPlan, rebuild } from "../backup/rebuild.ts";
 import { resizeDraft } from "../backup/resize-draft.ts";
 import { systemHost } from "../backup/system-host.ts";
+import { DataFileError } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import {
@@ -110,13 +111,14 @@ export function restoreFromFile(
   const joins = !source.hasAlone(log);
   return new NewFiles(targets).create(async (files) => {
     if (!joins && !resizes) {
-      const { fd } = await files.copy(source.path, paths[0]!);
+      const { fd } = await files.copy(source.path, paths[0]!, (to) =>
+        source.copyTo((bytes, at) => writeAll(to, bytes, at), onProgress),
+      );
       await withIo((io) => adopt(new OfflineFile(paths[0]!, io, fd), false));
       return;
     }
     const path = files.name(paths[0]!);
-    const onCopied = (bytes: number, all: number): void => onProgress("copying", bytes, all);
-    await source.withCopy({ path, keeps: true }, onCopied, async (draft) => {
+    await source.withCopy({ path, keeps: true }, onProgress, async (draft) => {
       const hasReplayed = joins && (await joinDraft(systemHost, draft, path, log));
       if (resizes)
         await resizeDraft(systemHost, draft, { path, op, replica, replicaCount, isForAll });
@@ -201,8 +203,17 @@ class NewFiles {
     return draft;
   }
 
-  /** Adds a durable draft of `path`. The system's copy may share blocks, but some shares refuse the calls it makes. */
-  async copy(from: string, path: string, bySystem = true): Promise<DataFile> {
+  /**
+   * Adds a durable draft of `path`. The system's copy may share blocks, but some shares refuse the calls it makes, and
+   * it stops at an unreadable sector.
+   * @param copyByHand - Fills the draft in those cases.
+   */
+  async copy(
+    from: string,
+    path: string,
+    copyByHand = (fd: number) => copyBytes(from, fd),
+    bySystem = true,
+  ): Promise<DataFile> {
     const { size } = statSync(from);
     // Locked while still empty, so that no other process mistakes it for a draft left by a crash.
     const draft = createDraft(path, this.name(path), false, sectorSize);
@@ -215,19 +226,20 @@ class NewFiles {
         // The copy has the permissions of its source.
         fchmodSync(draft.fd, 0o600);
       } else {
-        await copyBytes(from, draft.fd);
+        await copyByHand(draft.fd);
       }
       fsyncSync(draft.fd);
       return draft;
     } catch (error) {
+      if (error instanceof DataFileError) throw error;
       const code = codeOf(error);
-      if (!bySystem || !isUnsupported(code)) throw fileError(path, code);
+      if (!bySystem || !(code === "EIO" || isUnsupported(code))) throw fileError(path, code);
     } finally {
       clearInterval(timer);
     }
     closeDataFile(this.drafts.pop()!);
     rmSync(draft.path, { force: true });
-    return this.copy(from, path, false);
+    return this.copy(from, path, copyByHand, false);
   }
 
   private async introduce(io: FileIo): Promise<void> {
@@ -271,9 +283,14 @@ async function copyBytes(from: string, fd: number): Promise<void> {
   let fileAt = 0;
   const stream = (await open(from, "r")).createReadStream({ highWaterMark: 2 ** 20 });
   for await (const bytes of stream as AsyncIterable<Buffer>) {
-    for (let at = 0; at < bytes.length; )
-      at += writeSync(fd, bytes, at, bytes.length - at, fileAt + at);
+    writeAll(fd, bytes, fileAt);
     fileAt += bytes.length;
+  }
+}
+
+function writeAll(fd: number, bytes: Uint8Array, fileAt: number): void {
+  for (let at = 0; at < bytes.length; ) {
+    at += writeSync(fd, bytes, at, bytes.length - at, fileAt + at);
   }
 }
 
