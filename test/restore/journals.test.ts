@@ -6,7 +6,16 @@ import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { Command } from "../../src/wire/header.ts";
 import { fromReplica, type Node } from "../consensus/cluster.ts";
 import { newClient } from "../consensus/copies.ts";
-import { begin, commandOf, damage, headOf, opOf, placeOf, wait } from "../consensus/schedules.ts";
+import {
+  begin,
+  commandOf,
+  damage,
+  headOf,
+  opOf,
+  placeOf,
+  reach,
+  wait,
+} from "../consensus/schedules.ts";
 import { cleanUp } from "../process/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
@@ -34,7 +43,11 @@ test("a syncing replica's journal continues the checkpoint of one that lags", as
   cluster.loses = (_, to, bytes) =>
     to === syncing.index && (commandOf(bytes) === Command.block || isPrepare(bytes, missed));
   cluster.ask();
-  away.stop();
+  reach(cluster, () => cluster.level([away.index]));
+  // The third replica gets no more ops, but shows that it is ahead.
+  const withholds = cluster.loses;
+  cluster.loses = (from, to, bytes) =>
+    withholds(from, to, bytes) || (to === away.index && commandOf(bytes) === Command.prepare);
   while (primary.parts!.superblock.checkpointOp <= missed) cluster.ask();
   expect(cluster.until(() => syncing.parts!.superblock.syncOpMax > 0)).toBe(true);
   const head = headOf(primary);
