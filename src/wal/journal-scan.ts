@@ -368,7 +368,7 @@ class Conclusion {
       case Decision.lost:
         this.enter(slot, op, scan.ring.words);
         result.faultyOps[slot] = op;
-        result.notes.push(`op ${op} is damaged: ${this.placeText(slot)}`);
+        result.notes.push(`op ${op} is damaged: ${this.placeText(slot, "does not hold it")}`);
         return;
       case Decision.unknown:
         result.faultyOps[slot] = op;
@@ -412,10 +412,12 @@ class Conclusion {
     this.result.slotsToClear.push(slot);
   }
 
-  private placeText(slot: number): string {
+  /** @param ifIntact - What to say of a slot whose content is valid. */
+  private placeText(slot: number, ifIntact = faultText(Fault.none)): string {
     const { layout, scan } = this;
     const name = layout.describeOffset(layout.prepareAt(slot));
-    return `${name} ${faultText(scan.prepareFaults[slot]! as Fault)}`;
+    const fault = scan.prepareFaults[slot]! as Fault;
+    return `${name} ${fault === Fault.none ? ifIntact : faultText(fault)}`;
   }
 
   private textFatal(op: number, slot: number): string {

@@ -416,6 +416,12 @@ describe("several replicas", () => {
     expect(check("PPTP", [3, [4, 3, 2, 1]])).toBe("head 4, faulty 3");
   });
 
+  test("the note on a lost write does not call its slot intact", () => {
+    expect(new Disk({ cluster: true }, "PPPs").open().notes).toEqual([
+      "op 4 is damaged: journal slot 4 (prepare) does not hold it",
+    ]);
+  });
+
   test("the header of a lost prepare still says what was committed", () => {
     const { commitKnown } = new Disk({ cluster: true, lag: 1 }, "PPT").open();
     expect(commitKnown).toBe(2);
