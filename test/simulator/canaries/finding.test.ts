@@ -72,15 +72,15 @@ const replicated = [
   ["head-from-backup", 5n, "may have lost acknowledged ops"],
   ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
   ["skip-executed-repair", 1n, "has asked for none"],
-  ["damaged-stays-clean", 1n, "has just found its prepare damaged"],
+  ["damaged-stays-clean", 7n, "has just found its prepare damaged"],
   ["late-write-cleans", 29n, "has just written another prepare"],
   ["sync-keeps-old-headers", 15n, "but that view began with head"],
   ["one-replica", 6n, "before the primary"],
-  ["rebuilt-from-old-view", 15n, "ruled out a newer one"],
-  ["older-log-nacks", 2n, "has committed op"],
+  ["rebuilt-from-old-view", 15n, "its lost file had entered"],
+  ["older-log-nacks", 4n, "it may be committed"],
   ["pipeline-one-short", 1n, "and no primary does"],
-  ["stale-level-report", 2n, "has not allowed it"],
-  ["raise-before-durable", 2n, "in a file that an earlier release opens"],
+  ["stale-level-report", 2n, "is not ready for it"],
+  ["raise-before-durable", 4n, "in a file that an earlier release opens"],
   ["head-from-old-message", 4n, "for its head, but has acknowledged"],
   ["rebuilt-without-head", 5n, "regains its vote, but its disk lacks"],
 ] as const;
@@ -94,10 +94,33 @@ test.each(everyNth(7, replicated, 5))(
   },
 );
 
+const promises = [
+  ["bad-slot-is-torn", 1n, "went bad now it nacks the op"],
+  ["ack-before-header", 2n, "before its redundant header is durable"],
+  ["header-beside-prepare", 1n, "at the same time"],
+  ["nack-outranks-copy", 2n, "offers intact"],
+  ["sync-skips-vote", 10n, "because it is syncing"],
+  ["truncated-is-head", 2n, "went bad now it is certain that its log ends"],
+  ["stop-records-nothing", 4n, "after this clean stop"],
+  ["sync-acks-ahead", 46n, "while it syncs"],
+  ["voteless-not-asked", 16n, "but has not asked"],
+  ["rebuilt-in-same-view", 5n, "its lost file had entered"],
+  ["old-pong-counts", 5n, "a pong to an earlier start"],
+] as const;
+
+test.each(everyNth(6, promises, 4))(
+  "%s is found as a bad state",
+  sweep,
+  async (canary, first, reason) => {
+    const { replicasMin } = canaries.find(({ name }) => name === canary)!;
+    expect(await search(canary, replicasMin, first, 200)).toContain(reason);
+  },
+);
+
 test.each([
   ["read-unconfirmed-view", 178n],
   ["read-index-too-low", 28n],
-  ["read-before-execution", 82n],
+  ["read-before-execution", 83n],
 ])("%s is found as a stale read", async (canary, first) => {
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
 });

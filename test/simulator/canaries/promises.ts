@@ -169,6 +169,7 @@ const reportStaleHeader: Canary = {
   name: "report-stale-header",
   what: "a header that an earlier view left in the journal is reported as part of the log",
   replicasMin: 3,
+  hasOwnTest: true,
   recovery: { ownLog: trustTable },
   install: ({ replica }) => trustTable(replica.viewChange["ownLog"]),
 };
@@ -202,6 +203,7 @@ const syncUnguarded: Canary = {
   name: "sync-unguarded",
   what: "a stuck replica gives up its checkpoint although the cluster may depend on it",
   replicasMin: 3,
+  hasOwnTest: true,
   install({ replica }) {
     replica.stateSync["mustKeepCheckpoint"] = () => false;
   },
@@ -252,7 +254,7 @@ export const promiseCanaries: readonly Canary[] = [
   headerBesidePrepare,
   badSlotIsTorn,
   truncatedIsHead,
-  higherViewWins,
+  { ...higherViewWins, hasOwnTest: true },
   nackOutranksCopy,
   stopRecordsNothing,
   reportStaleHeader,
