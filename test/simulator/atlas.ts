@@ -1,5 +1,5 @@
 /**
- * The record of injected damage: which places of the data file are damaged on which replicas. budget.ts decides with it.
+ * The record of injected damage: which places are damaged on which replicas. budget.ts decides with it.
  *
  * What a replication quorum holds stays intact on at least one of them: each journal slot, grid block and reply slot is
  * damaged on at most (replication quorum − 1) replicas at a time. A slot's prepare and its header count as one place.
