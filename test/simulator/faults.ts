@@ -32,7 +32,6 @@ import { type Counts, Kind, type Trace } from "./trace.ts";
 import { Wrecks } from "./wrecks.ts";
 
 export interface FaultsOwner {
-  fail(reason: string): never;
   readonly seed: bigint;
   readonly queue: EventQueue;
   readonly callbacks: Callbacks;
