@@ -31,9 +31,11 @@ test("an op is acknowledged only when its redundant header is durable too", () =
   reach(cluster, () => client.inFlight === null, 0.05);
 });
 
-test.each<Part[]>([["prepare"], ["prepare", "header"], ["prepare", "header sector"]])(
-  "damage to the newest op is not taken for a torn write: %s, %s",
-  (...parts) => {
+const damages: Part[][] = [["prepare"], ["prepare", "header"], ["prepare", "header sector"]];
+
+test.each(damages.map((parts) => ({ parts })))(
+  "damage to the newest op is not taken for a torn write: $parts",
+  ({ parts }) => {
     const [cluster, primary, holder, behind] = begin();
     behind.stop();
     const op = acknowledged(cluster);
