@@ -39,6 +39,24 @@ test("a late report of a lost file does not count as its replacement's", () => {
   expectKept(cluster, op, [next, lost]);
 });
 
+test("late pings of two files that were lost in turn stop nobody", () => {
+  const [cluster, primary, one, two] = begin();
+  const late = new Map<number, Uint8Array>();
+  cluster.loses = (from, to, bytes) => {
+    if (to === primary.index && commandOf(bytes) === Command.ping && !late.has(from))
+      late.set(from, bytes);
+    return false;
+  };
+  reach(cluster, () => late.size === 2);
+  for (const lost of [one, two]) {
+    replaceFile(lost);
+    reach(cluster, () => !lost.parts!.superblock.recovering);
+    wait(cluster, 0.1);
+  }
+  for (const ping of late.values()) primary.receive(ping, fromReplica);
+  expectKept(cluster, acknowledged(cluster));
+});
+
 test("a replacement asks for one new view, however often it restarts", () => {
   const [cluster, primary, , lost] = begin();
   cluster.lost.add(Command.getPrepare);

@@ -14,6 +14,7 @@
  * - The majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
  *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
  *   rejection. A restored file also stops if a majority of the files come from a later attempt at its restore.
+ * - A ping of a file that has been replaced is rejected, but never stops this replica. It may only have arrived late.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -33,6 +34,8 @@ export class PeerFiles {
   private readonly blank: boolean;
   /** Bit r: replica r has a different file than before. */
   private strange = 0;
+  /** Bit r: that file is no newer than the remembered one. */
+  private outdated = 0;
   /** Bit r: replica r remembers a different file for this replica. */
   private estranged = 0;
   /** Bit r: the file remembered for replica r had never participated, so a file that has may replace it. */
@@ -79,6 +82,7 @@ export class PeerFiles {
       const firstReal = begun && (this.provisional & bit) !== 0;
       if (!unheard && !rebuilt && !firstReal) {
         this.strange |= bit;
+        this.outdated = high <= ids[at + 1]! ? this.outdated | bit : this.outdated & ~bit;
         return false;
       }
       ids[at] = low;
@@ -175,7 +179,7 @@ export class PeerFiles {
         "stop all replicas, and create all their files with one run of 'pacioli restore'."
       );
     }
-    const strangers = bitCount(this.strange);
+    const strangers = bitCount(this.strange & ~this.outdated);
     if (2 * strangers > this.replicaCount) {
       return (
         `${strangers} other replicas have unexpected data files: they were recreated, or this ` +
