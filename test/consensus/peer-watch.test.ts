@@ -173,6 +173,9 @@ describe("the votes that it takes to change the view", () => {
     two.ping(0, 0, null);
     expect(two.watch.viewChangeQuorum).toBe(2);
     two.ping(0, 0, null, true);
+    // That ping alone may be from long ago.
+    expect(two.watch.viewChangeQuorum).toBe(2);
+    two.pong(0, 0);
     expect(two.watch.viewChangeQuorum).toBe(1);
     two.ping(0, 0, null);
     expect(two.watch.viewChangeQuorum).toBe(2);

@@ -294,11 +294,13 @@ export class PeerWatch {
    * The number of votes needed to leave a view, and of logs needed to start one. In a cluster of two, both replicas
    * have every committed op, so either log alone is safe to continue with. Two votes are required only so that an
    * isolated replica does not change views by itself. A peer that has lost its file cannot vote, perhaps not until
-   * there is a new view, so one vote is enough then.
+   * there is a new view, so one vote is enough then. That peer must answer pings, because the ping that said so may be
+   * old. A replica that went through views unseen would break the bound in `highestHeard`.
    */
   get viewChangeQuorum(): number {
     const { replicaCount, quorums, replica } = this.state;
-    const alone = replicaCount === 2 && (this.voteless & (1 << (1 - replica))) !== 0;
+    const peer = 1 - replica;
+    const alone = replicaCount === 2 && this.isVoteless(peer) && this.answersPings(peer);
     return alone ? 1 : quorums.viewChange;
   }
 
