@@ -47,4 +47,5 @@ run("a test", [...vitest, ...given], environment);
 if (tier === "release" && !selectsFiles) {
   run("the package matrix", ["scripts/matrix.mjs"]);
   run("the simulator", [".ci/simulate", "--release"], {}, "bash");
+  run("the power cuts", ["scripts/power-cuts.mjs"]);
 }

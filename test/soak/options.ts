@@ -53,13 +53,13 @@ export interface LargeOptions extends Options {
   readonly kinds: readonly LargeFaultKind[];
 }
 
-function number(name: string, given: string | number, min: number, max: number): number {
+export function number(name: string, given: string | number, min: number, max: number): number {
   const value = Number(given);
   if (/^\d+(\.\d+)?$/.test(`${given}`) && value >= min && value <= max) return value;
   throw new Error(`--${name} takes a number from ${min} to ${max}`);
 }
 
-function oneOf<T extends string>(name: string, given: string, all: readonly T[]): T {
+export function oneOf<T extends string>(name: string, given: string, all: readonly T[]): T {
   if (all.includes(given as T)) return given as T;
   throw new Error(`--${name} takes ${all.join(", ")}, not '${given}'`);
 }
