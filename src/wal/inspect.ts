@@ -350,6 +350,13 @@ function slotDamage(scan: JournalScan, recovery: Recovery, slot: number, unused:
     scan.ringFaults[slot] as Fault,
   );
   const addPrepare = add.bind(null, layout.prepareAt(slot), scan.prepareFaults[slot] as Fault);
+  // A write that was lost or misplaced leaves an earlier content, which passes every checksum.
+  const isMissing = decision === Decision.lost || decision === Decision.fatal;
+  if (isMissing && scan.prepareFaults[slot] === Fault.none) {
+    const offset = layout.prepareAt(slot);
+    const place = layout.describeOffset(offset);
+    damaged.push({ place, offset, what: "does not hold its op", serious: true });
+  }
   if (fatal !== null) {
     const stays = "not repaired, because a start would refuse";
     addHeader(false, stays);

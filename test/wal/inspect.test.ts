@@ -147,6 +147,20 @@ describe("a flipped bit is found and named", () => {
     }
   });
 
+  test("a lost write is named, although every checksum is right", () => {
+    const io = served.afterKill(1);
+    const at = layout.prepareAt(74 % smallFormat.slotCount);
+    io.poke(at, formatted().peek(at, sectorSize));
+    expect(verifyDataFile(readerOf(io))).toEqual([
+      {
+        place: "journal slot 10 (prepare)",
+        offset: at,
+        what: "does not hold its op",
+        serious: true,
+      },
+    ]);
+  });
+
   test("an unreadable sector is named", () => {
     const io = served.afterKill(1);
     io.unreadable.add(layout.prepareAt(9) / sectorSize);
