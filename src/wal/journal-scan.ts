@@ -227,10 +227,11 @@ class Conclusion {
     const prepares = this.scan.prepares.words;
     assert(headerOp(ring, at) === headerOp(prepares, at), "one live op per slot");
     if (sameHeader(ring, at, prepares, at)) return Agreement.identical;
-    // In a cluster, the views do not tell which was written later: a new view may bring back an op of an old one.
+    // In a cluster, the views do not tell which was written later: a new view may bring back an op of an old one. But
+    // nothing has replaced an op of the log view, also where the record is silent.
     const replaced = this.start.single
       ? headerView(prepares, at) <= headerView(ring, at)
-      : this.isCutOff(prepares, at);
+      : this.isCutOff(prepares, at) || headerView(ring, at) === this.start.log?.logView;
     return replaced ? Agreement.prepareOlder : Agreement.prepareNewer;
   }
 

@@ -173,7 +173,8 @@ class Disk {
     for (const [index, op] of ops.entries()) {
       viewHeaders.set(this.headers[op]!, index * headerWords);
     }
-    return { log: { logView, commitMax: 0, viewHeaders, viewHeaderCount: ops.length } };
+    const { commitMax = 0 } = this.setting;
+    return { log: { logView, commitMax, viewHeaders, viewHeaderCount: ops.length } };
   }
 }
 
@@ -396,6 +397,10 @@ describe("several replicas", () => {
     expect(check("PPn", { cluster: true, log: [1, [2, 1]] })).toBe("head 3, faulty 3");
     expect(check("PPvP", { cluster: true, log: [4, [4, 3, 2, 1]] })).toBe("head 4");
     expect(check("PPnP", { cluster: true, log: [2, [2, 1]] })).toBe("head 4");
+  });
+
+  test("a header of the log view outranks an older prepare, also of a committed op without a record", () => {
+    expect(check("PPvP", { cluster: true, commitMax: 3, log: [3, [4]] })).toBe("head 4, faulty 3");
   });
 
   test("the header of an op that a view change has cut off proves nothing about the next one", () => {
