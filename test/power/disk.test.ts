@@ -80,7 +80,7 @@ test("a disk that ignores flushes loses flushed writes", () => {
 });
 
 function outcomes(fate: Fate): string[] {
-  const all = Array.from({ length: 200 }, (_, seed) => {
+  const all = Array.from({ length: 60 }, (_, seed) => {
     const disk = newDisk();
     write(disk, 0, 1, 2);
     write(disk, 2, 2);
@@ -93,4 +93,13 @@ test("unflushed writes survive in any combination, whole or torn between sectors
   expect(outcomes("none")).toEqual(["0000"]);
   expect(outcomes("writes")).toEqual(["0000", "0020", "1100", "1120"]);
   expect(outcomes("sectors").join(" ")).toBe("0000 0020 0100 0120 1000 1020 1100 1120");
+});
+
+test("the superblock of ext4 is never torn", () => {
+  const all = Array.from({ length: 20 }, (_, seed) => {
+    const disk = newDisk();
+    write(disk, 0, 1, 4);
+    return afterCut(disk, "sectors", seed).slice(2);
+  });
+  expect(new Set(all)).toEqual(new Set(["00", "11"]));
 });

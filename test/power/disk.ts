@@ -15,6 +15,9 @@ export const sectorBytes = 512;
 export const fates = ["none", "writes", "sectors"] as const;
 export type Fate = (typeof fates)[number];
 
+/** The superblock of ext4 has two sectors and one checksum. Torn, it cannot be mounted without a repair by hand. */
+const untornBytesAt = (at: number): number => (at === 1024 ? 2 * sectorBytes : sectorBytes);
+
 interface Write {
   readonly at: number;
   readonly bytes: Uint8Array;
@@ -70,9 +73,9 @@ export class Disk {
     this.survivors ??= [];
     let damaged = 0;
     for (const { at, bytes } of this.cache) {
-      const unit = fate === "sectors" ? sectorBytes : bytes.length;
       let isWhole = true;
-      for (let from = 0; from < bytes.length; from += unit) {
+      for (let from = 0, unit = 0; from < bytes.length; from += unit) {
+        unit = fate === "sectors" ? untornBytesAt(at + from) : bytes.length;
         if (fate === "none" || random.chance(0.5)) isWhole = false;
         else this.survivors.push({ at: at + from, bytes: bytes.subarray(from, from + unit) });
       }

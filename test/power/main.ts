@@ -1,5 +1,4 @@
 /** `npm run power-cuts`: moves into namespaces of its own (isolation.ts), and performs a run there (run.ts). */
-import { join } from "node:path";
 import { isolatedFolder, runIsolated } from "./isolation.ts";
 import { parseOptions, usage } from "./options.ts";
 import { run } from "./run.ts";
@@ -15,8 +14,6 @@ try {
   } else if (isolatedFolder === undefined) {
     process.exitCode = await runIsolated(options.fileSystems);
   } else {
-    // From Node.js 22 on, this shortens every start.
-    process.env["NODE_COMPILE_CACHE"] ??= join(isolatedFolder, "compile-cache");
     process.exit(await run(options, isolatedFolder));
   }
 } catch (error) {

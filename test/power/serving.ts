@@ -15,8 +15,8 @@ export async function cutServing(trial: Trial, ledger: Ledger): Promise<void> {
     await cutAnywhere(trial, ledger);
     await cutStart(trial, ledger);
     await cutSuperblock(trial, ledger);
-    // It costs as much as all the other cuts.
-    if (trial.random.chance(1 / 3)) await cutGrowths(trial, ledger, heavyLoad);
+    // It costs more than all the other cuts.
+    if (trial.random.chance(1 / 6)) await cutGrowths(trial, ledger, heavyLoad);
   }
   await ledger.audit();
 }
