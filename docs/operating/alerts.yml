@@ -192,6 +192,29 @@ groups:
           summary: "Replica {{ $labels.instance }} has found damaged blocks in its data file."
           action: Peers repair the blocks, but not the disk. Check 'dmesg' and 'smartctl', and replace it if this recurs.
 
+      - alert: PacioliJournalDamaged
+        expr: |
+          increase(pacioli_scrub_damage_total[1h]) > 0
+            or (pacioli_scrub_damage_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has found damage in its data file ({{ $labels.zone }})."
+          action: It repairs the file, but not the disk. Check 'dmesg' and 'smartctl', and replace it if this recurs.
+
+      # A pass takes up to a day, or a day per TiB, so a healthy age reaches twice that. A restart forgets the age:
+      # the last two lines catch a replica that never runs long enough. Above 3 TiB, give them a day per TiB.
+      - alert: PacioliScrubOverdue
+        expr: |
+          pacioli_scrub_age_seconds > 3 * 86400 * clamp_min(pacioli_grid_used_bytes / 1024 ^ 4, 1)
+            or (pacioli_grid_used_bytes and present_over_time(pacioli_grid_used_bytes[1d] offset 3d)
+              unless present_over_time(pacioli_scrub_age_seconds[3d]))
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has not checked its whole data file for three days or more."
+          action: >-
+            Let it run for a whole pass without a restart. Otherwise check its disk's read latency, and its log for
+            blocks that no peer supplies.
+
       - alert: PacioliBlocksUnrepaired
         expr: pacioli_blocks_unrepaired > 0
         for: 5m

@@ -94,6 +94,13 @@ export class Checkpointer {
     return this.phase === Phase.finishing;
   }
 
+  /** The file need not hold this session's stored reply yet: the frozen checkpoint or the next one writes it. */
+  owesReply(slot: number): boolean {
+    if (this.options.sessions.touchedSinceSnapshot(slot)) return true;
+    const at = this.replySlots.indexOf(slot);
+    return this.phase !== Phase.idle && at !== -1 && at < this.replySlotsCount;
+  }
+
   startAt(op: number): void {
     assert(this.phase === Phase.idle, "no checkpoint starts before the replica has opened");
     this.durableOp = op;

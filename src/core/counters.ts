@@ -9,7 +9,7 @@
  *
  * Offline tools run the storage and the journal without a replica; each then creates its own group.
  * The I/O backend also runs without a replica and keeps its own figures, gauges included: `IoStats` in io/io.ts. The
- * progress of one activity stays with it: the scrubber's cycles, a fetch's moves and the journal's prepare writes.
+ * progress of one activity stays with it: the scrubber's pass, a fetch's moves and the journal's prepare writes.
  */
 
 /** Sizes of `CloseCause` and `DropCause`; bus/causes.ts asserts them. */
@@ -103,6 +103,9 @@ export class Counters {
   };
 
   readonly logRepair = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
+
+  /** Damage that the scrubber found outside the grid: copies, sectors, prepares and slots. */
+  readonly scrub = { superblock: 0, headers: 0, prepares: 0, replies: 0 };
 
   /** Blocks exchanged with peers. */
   readonly blockRepair = {

@@ -70,6 +70,7 @@ export const logCodes = [
   "reload_failed",
   "repair_waiting",
   "replica_paused",
+  "scrub_damage",
   "sessions_unlimited",
   "superblock_damaged",
   "tls_failed",

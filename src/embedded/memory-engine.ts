@@ -110,6 +110,8 @@ export class MemoryEngine implements Engine {
       levels: { max: this.levelMax },
       grouping: true,
       journalTicks: true,
+      // Memory does not rot.
+      scrubPace: { blocksPerSecondMin: 0, intervalMsMin: Number.POSITIVE_INFINITY },
       allocateWords: (count) => this.io.allocate(count * 4).words,
       sparseMemory: null,
       extend: null,

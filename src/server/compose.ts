@@ -12,7 +12,12 @@ import { type LevelOptions, levelLimits } from "../consensus/levels/level-option
 import type { Meter } from "../consensus/meter.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import { BlockRepair } from "../consensus/repair/block-repair.ts";
-import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
+import {
+  type ScrubPace,
+  ScrubSchedule,
+  scrubPaceDefault,
+} from "../consensus/repair/scrub-schedule.ts";
+import { ZoneScrubber } from "../consensus/repair/zone-scrubber.ts";
 import { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { ReplicaOptions } from "../consensus/replica-options.ts";
@@ -184,6 +189,8 @@ export interface ComposeOptions {
   readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep?: number };
   /** See `StorageOptions`. Replicas may differ. */
   readonly burstBlocks?: number;
+  /** Default: a server's. */
+  readonly scrubPace?: ScrubPace | undefined;
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
   readonly warn?: LogProblem;
@@ -318,7 +325,26 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   if (blockRepair !== null) storage.repairFrom(blockRepair);
   sessions.debug = options.debug;
   const alarm = options.alarm ?? options.warn ?? options.log;
-  const scrubSchedule = new ScrubSchedule(storage, new Prng(seed), alarm);
+  const zones = new ZoneScrubber({
+    io,
+    file,
+    layout,
+    superblock,
+    journal,
+    sessions,
+    checkpointer,
+    replica: () => replica,
+    counters: counters.scrub,
+    warn: options.warn ?? options.log,
+  });
+  const scrubSchedule = new ScrubSchedule({
+    storage,
+    zones,
+    time: options.time,
+    prng: new Prng(seed),
+    pace: options.scrubPace ?? scrubPaceDefault,
+    alarm,
+  });
   const replica: Replica = new Replica({
     cluster: format.cluster,
     replica: format.replica,
@@ -340,7 +366,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     alarm,
     seed,
     quiesce: (onQuiet) => {
-      quiesceAll([storage, checkpointer, replies, journal, superblock], onQuiet);
+      quiesceAll([zones, storage, checkpointer, replies, journal, superblock], onQuiet);
     },
     onMoved: options.onMoved,
     onFatal,

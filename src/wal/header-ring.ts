@@ -107,6 +107,11 @@ export class HeaderRing {
     return sameHeader(this.ring.words, slot * headerWords, words, at);
   }
 
+  /** True when `words` begins with the sector as it is here. */
+  matches(sector: number, words: Uint32Array): boolean {
+    return this.sectorWords[sector]!.every((word, index) => word === words[index]);
+  }
+
   /** The prepare whose header is at words[at] is durable in its slot. `land` follows. */
   put(slot: number, words: Uint32Array, at: number): void {
     copyHeader(this.ring.words, slot * headerWords, words, at);
@@ -148,6 +153,11 @@ export class HeaderRing {
   /** True while this sector is being written, or is next in line. */
   isBusy(sector: number): boolean {
     return this.sectorQueued[sector] === 1 || this.sectorWriting[sector] === 1;
+  }
+
+  /** True when no header of this sector waits to be written, or is being written. */
+  isAtRest(sector: number): boolean {
+    return !this.isBusy(sector) && this.sectorWaiting[sector] === Waiting.no;
   }
 
   /** A write of the journal failed: nothing is written or called back any more. */

@@ -61,6 +61,8 @@ export class JournalWrites {
   private readonly free: PrepareWrite[] = [];
   /** The others, oldest first. */
   private readonly active: PrepareWrite[] = [];
+  /** Writes that have been started, per slot. */
+  private readonly starts: Float64Array;
   private readonly single: boolean;
   /** The journal is ending or being flushed, so no header waits for a tick. */
   private hurried = false;
@@ -68,6 +70,7 @@ export class JournalWrites {
 
   constructor(private readonly options: JournalWritesOptions) {
     const { io, file, layout, ticks, counters } = options;
+    this.starts = new Float64Array(layout.slotCount);
     this.single = layout.options.replicaCount === 1;
     this.headerRing = new HeaderRing({
       io,
@@ -108,8 +111,32 @@ export class JournalWrites {
     write.onDurable = onDurable;
     write.stage = Stage.held;
     this.active.push(write);
+    this.starts[write.slot] = this.starts[write.slot]! + 1;
+    if (!this.single && this.headerRing.isBusy(write.sector)) return;
     // It also waits while a header only waits to be written. A steady stream of prepares would starve that header.
     if (this.first(write.sector, Stage.proving) === null) this.writePrepare(write);
+  }
+
+  /** Rises with every write to this slot. */
+  slotVersion(slot: number): number {
+    return this.starts[slot]!;
+  }
+
+  /** Rises with every write to a slot of this header sector. −1 while the disk need not have the sector as it is here. */
+  sectorVersion(sector: number): number {
+    if (!this.headerRing.isAtRest(sector)) return -1;
+    if (this.active.some((write) => write.sector === sector)) return -1;
+    let version = 0;
+    for (let index = 0; index < headersPerSector; index += 1) {
+      version += this.starts[sector * headersPerSector + index]!;
+    }
+    return version;
+  }
+
+  /** Writes a damaged header sector again. Prepares of its slots wait for that, as for any other header write. */
+  rewriteSector(sector: number): void {
+    assert(this.sectorVersion(sector) !== -1, "no prepare of its slots is in flight");
+    this.headerRing.land(sector * headersPerSector, true);
   }
 
   /** Whether headers of a cluster of one are written without waiting for a tick. */

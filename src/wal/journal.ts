@@ -117,6 +117,7 @@ export class Journal {
     this.reads = new PrepareReads(this.io, this.file, this.layout, {
       holds: (op, checksum, checksumAt) => this.hasPrepareOf(op, checksum, checksumAt),
       sizeOf: (op) => headerMessageSize(this.headers, this.headerAt(op)),
+      versionOf: (op) => this.writes.slotVersion(op % slotCount),
       onLost: (op) => this.lose(op),
       onEnded: () => this.endRead(),
     });
@@ -447,6 +448,22 @@ export class Journal {
     assert(this.opened, "the journal is open");
     assert(this.canRead, "the caller asked first");
     this.reads.start(op, checksum, checksumAt, target, onDone);
+  }
+
+  /** For a reader of the header ring: see `JournalWrites.sectorVersion`. */
+  headerSectorVersion(sector: number): number {
+    return this.writes.sectorVersion(sector);
+  }
+
+  /** Whether `words` begins with what this sector of the header ring should hold. */
+  isHeaderSector(sector: number, words: Uint32Array): boolean {
+    return this.writes.headerRing.matches(sector, words);
+  }
+
+  /** Writes a damaged sector of the header ring again. The table does not change. */
+  rewriteHeaderSector(sector: number): void {
+    assert(this.opened && !this.quiescing, "the journal is open");
+    this.writes.rewriteSector(sector);
   }
 
   /** The slot of this op does not hold what it should. */

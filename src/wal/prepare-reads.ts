@@ -28,6 +28,8 @@ interface SlotTable {
   holds(op: number, checksum: Uint32Array, checksumAt: number): boolean;
   /** Bytes of the prepare that the op's slot holds. */
   sizeOf(op: number): number;
+  /** Changes with every write to the op's slot. */
+  versionOf(op: number): number;
   /** The slot does not hold what it should. */
   onLost(op: number): void;
   /** A read has ended. Returns false if its callback must not run. */
@@ -39,6 +41,7 @@ class Reading {
   readonly checksum = new Uint32Array(4);
   /** The slot held the prepare when the read began. */
   held = false;
+  version = 0;
   target: IoBuffer | null = null;
   onDone: ((result: PrepareRead) => void) | null = null;
   readonly completion: Completion;
@@ -86,6 +89,7 @@ export class PrepareReads {
     reading.onDone = onDone;
     // A prepare that is not here is found out like one that is: later, by what the disk holds.
     reading.held = this.table.holds(op, checksum, checksumAt);
+    reading.version = this.table.versionOf(op);
     const length = sectorCeil(reading.held ? this.table.sizeOf(op) : headerSize);
     assert(length <= target.sizeBytes, "the target has room for the prepare");
     const at = this.layout.prepareAt(op % this.layout.slotCount);
@@ -106,6 +110,8 @@ export class PrepareReads {
     // Also when the slot was given this prepare or another one while we read.
     if (!reading.held || !this.table.holds(op, checksum, 0)) return PrepareRead.missing;
     if (reading.completion.result >= 0 && this.intact(reading)) return PrepareRead.ok;
+    // The slot was written meanwhile, and has the prepare again.
+    if (this.table.versionOf(op) !== reading.version) return PrepareRead.missing;
     this.table.onLost(op);
     return PrepareRead.damaged;
   }

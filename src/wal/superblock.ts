@@ -23,7 +23,7 @@ import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
-import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
+import { u64ReadNumber, u64WriteNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import {
@@ -38,8 +38,10 @@ import { type History, historyLayout, readHistory, writeHistory } from "./histor
 import { readRetirement, retiredText } from "./retirement.ts";
 import { SuperblockChanges } from "./superblock-changes.ts";
 import {
+  CopyFault,
   checkpointLayout,
   checkpointStateWords,
+  checkSuperblockCopy,
   computeCheckpointId,
   copyWords,
   readFileVersion,
@@ -179,6 +181,18 @@ export class Superblock {
   /** Of the four, those that held what was written when they were read back last. */
   get copiesGood(): number {
     return this.writer.copiesGood;
+  }
+
+  /** Whether `buffer`, as read from this copy while no update ran, holds the durable superblock. */
+  isCopy(buffer: IoBuffer, copy: number): boolean {
+    if (checkSuperblockCopy(buffer, 0, copy) !== CopyFault.none) return false;
+    return u128Equal(buffer.words, 0, this.words, 0);
+  }
+
+  /** Writes the durable superblock to damaged copies, and to no others. Updates wait for it. */
+  rewriteCopies(copies: readonly number[]): void {
+    assert(u128Equal(this.writer.next.words, 0, this.words, 0), "the writer has the durable one");
+    this.writer.rewrite(copies, () => this.afterWrite());
   }
 
   /** What the file was formatted with. After `open`. */
@@ -465,6 +479,10 @@ export class Superblock {
   /** Called when the copies of an update are verified. */
   private onUpdated(): void {
     this.adopt();
+    this.afterWrite();
+  }
+
+  private afterWrite(): void {
     const { onQuiet, owner } = this;
     if (onQuiet !== null) {
       this.onQuiet = null;

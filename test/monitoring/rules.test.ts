@@ -32,6 +32,7 @@ function on(instance: number | "backup", name: string, labels = "", cluster = "m
 }
 
 const restorable = "pacioli_backup_restorable_timestamp_seconds";
+const scrubAge = "pacioli_scrub_age_seconds";
 const journal = "pacioli_journal_write_duration_seconds_bucket";
 
 function healthy(cluster = "main", opsPerMinute = 100_000): Series {
@@ -62,6 +63,8 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
     add(replica, "pacioli_blocks_damaged_total", always(2));
     add(replica, "pacioli_copy_unfinished", from(10, 1, 0));
     add(replica, "pacioli_blocks_unrepaired", always(0));
+    add(replica, "pacioli_scrub_damage_total", always(0), 'zone="prepares"');
+    add(replica, scrubAge, always(2 * 86_400));
   }
   add("backup", "up", always(1));
   add("backup", "process_start_time_seconds", always(-86_400));
@@ -190,6 +193,22 @@ const cases: readonly Case[] = [
     { [on(1, "process_start_time_seconds")]: always(0) },
   ],
   ["lasting damage", ["BlocksUnrepaired"], { [on(1, "pacioli_blocks_unrepaired")]: always(1) }],
+  [
+    "a damaged prepare",
+    ["JournalDamaged"],
+    { [on(1, "pacioli_scrub_damage_total", 'zone="prepares"')]: from(5, 0, 1) },
+  ],
+  ["a scrub pass that is four days old", ["ScrubOverdue"], { [on(1, scrubAge)]: always(345_600) }],
+  [
+    "the same in a file of 2 TiB",
+    [],
+    {
+      [on(1, scrubAge)]: always(345_600),
+      [on(1, "pacioli_grid_used_bytes")]: always(2 ** 41),
+      [on(1, "pacioli_grid_limit_bytes")]: always(2 ** 44),
+    },
+  ],
+  ["a new replica in its first pass", [], { [on(1, scrubAge)]: always(null) }],
   ["a backup that is stuck", ["BackupOld"], { [on("backup", restorable)]: always(120) }],
   ["a backup process that has died", ["BackupDown", "BackupOld"], down("backup")],
   [
@@ -288,5 +307,24 @@ test("each problem fires its alerts and no others", () => {
   const path = join(temporaryFolder(), "cases.yml");
   const file = { rule_files: [operatingPath("alerts.yml")], tests: cases.map(unitTest) };
   writeFileSync(path, JSON.stringify(file)); // JSON is YAML.
+  expect(promtool(["test", "rules", path])).toContain("SUCCESS");
+});
+
+test("restarts do not hide that no scrub pass has ended for three days", () => {
+  const path = join(temporaryFolder(), "restarts.yml");
+  // Replica 0 has never ended a pass. Replica 1 did until its restart after two days, and replica 2 until its own after one.
+  const inputs = [0, 48, 24].flatMap((hours, replica) => [
+    { series: on(replica, "pacioli_grid_used_bytes"), values: "79x100" },
+    { series: on(replica, scrubAge), values: hours === 0 ? "_" : `60x${hours}` },
+  ]);
+  const firing = (hours: number, replicas: number[]) => ({
+    expr: 'group by (instance) (ALERTS{alertname="PacioliScrubOverdue",alertstate="firing"})',
+    eval_time: `${hours}h`,
+    exp_samples: replicas.map((replica) => ({ labels: `{instance="main-${replica}"}`, value: 1 })),
+  });
+  const checks = [firing(71, []), firing(73, [0]), firing(99, [0, 2])];
+  const tests = [{ interval: "1h", input_series: inputs, promql_expr_test: checks }];
+  const file = { rule_files: [operatingPath("alerts.yml")], evaluation_interval: "1h", tests };
+  writeFileSync(path, JSON.stringify(file));
   expect(promtool(["test", "rules", path])).toContain("SUCCESS");
 });

@@ -398,9 +398,9 @@ describe("a flipped bit", sweep, () => {
     const live = blocksOf(storage.state).filter(({ ref }) => !storage.grid.isUnwritten(ref[0]!));
     for (const { ref } of live.slice(0, 2)) disk.flip(layout.blockAt(ref[0]!) + 5000, 3);
     const told = (): string[] => harness.notes.filter((note) => note.includes("is damaged"));
-    // A pass reads a block every half a second; the first one begins anywhere.
-    const pass = 50 * (live.length + 1);
+    const pass = 500 + 4 * (live.length + 2 * layout.slotCount);
     for (let tick = 0; tick < 3 * pass; tick += 1) {
+      harness.time.now += 10_000_000n;
       replica.tick();
       disk.run();
     }
@@ -414,8 +414,9 @@ describe("a flipped bit", sweep, () => {
 function scrub(harness: Harness, disk: MemoryFileIo): string[] {
   const names: string[] = [];
   const scrubber = new Scrubber(harness.parts.storage, ({ name }) => names.push(name));
-  while (scrubber.cycles === 0) {
-    scrubber.tick();
+  scrubber.begin(1);
+  while (scrubber.running) {
+    scrubber.read(1);
     disk.run();
   }
   return names;

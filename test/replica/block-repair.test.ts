@@ -287,8 +287,9 @@ describe("blocks", () => {
     settled(net);
     const { repair, notes, world } = net.sites[2]!;
     const scrubber = new Scrubber(world.engine, () => {});
+    scrubber.begin(1);
     while (repair.blocksWanted === 0) {
-      scrubber.tick();
+      scrubber.read(1);
       while (world.file.tick());
     }
     expect(repair.isDenied).toBe(false);

@@ -6,7 +6,7 @@
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { BlockRepair } from "../../src/consensus/repair/block-repair.ts";
-import { ScrubSchedule } from "../../src/consensus/repair/scrub-schedule.ts";
+import { ScrubSchedule, scrubPaceDefault } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { Counters } from "../../src/core/counters.ts";
@@ -17,6 +17,7 @@ import { HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { clusterId, type Load, type Machine, World } from "../storage/world.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
+import { TestTime } from "./harness.ts";
 
 export const siteCount = 3;
 const clientsMax = 8;
@@ -29,6 +30,9 @@ export interface Packet {
 
 /** What the network does to a packet. */
 export type Fate = (packet: Packet) => readonly Uint8Array[];
+
+/** A site has only a grid. */
+export const noZones = { begin: () => 0, read: () => 0, running: false, tick: () => {} };
 
 export class Site {
   readonly world: World;
@@ -72,9 +76,14 @@ export class Site {
       log: (text) => this.notes.push(text),
       warn: (text) => this.notes.push(`warning: ${text}`),
     });
-    this.scrubSchedule = new ScrubSchedule(engine, new Prng(this.index), (text) =>
-      this.notes.push(text),
-    );
+    this.scrubSchedule = new ScrubSchedule({
+      storage: engine,
+      zones: noZones,
+      time: this.net.time,
+      prng: new Prng(this.index),
+      pace: scrubPaceDefault,
+      alarm: (text) => this.notes.push(text),
+    });
     engine.repairFrom(this.repair);
     if (this.fetching) this.repair.beginFetch();
   }
@@ -90,6 +99,7 @@ export class Site {
 }
 
 export class RepairNet {
+  readonly time = new TestTime();
   readonly sites: readonly Site[];
   /** On their way, in no order. */
   readonly packets: Packet[] = [];
@@ -168,6 +178,7 @@ export class RepairNet {
   }
 
   tick(): void {
+    this.time.now += 10_000_000n;
     for (const { repair, scrubSchedule } of this.sites) {
       repair.tick();
       scrubSchedule.tick();

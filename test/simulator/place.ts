@@ -15,6 +15,7 @@
 import type { MessageBus } from "../../src/bus/message-bus.ts";
 import type { Message, MessagePool } from "../../src/bus/message-pool.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import type { ScrubPace } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
@@ -53,6 +54,7 @@ export interface PlaceOptions {
   readonly pulseEntriesMax: number | undefined;
   readonly checkpointPace: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
   readonly burstBlocks: number;
+  readonly scrubPace: ScrubPace;
   readonly grouping: boolean;
   readonly longPrepareSize: number;
   readonly checksum: ChecksumImplementation;
@@ -202,6 +204,7 @@ export class Place implements Receiver, SocketHost {
       pulseEntriesMax: options.pulseEntriesMax,
       checkpointPace: options.checkpointPace,
       burstBlocks: options.burstBlocks,
+      scrubPace: options.scrubPace,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       // Odd replicas use the kernels for every batch, and even ones never.

@@ -9,6 +9,7 @@ import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { DurableStates } from "./checkers/durable-states.ts";
 import { watchPackedWords } from "./checkers/packed-words.ts";
+import { watchScrubbing } from "./checkers/scrubbing.ts";
 import { watchStoredReplies } from "./checkers/synced-replies.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";
 import { Witness } from "./checkers/witness.ts";
@@ -174,6 +175,7 @@ export class Replicas {
     const fail = (reason: string): never => simulation.fail(reason);
     watchPackedWords(place.name, parts.storage, fail);
     watchStoredReplies(place, parts, atlas, fail);
+    watchScrubbing(place, parts, { atlas, fail, count: (name) => this.count(name) });
     if (simulation.options.themed && place.clock.pulseBorder) stepClusterTime(parts);
     faults.amnesia.onComposed(place, parts);
     faults.echoes.onComposed(place, parts);

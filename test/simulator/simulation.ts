@@ -233,12 +233,21 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     };
     const bursts = stream(this.seed, Stream.bursts);
     const burstBlocks = bursts.chance(0.3) ? logarithmicRange(pace, 2, 200) : 0;
+    // Most replicas scrub slowly, so that damage stays until an election or a start meets it.
+    const scrub = stream(this.seed, Stream.scrub, index);
+    const scrubPace = scrub.chance(0.3)
+      ? {
+          blocksPerSecondMin: logarithmicRange(scrub, 10, 256),
+          intervalMsMin: scrub.range(1000, 10_000),
+        }
+      : { blocksPerSecondMin: 1, intervalMsMin: 20_000 };
     const options = {
       ...drawn,
       runs,
       pulseEntriesMax,
       checkpointPace,
       burstBlocks,
+      scrubPace,
       format,
       fileSize,
       computeUs,

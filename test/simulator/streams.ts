@@ -19,6 +19,8 @@ export const Stream = {
   pace: "pace",
   /** Whether replicas write their blocks in bursts. */
   bursts: "bursts",
+  /** How fast a replica scrubs its file. */
+  scrub: "scrub",
   /** When which fault happens. */
   faults: "faults",
   /** When and how a single server is stopped cleanly. */

@@ -4,7 +4,6 @@ import { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno } from "../../src/io/io.ts";
 import { IntegrityCheck } from "../../src/storage/checkpoint/integrity-check.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
-import { Scrubber } from "../../src/storage/grid/scrubber.ts";
 import { FatalCode } from "../../src/storage/options.ts";
 import { clusterId, type Load, type Machine, World } from "./world.ts";
 
@@ -372,63 +371,5 @@ describe("growing the file", () => {
     expect(world.fatal[0]?.text).toMatch(
       /^no space left on the file system while growing the grid/,
     );
-  });
-});
-
-describe("the scrubber", () => {
-  test("finds no fault while ops and freezes go on, and comes round", () => {
-    const world = new World(load, machine);
-    const found: string[] = [];
-    const scrubber = new Scrubber(world.engine, (block) => found.push(block.name));
-    for (let op = 0; op < 60; op += 1) {
-      world.step();
-      for (let tick = 0; tick < 12; tick += 1) {
-        scrubber.tick();
-        if (tick % 3 === 0) world.file.tick();
-      }
-    }
-    for (let tick = 0; tick < 2000 && scrubber.cycles < 2; tick += 1) {
-      scrubber.tick();
-      world.file.tick();
-    }
-    expect(found).toEqual([]);
-    expect(scrubber.cycles).toBeGreaterThanOrEqual(2);
-    expect(scrubber.blocksRead).toBeGreaterThan(100);
-  });
-
-  test("finds a flipped bit in every live block in one cycle", () => {
-    const world = settled();
-    const addresses = world.liveAddresses();
-    for (const address of addresses) {
-      world.file.flipBit(world.engine.grid.fileOffset(address) + (address % blockSize), 5);
-    }
-    const found = new Set<number>();
-    const scrubber = new Scrubber(world.engine, (block) => found.add(block.address));
-    while (scrubber.cycles === 0) {
-      scrubber.tick();
-      while (world.file.tick());
-    }
-    expect([...found].sort((a, b) => a - b)).toEqual(addresses.sort((a, b) => a - b));
-  });
-
-  test("begins where it is told, and comes round to the rest", () => {
-    const world = settled();
-    const addresses = world.liveAddresses();
-    const [first] = addresses;
-    world.file.flipBit(world.engine.grid.fileOffset(first!) + 300, 1);
-    const found: number[] = [];
-    const scrubber = new Scrubber(world.engine, (block) => found.push(block.address));
-    expect(scrubber.blocks).toBe(addresses.length);
-    scrubber.skip(addresses.length - 3);
-    const run = (cycles: number): void => {
-      while (scrubber.cycles < cycles) {
-        scrubber.tick();
-        while (world.file.tick());
-      }
-    };
-    run(1);
-    expect([scrubber.blocksRead, found]).toEqual([3, []]);
-    run(2);
-    expect([scrubber.blocksRead, found]).toEqual([2 + addresses.length, [first]]);
   });
 });

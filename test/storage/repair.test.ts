@@ -117,8 +117,9 @@ describe("a block that is repaired while the log goes on", () => {
     const scrubber = new Scrubber(world.engine, () => {
       throw new Error("nobody repairs it");
     });
-    while (scrubber.cycles === 0) {
-      scrubber.tick();
+    scrubber.begin(1);
+    while (scrubber.running) {
+      scrubber.read(1);
       while (world.file.tick());
     }
     expect([...donor.wanted.keys()]).toEqual([address]);
@@ -156,8 +157,9 @@ describe("a block that is repaired while the log goes on", () => {
     const address = world.engine.transfers.refs.address(0);
     world.file.flipBit(world.engine.grid.fileOffset(address) + 9, 2);
     const scrubber = new Scrubber(world.engine, () => {});
+    scrubber.begin(1);
     while (donor.wanted.size === 0) {
-      scrubber.tick();
+      scrubber.read(1);
       while (world.file.tick());
     }
     while (world.op < 12) world.step(); // Frozen.
@@ -177,8 +179,9 @@ describe("a block that is repaired while the log goes on", () => {
     flipAll(world, new Prng(3));
     world.file.onIdle = () => false;
     const scrubber = new Scrubber(world.engine, () => {});
+    scrubber.begin(1);
     while (donor.wanted.size < repairsMin) {
-      scrubber.tick();
+      scrubber.read(1);
       while (world.file.tick());
     }
     world.file.onIdle = () => donor.deliver();

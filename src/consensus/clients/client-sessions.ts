@@ -163,6 +163,11 @@ export class ClientSessions {
     return true;
   }
 
+  /** Has the next checkpoint write the stored reply again. */
+  touch(slot: number): void {
+    this.touched[slot] = 1;
+  }
+
   touchedSinceSnapshot(slot: number): boolean {
     return this.touched[slot] === 1;
   }

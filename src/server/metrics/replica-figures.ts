@@ -98,6 +98,12 @@ export const counterFigures: readonly Figure<Counts>[] = [
     read: ({ counters }) => counters.blockRepair.repaired,
   },
   {
+    name: "pacioli_scrub_damage_total",
+    help: "Places outside the grid that the scrubber found damaged.",
+    labels: ["zone"],
+    read: ({ counters }) => byLabel("zone", counters.scrub),
+  },
+  {
     name: "pacioli_blocks_synced_total",
     help: "Blocks that a peer supplied for a state sync.",
     read: ({ counters: { blockRepair } }) => blockRepair.received - blockRepair.repaired,
@@ -250,5 +256,10 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     name: "pacioli_blocks_unrepaired",
     help: "Damaged blocks that no peer has supplied.",
     read: ({ parts }) => parts.blockRepair?.blocksDamaged ?? parts.scrubSchedule.blocksDamaged,
+  },
+  {
+    name: "pacioli_scrub_age_seconds",
+    help: "Time since the scrubber began its last complete pass. Absent until one has ended.",
+    read: ({ parts }) => parts.scrubSchedule.ageSeconds,
   },
 ];

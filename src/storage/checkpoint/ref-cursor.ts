@@ -2,6 +2,9 @@
  * Walks the references of a checkpoint state one by one. A page block has up to 15 referrers and is
  * visited once. References that were lost with a damaged index block are zero, and are skipped, like the
  * further sheets of a packed block.
+ *
+ * The state may change between two steps. A walk still visits every block that is in the state from its first step to
+ * its last.
  */
 
 import {
@@ -37,6 +40,8 @@ export class RefCursor {
   private index = 0;
   /** While runs are visited: position of one in its index, whose id is `table`. */
   private run = 0;
+  /** That index's runs when the walk reached it. A freeze shifts the positions in the state's own list. */
+  private runs: readonly RunPart[] | null = null;
   /** Page blocks. */
   private readonly visited = new AddressSet();
 
@@ -50,6 +55,7 @@ export class RefCursor {
     this.table = 0;
     this.index = 0;
     this.run = 0;
+    this.runs = null;
     this.visited.clear();
   }
 
@@ -192,7 +198,13 @@ export class RefCursor {
   private currentRun(): RunPart | null {
     for (; this.table < this.state.indexes.indexes.length; this.table += 1, this.run = 0) {
       const { runs } = this.state.indexes.indexes[this.table]!;
-      if (this.run < runs.length) return runs[this.run]!;
+      this.runs ??= runs;
+      for (; this.run < this.runs.length; this.nextRun()) {
+        const part = this.runs[this.run]!;
+        const current = this.runs === runs ? part : partOf(runs, part);
+        if (current !== null) return current;
+      }
+      this.runs = null;
     }
     return null;
   }
@@ -239,6 +251,11 @@ export class RefCursor {
     }
     return false;
   }
+}
+
+/** The same run in a later checkpoint, or null if it has been merged. */
+function partOf(runs: readonly RunPart[], { run }: RunPart): RunPart | null {
+  return runs.find((part) => part.run === run) ?? null;
 }
 
 /** Requests the block that holds a page. */

@@ -19,6 +19,11 @@ export class AddressSet {
     return true;
   }
 
+  has(address: number): boolean {
+    const word = (address - 1) >>> 5;
+    return word < this.bits.length && (this.bits[word]! & (1 << ((address - 1) & 31))) !== 0;
+  }
+
   clear(): void {
     this.bits.fill(0);
   }

@@ -25,6 +25,7 @@ import { isFull } from "../../io/write-failure.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { BlockType, blockLayout, blockWords, gridBlocksLimit } from "../format.ts";
 import { FatalCode } from "../options.ts";
+import { AddressSet } from "./address-set.ts";
 import { BlockSeals } from "./block-seals.ts";
 import { FreeSet } from "./free-set.ts";
 import type { PartChecksums } from "./part-checksums.ts";
@@ -79,6 +80,8 @@ class Transfer {
 
 export class Grid {
   readonly freeSet: FreeSet;
+  /** Handed out since the scrubber began its pass. */
+  readonly newAddresses = new AddressSet();
   readonly seals: BlockSeals;
   readonly staging: IoBuffer;
   readonly io: FileIo;
@@ -160,6 +163,7 @@ export class Grid {
   acquire(): number {
     const address = this.freeSet.acquire();
     if (this.repairs !== null) this.repairs.abandon(address);
+    this.newAddresses.add(address);
     this.onAcquired(address);
     const word = (address - 1) >>> 5;
     if (word >= this.unwritten.length) {

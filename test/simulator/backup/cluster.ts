@@ -115,6 +115,7 @@ export class Cluster implements PlaceOwner {
         rowsPerStep: 16,
       },
       burstBlocks: 0,
+      scrubPace: { blocksPerSecondMin: 2, intervalMsMin: 20_000 },
       grouping: true,
       longPrepareSize: 1024,
       checksum: this.world.checksum,
