@@ -1,10 +1,11 @@
 /**
  * Creates the data files of a restore:
  *
- *   one draft, from a backup or a file ▶ a copy for each other replica ▶ index and file ids ▶ their names
+ *   one draft, from a backup or a file ▶ a copy for each other replica ▶ index and file ids ▶ read back ▶ their names
  *
  * Invariants:
- * - No file gets its name before all are complete and durable. None replaces a file. A failure leaves nothing behind.
+ * - No file gets its name before all are complete, durable and verified (check-draft.ts). None replaces a file. A
+ *   failure leaves nothing behind.
  * - Files that are created together know each other's ids from the start, so they reject every other file, even at a
  *   format level without histories.
  */
@@ -28,7 +29,7 @@ import type { OnProgress } from "../backup/plan.ts";
 import { type ReplayPlan, rebuild } from "../backup/rebuild.ts";
 import { resizeDraft } from "../backup/resize-draft.ts";
 import { systemHost } from "../backup/system-host.ts";
-import { DataFileError } from "../core/data-file-error.ts";
+import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import {
@@ -42,6 +43,7 @@ import {
 import type { FileIo } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
 import type { StoppedFile } from "../server/at-rest/file-at-rest.ts";
+import { ReadBack } from "../server/at-rest/read-back.ts";
 import {
   createDraft,
   draftOf,
@@ -51,6 +53,7 @@ import {
   removeLeftDrafts,
 } from "../server/draft-file.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
+import { copiedCheck, type DraftCheck, restoredCheck } from "./check-draft.ts";
 import type { FileSource } from "./file-source.ts";
 import { joinDraft } from "./join-draft.ts";
 import type { Prepare } from "./reach.ts";
@@ -75,7 +78,7 @@ const progressMs = 200;
 /** @returns The ledger's last transfer and account. @throws {UserError | DataFileError | BackupError} */
 export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<LastRows> {
   const { paths, replica, replicaCount, onProgress } = targets;
-  return new NewFiles(targets).create(async (files) => {
+  return new NewFiles(targets, restoredCheck(null, onProgress)).create(async (files) => {
     const path = files.name(paths[0]!);
     const rows = await rebuild({
       plan,
@@ -109,7 +112,7 @@ export function restoreFromFile(
     await file.adopt(op, { replica, fileId: drawFileId(), nonce, endsSessions });
   };
   const joins = !source.hasAlone(log);
-  return new NewFiles(targets).create(async (files) => {
+  return new NewFiles(targets, restoredCheck(source.file, onProgress)).create(async (files) => {
     if (!joins && !resizes) {
       const { fd } = await files.copy(source.path, paths[0]!, (to) =>
         source.copyTo((bytes, at) => writeAll(to, bytes, at), onProgress),
@@ -133,11 +136,13 @@ type Change = (superblock: Uint32Array) => void;
 /** Creates a copy of a locked file that differs in its superblock. */
 export function copyChanged(
   from: string,
+  source: StoppedFile,
   path: string,
   change: Change,
   warn: Targets["warn"],
 ): Promise<void> {
-  return new NewFiles({ paths: [path], onProgress: () => {}, warn }).create(async (files) => {
+  const targets = { paths: [path], onProgress: () => {}, warn };
+  return new NewFiles(targets, copiedCheck(source)).create(async (files) => {
     const { fd } = await files.copy(from, path);
     await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
   });
@@ -171,7 +176,10 @@ class NewFiles {
   /** The final name of each draft. */
   private readonly names = new Map<string, string>();
 
-  constructor(private readonly targets: Omit<Targets, "replica" | "replicaCount">) {}
+  constructor(
+    private readonly targets: Omit<Targets, "replica" | "replicaCount">,
+    private readonly check: DraftCheck,
+  ) {}
 
   /** @param createFirst - Adds the first draft, as a durable data file. */
   async create<T>(createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
@@ -182,6 +190,7 @@ class NewFiles {
       const result = await createFirst(this);
       for (const path of paths.slice(1)) await this.copy(drafts[0]!.path, path);
       if (paths.length > 1) await withIo((io) => this.introduce(io));
+      for (const draft of drafts) await this.verify(draft);
       await this.targets.beforeNaming?.();
       this.publish();
       for (const path of paths) giveToFolderOwner(path, warn);
@@ -247,6 +256,16 @@ class NewFiles {
     for (const [replica, { path, fd }] of this.drafts.entries()) {
       await new OfflineFile(path, io, fd).rewrite((words) => writeMembers(words, replica, ids));
     }
+  }
+
+  private async verify({ path, fd }: DataFile): Promise<void> {
+    const file = new ReadBack(path, fd);
+    const damage = await this.check(file).finally(() => file.close());
+    if (damage === null) return;
+    throw new DataFileError(
+      DataFileErrorCode.io,
+      `'${path}' does not hold what was written to it: ${damage}; check its disk, and try again.`,
+    );
   }
 
   private publish(): void {

@@ -50,7 +50,7 @@ export async function promote(options: PromoteOptions): Promise<SuperblockConten
       if (levelMax !== undefined) words[word.levelMax] = levelMax;
     };
     if (path === null) await rewriteInPlace(from, file, change);
-    else if (![from, path].some(isBlockDevice)) await copyChanged(from, path, change, warn);
+    else if (![from, path].some(isBlockDevice)) await copyChanged(from, file, path, change, warn);
     else
       throw new UserError(
         `a block device is not copied; give '${from}' as FILE too, to promote it in place.`,

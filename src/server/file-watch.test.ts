@@ -9,12 +9,16 @@ import {
   rmSync,
   utimesSync,
   writeFileSync,
+  writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { checkPageCache } from "../native/page-cache.ts";
 import { savedCopyText } from "../native/saved-copy.ts";
 import { FileWatch } from "./file-watch.ts";
+
+vi.mock("../native/page-cache.ts", { spy: true });
 
 /** Ticks between two looks, and for how long the same alarm is not repeated. */
 const look = 1000;
@@ -88,6 +92,19 @@ test("an earlier copy of the same process id stays, and the newest one is named"
   expect(readFileSync(earlier, "utf8")).toBe("old books");
   expect(readFileSync(`${earlier}-2`, "utf8")).toBe("the books");
   expect(savedCopyText(path)).toContain(`'${earlier}-2'`);
+});
+
+test("a copy that the disk has damaged is made again", async () => {
+  vi.mocked(checkPageCache).mockImplementationOnce((_, draft) => {
+    writeSync(draft, "rot", 0);
+    return { readFd: draft, bypassesCache: false, note: null };
+  });
+  rmSync(path);
+  await watch.save();
+  expect(readFileSync(`${path}.saved-${process.pid}`, "utf8")).toBe("the books");
+  // A reflink writes no data, and is not read back.
+  const readBack = vi.mocked(checkPageCache).mock.calls.length > 0;
+  expect(said.some((line) => line.includes("the copy reads back wrong"))).toBe(readBack);
 });
 
 test("a file whose folder was deleted is saved in the nearest folder above", async () => {

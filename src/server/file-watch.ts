@@ -5,13 +5,22 @@
  * So the server keeps running and repeats an alarm for as long as the data can be saved. When it stops, it saves the
  * data itself, and it does not exit before the data is saved.
  */
-import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from "node:fs";
+import {
+  constants,
+  existsSync,
+  fstatSync,
+  readlinkSync,
+  readSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { copyFile, open, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
 import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
+import { isCopyOf, ReadBack } from "./at-rest/read-back.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 
 /** Intervals between checks (10 s) and between repeated alarms (a minute), in ticks of 10 ms. */
@@ -168,11 +177,12 @@ function nameOf(descriptorPath: string): string {
   }
 }
 
-async function copyContent(from: string, to: string): Promise<void> {
+/** @returns Whether it wrote data, which a reflink does not. */
+async function copyContent(from: string, to: string): Promise<boolean> {
   try {
     // A reflink takes neither time nor space, if the file system supports it.
     await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
-    return;
+    return false;
   } catch {
     removeDraft(to);
   }
@@ -182,16 +192,34 @@ async function copyContent(from: string, to: string): Promise<void> {
   const tooFull = room.blocks > 0 && blocks * 512 > room.bavail * room.bsize;
   if (tooFull) throw Object.assign(new Error("no room"), { code: "ENOSPC" });
   await copyFile(from, to, constants.COPYFILE_EXCL);
+  return true;
+}
+
+/** The original is about to vanish, so a bad write must be noticed now. */
+async function readsBack(from: string, draft: string, draftFd: number): Promise<boolean> {
+  const original = await open(from, "r");
+  const read = (target: Uint8Array, length: number, fileAt: number): boolean =>
+    readSync(original.fd, target, 0, length, fileAt) === length;
+  let copy: ReadBack | null = null;
+  try {
+    copy = new ReadBack(draft, draftFd);
+    return isCopyOf({ read }, copy, 0, fstatSync(original.fd).size);
+  } finally {
+    copy?.close();
+    await original.close();
+  }
 }
 
 /** @returns Null, or why the copy failed. */
 async function makeCopy(from: string, to: string): Promise<string | null> {
   const draft = draftOf(to);
   try {
-    await copyContent(from, draft);
+    const hasWritten = await copyContent(from, draft);
     const file = await open(draft, "r+");
     try {
       await file.sync();
+      if (hasWritten && !(await readsBack(from, draft, file.fd)))
+        return "the copy reads back wrong";
     } finally {
       await file.close();
     }

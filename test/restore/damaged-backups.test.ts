@@ -1,17 +1,29 @@
 /** A restore goes around damage that no scrub has noted yet, and never loses a backup's ops to it unasked. */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  fstatSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { readBase } from "../../src/backup/bases.ts";
 import { readCatalog } from "../../src/backup/catalog.ts";
 import { packName } from "../../src/backup/names.ts";
 import { createClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
+import { checkPageCache } from "../../src/native/page-cache.ts";
+import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { copyOfBackup, filesOf, flip, linkTo, recorderOf } from "../backup/backups.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { restore } from "./restoring.ts";
+
+vi.mock("../../src/native/page-cache.ts", { spy: true });
 
 const fresh = (name: string): string => join(temporaryFolder(), name);
 /** 80 transfers of 1, and bases at op 0 and at two checkpoints. */
@@ -103,4 +115,18 @@ test("export reads the backup that --backup-id names", async () => {
   const id = `--backup-id=${(await readCatalog(backup)).identity.backupId}`;
   expect(await exportedRows(`--from=${both}`, id)).toBe(80);
   expect((await pacioliHere(["export", id, fresh("a.csv")])).stderr).toContain("needs --from");
+});
+
+test("a file whose disk has damaged the blocks of an intact backup gets no name", async () => {
+  const cluster = new Uint32Array(4);
+  const layout = new DataFileLayout({ ...developmentPreset, cluster, replica: 0, replicaCount: 1 });
+  onTestFinished(() => void vi.mocked(checkPageCache).mockReset());
+  vi.mocked(checkPageCache).mockImplementation((_, fd) => {
+    for (let at = layout.gridAt; at < fstatSync(fd).size; at += layout.blockSize) {
+      writeSync(fd, "rotten", at + 5000);
+    }
+    return { readFd: fd, bypassesCache: false, note: null };
+  });
+  const { stderr } = await restore([backup]);
+  expect(stderr).toMatch(/does not hold what was written to it: grid block \d+ .* is damaged/);
 });
