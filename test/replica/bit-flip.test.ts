@@ -400,7 +400,7 @@ describe("a flipped bit", sweep, () => {
     const told = (): string[] => harness.notes.filter((note) => note.includes("is damaged"));
     const pass = 500 + 4 * (live.length + 2 * layout.slotCount);
     for (let tick = 0; tick < 3 * pass; tick += 1) {
-      harness.time.now += 10_000_000n;
+      (harness.time as TestTime).now += 10_000_000n;
       replica.tick();
       disk.run();
     }
