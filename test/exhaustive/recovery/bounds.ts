@@ -88,6 +88,9 @@ export const fullBounds: RecoveryBounds = [
   member(fresh, 1, { prepares: 2, viewChanges: 1, restarts: 1 }),
   member(fresh, 1, { prepares: 2, viewChanges: 2, restarts: 1, faults: 1 }),
   member(fresh, 2, { viewChanges: 1, restarts: 1, faults: 1 }),
+  member(fresh, 2, { restarts: 1, faults: 1, allKinds: true }),
+  member(wrapped, 3, { faults: 1, allKinds: true }),
+  member(fresh, 2, { viewChanges: 2 }),
 ];
 
 export function scopeText(scope: Scope): string {

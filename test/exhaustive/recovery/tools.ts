@@ -3,8 +3,8 @@
  *
  * - `inspect` predicts what a start does. It calls the damage serious if an acknowledged prepare is gone, and what it
  *   calls harmless is gone after a start.
- * - A restore keeps only ops of the log. If it or a resize claims to have every acknowledged op, it has. Without damage,
- *   it restores all acknowledged ops up to the first gap.
+ * - A restore keeps only ops of the log. If it or a resize claims to have every acknowledged op, it has. Without damage
+ *   or a gap, it restores them all.
  *
  * A cluster member's file is joined with that of a replica which has missed the whole history. The primary's is lost, so
  * each op that the member has acknowledged may have been acknowledged to a client.
@@ -77,9 +77,16 @@ export class Tools {
         `${claimant} claims to have every acknowledged op, but lacks ${nameOf(lost)}`,
       );
     }
-    if (facts.faults === 0 && lost.parent === head) {
+    if (facts.faults === 0 && !this.hasGap(image)) {
       throw new Error(`a restore lacks ${nameOf(lost)} without damage or a gap`);
     }
+  }
+
+  private hasGap(image: Image): boolean {
+    const { head, held, headers } = this.recoveries.claimsOf(image);
+    const { checkpointOp } = this.recoveries.superblockOf(image);
+    const first = Math.max(checkpointOp, this.disk.scope.start.head);
+    return held.filter((one) => one.op > first && headers.includes(one)).length < head - first;
   }
 
   private checkInspect(image: Image, facts: Facts): void {
