@@ -57,11 +57,12 @@ export const sampleBounds: RecoveryBounds = [
   member(fresh, 2, { faults: 0 }),
   member(fresh, 1, { prepares: 2, viewChanges: 2, faults: 1 }),
   member(fresh, 2, { prepares: 3, commits: 1, viewChanges: 1, faults: 0 }),
-  member(fresh, 2, { prepares: 3, viewChanges: 1 }),
 ];
 
 export const fullBounds: RecoveryBounds = [
   ...sampleBounds,
+  // A part of a later scope, so that damage beneath a truncated op comes early.
+  member(fresh, 2, { prepares: 3, viewChanges: 1 }),
   // Every kind of tear and fault.
   single(fresh, 2, everything),
   single(wrapped, 2, everything),

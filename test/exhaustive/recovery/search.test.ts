@@ -1,9 +1,9 @@
-/** A sample of the search over recoveries finds nothing, and finds each fix that is taken out. */
+/** A sample of the search over recoveries finds nothing. With any fix taken out, the search soon stops at the fault. */
 import { expect, test } from "vitest";
 import { promiseCanaries } from "../../simulator/canaries/promises.ts";
 import { Disk } from "./disk.ts";
 import { firstBoot } from "./machine.ts";
-import { newMachine, sampleBounds, searchRecovery } from "./search.ts";
+import { fullBounds, newMachine, sampleBounds, searchRecovery } from "./search.ts";
 
 test("no history of the sample breaks a rule", () => {
   const { failure, toolImages, completeImages, exceptions } = searchRecovery(sampleBounds);
@@ -11,7 +11,7 @@ test("no history of the sample breaks a rule", () => {
   expect(Math.min(completeImages, toolImages - completeImages)).toBeGreaterThan(50);
   // The exception of docs/safety.md must not grow unseen.
   expect(exceptions).toEqual({
-    member: { identical: 222, alike: 5, distinct: 13, warned: 0 },
+    member: { identical: 6, alike: 5, distinct: 2, warned: 0 },
     single: { identical: 44, alike: 1, distinct: 26, warned: 27 },
   });
 });
@@ -24,9 +24,9 @@ test.each([
   ["higher-view-wins", "it has acknowledged op 2 of view 0, but it nacks the op"],
   ["stop-records-nothing", "it has acknowledged op 2 of view 1, but it ends its log at op 1"],
   ["report-stale-header", "it reports op 2 of view 0 in the log of view 3, which lacks it"],
-])("the sample finds %s", (name, finding) => {
+])("the search finds %s", (name, finding) => {
   const canary = promiseCanaries.find((each) => each.name === name)!;
-  expect(searchRecovery(sampleBounds, { canary }).failure?.split("\n")[0]).toContain(finding);
+  expect(searchRecovery(fullBounds, { canary }).failure?.split("\n")[0]).toContain(finding);
 });
 
 test("snapshots reach the same states as replaying every history from its start", () => {
