@@ -47,5 +47,6 @@ run("a test", [...vitest, ...given], environment);
 if (tier === "release" && !selectsFiles) {
   run("the package matrix", ["scripts/matrix.mjs"]);
   run("the simulator", [".ci/simulate", "--release"], {}, "bash");
+  run("the formal model", ["scripts/model.mjs"]);
   run("the power cuts", ["scripts/power-cuts.mjs"]);
 }

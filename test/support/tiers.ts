@@ -27,6 +27,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/interop/",
     "test/io/tls/",
     "test/life/",
+    "test/model/",
     "test/monitoring/",
     "test/package/",
     "test/process/",

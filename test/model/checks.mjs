@@ -1,0 +1,60 @@
+// What `npm run model` checks: bounds and switches of replication.pml. docs/internals/model.md has the results.
+
+const deposedPrimary = "OPS=2 VOTES=3 RESTARTS=1 DAMAGES=1 GUIDE=DEPOSED_PRIMARY";
+
+/** Searches that must be complete and find nothing. `large` ones repay the time to optimize the verifier. */
+export const proofs = [
+  { name: "small", bounds: "OPS=1 VOTES=1 DAMAGES=1 LOSSES=1", sample: true },
+  { name: "elections", bounds: "OPS=2 VOTES=3", large: true },
+  { name: "restart", bounds: "OPS=2 VOTES=1 RESTARTS=1 SYNCS=1" },
+  { name: "restarts", bounds: "OPS=1 VOTES=3 RESTARTS=2" },
+  { name: "damage", bounds: "OPS=2 VOTES=2 DAMAGES=1", large: true },
+  { name: "more-damage", bounds: "OPS=1 VOTES=2 DAMAGES=2" },
+  { name: "replacement", bounds: "OPS=1 VOTES=3 LOSSES=1" },
+  { name: "replacements", bounds: "OPS=1 VOTES=1 LOSSES=2" },
+  { name: "two-disks", bounds: "OPS=2 DAMAGES=1 LOSSES=1 DISKS=2" },
+  { name: "two-disks-vote", bounds: "OPS=1 VOTES=1 DAMAGES=1 LOSSES=1 DISKS=2" },
+  { name: "sync", bounds: "OPS=2 VOTES=2 SYNCS=1" },
+  { name: "sync-loss", bounds: "OPS=2 VOTES=1 SYNCS=1 LOSSES=1", large: true },
+  { name: "syncs-loss", bounds: "OPS=3 SYNCS=2 LOSSES=1", large: true },
+  // Second lines of defence: within these bounds, breaking the rule alone does no harm.
+  {
+    name: "without-copy-rule",
+    bug: "nack_outranks_copy",
+    bounds: "OPS=2 VOTES=1 DAMAGES=1 SYNCS=1",
+  },
+  { name: "without-own-header-rule", bug: "report_stale_header", bounds: deposedPrimary },
+  { name: "without-parent-rule", bug: "header_by_word", bounds: deposedPrimary },
+];
+
+/** Searches with a broken rule, which must find this verdict. Their counterexamples are stored in runs/. */
+export const breaches = [
+  { bug: "log_by_op", bounds: "OPS=2 VOTES=2", finds: "lost" },
+  { bug: "count_old_join", bounds: "OPS=1 VOTES=3", finds: "lost" },
+  { bug: "older_log_nacks", bounds: "OPS=1 VOTES=2", finds: "lost" },
+  { bug: "drop_unheld", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost" },
+  { bug: "nack_faulty", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost", sample: true },
+  { bug: "trust_hidden_head", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost" },
+  { bug: "head_from_old_message", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost" },
+  { bug: "head_from_backup", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost" },
+  { bug: "report_stale_header header_by_word", bounds: deposedPrimary, finds: "lost" },
+  { bug: "late_view_shortens", bounds: "OPS=1 VOTES=1", finds: "lost" },
+  { bug: "voteless_not_asked", bounds: "OPS=2 DAMAGES=1 LOSSES=1 DISKS=2", finds: "stuck" },
+  { bug: "rebuilt_in_same_view", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost", sample: true },
+  { bug: "rebuilt_from_old_view", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },
+  { bug: "rebuilt_by_headers", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },
+  { bug: "any_pong_counts", bounds: "OPS=1 VOTES=4 LOSSES=1 GUIDE=VOTES_FIRST", finds: "lost" },
+  { bug: "sync_unguarded", bounds: "OPS=3 SYNCS=2 LOSSES=1", finds: "stuck" },
+  { bug: "sync_skips_vote", bounds: "OPS=2 SYNCS=1 LOSSES=1", finds: "stuck" },
+  { bug: "sync_keeps_old_headers", bounds: "OPS=2 VOTES=1 RESTARTS=1 SYNCS=1", finds: "lost" },
+  { bug: "read_unconfirmed_view", bounds: "OPS=1 VOTES=1", finds: "stale" },
+  { bug: "read_index_too_low", bounds: "OPS=1 VOTES=1", finds: "stale" },
+];
+
+/** Random walks through the unbroken model. Those with a `stored` seed are in runs/. */
+export const walks = [
+  { name: "walk-elections", bounds: "OPS=3 VOTES=4 RESTARTS=2", stored: 11 },
+  { name: "walk-damage", bounds: "OPS=3 VOTES=3 RESTARTS=1 DAMAGES=2 CALM=1", stored: 8 },
+  { name: "walk-replacement", bounds: "OPS=3 VOTES=2 LOSSES=2 CALM=1", stored: 7 },
+  { name: "walk-sync", bounds: "OPS=3 VOTES=1 SYNCS=2 DAMAGES=1 LOSSES=1 CALM=3", stored: 2 },
+];
