@@ -345,6 +345,7 @@ export class DurableStates {
       voter.old || this.restart(voter).refusal !== null ? null : voter.restarted,
     );
     this.votes.check(disks, [...copies.newestByView, ...acks.committable(copies)]);
+    this.votes.checkDecides(disks.map((disk, index) => (voters[index]!.scarred ? null : disk)));
     if (this.isUnharmed(disks)) checkSpareCopies(disks, copies, this.fail);
     this.rounds += 1;
     this.imagineDamage(voters[this.rounds % voters.length]!);

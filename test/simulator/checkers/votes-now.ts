@@ -2,12 +2,14 @@
  * What if they voted now? For every quorum of disks, the real `NewLog.decide` gets what those replicas would report
  * after a power cut. It must wait, or keep every op that is committed or that a replication quorum has acknowledged.
  * Nor may it end just before an op of the newest log that a voter offers intact: a copy outranks any nack.
+ * Voters without damage may wait only for a prepare that one of them can send.
  *
  * A `join_view` outlives a lost file, so it takes part too, as long as the primary of its view could still count it.
  */
 import { LogDecision, LogEnd, NewLog } from "../../../src/consensus/view/new-log.ts";
 import { uncounted } from "../reach/hits.ts";
 import type { Restarted } from "./after-power-cut.ts";
+import { checksumNumber } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
 import type { LogTree } from "./log-tree.ts";
 import { bitCount, names } from "./quorum-acks.ts";
@@ -75,6 +77,24 @@ export class VotesNow {
         this.quorums.viewChange,
         promised.filter((each) => each.view < view),
         `, with the join_view of r${replica}'s lost file for view ${view}`,
+      );
+    }
+  }
+
+  /** @param undamaged - By voter; null for one that is left out, or has had damage. */
+  checkDecides(undamaged: readonly (Restarted | null)[]): void {
+    const { newLog } = this;
+    for (let voters = 1; voters < 1 << undamaged.length; voters += 1) {
+      const disks = undamaged.filter((_, voter) => (voters & (1 << voter)) !== 0);
+      if (disks.length < this.quorums.viewChange || !disks.every((disk) => disk?.end)) continue;
+      const heard = disks.map((disk) => disk!.end!);
+      if (uncounted(() => newLog.decide(heard, this.quorums.nack)) === LogDecision.decided)
+        continue;
+      const wanted = checksumNumber(newLog.missingChecksum, 0);
+      if (disks.some((disk) => disk!.prepares.get(newLog.missingOp) === wanted)) continue;
+      const what = newLog.missingOp === -1 ? "another log" : `op ${newLog.missingOp}`;
+      this.fail(
+        `${names(voters)} have no damage, but if they voted now, they would wait for ${what}`,
       );
     }
   }
