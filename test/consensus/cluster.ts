@@ -45,7 +45,11 @@ export const thisRelease: Release = {
 /** Formatting takes longer than most tests, so each kind of file is formatted once. */
 const blankFiles = new Map<string, MemoryFileIo>();
 
-function blankFile(format: FormatOptions, recovering: boolean, fileId: number): MemoryFileIo {
+export function blankFile(
+  format: FormatOptions,
+  recovering: boolean,
+  fileId: number,
+): MemoryFileIo {
   const key = JSON.stringify([format, recovering, fileId]);
   let io = blankFiles.get(key);
   if (io === undefined) {

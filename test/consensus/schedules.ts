@@ -2,16 +2,22 @@
 import { expect } from "vitest";
 import { headerSize, sectorSize } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { frame, prepareHeader } from "../../src/wire/header.ts";
+import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, type ClusterOptions, fromClient, type Node } from "./cluster.ts";
 
 export const commandOf = (bytes: Uint8Array): number => bytes[frame.at.command]!;
 
+export const viewOf = (bytes: Uint8Array): number =>
+  new DataView(bytes.buffer).getUint32(frame.at.view, true);
+
 /** Of a prepare. */
 export const opOf = (bytes: Uint8Array): number =>
   new DataView(bytes.buffer).getUint32(prepareHeader.at.op, true);
+
+export const isPrepare = (bytes: Uint8Array, op: number): boolean =>
+  commandOf(bytes) === Command.prepare && opOf(bytes) === op;
 
 export function wait(cluster: Cluster, seconds: number): void {
   cluster.until(() => false, seconds);
@@ -92,6 +98,13 @@ export function damage(node: Node, op: number, ...parts: Part[]): void {
     const [at, size] = placeOf(node, op, part);
     node.io.poke(at, new Uint8Array(size).fill(0xa5));
   }
+}
+
+/** It runs, and its file is not waiting to be rebuilt. */
+export const votes = (node: Node): boolean => node.opened && !node.parts!.superblock.recovering;
+
+export function askUntilCheckpoint(cluster: Cluster, above: number): void {
+  while (cluster.primary!.parts!.superblock.checkpointOp <= above) cluster.ask();
 }
 
 export function replaceFile(node: Node): void {
