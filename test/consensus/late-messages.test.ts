@@ -1,15 +1,19 @@
 /** Messages that outlive the file or the start of their sender or receiver. */
 import { expect, test } from "vitest";
+import { superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
-import { fromReplica } from "./cluster.ts";
+import { blankFile, fromReplica, type Node } from "./cluster.ts";
 import {
   acknowledged,
   begin,
   commandOf,
   expectKept,
+  holds,
   otherClient,
   reach,
   replaceFile,
+  viewOf,
+  votes,
   wait,
 } from "./schedules.ts";
 
@@ -109,4 +113,166 @@ test("a pong from before a reboot does not vouch for an old view", () => {
   expect(stranded.client.inFlight).not.toBeNull();
   cluster.cut.clear();
   expectKept(cluster, op);
+});
+
+test("a late report of a lost file does not count after `recover` was repeated", () => {
+  const [cluster, primary, next, third] = begin(5);
+  const [first, second] = [3, 4].map((n) => cluster.nodes[(primary.index + n) % 5]!) as [
+    Node,
+    Node,
+  ];
+  let late: Uint8Array | null = null;
+  // The first replacement's requests reach one peer only, whose reports are delayed.
+  cluster.loses = (from, to, bytes) => {
+    const command = commandOf(bytes);
+    if (from === first.index && command === Command.getView) return to !== second.index;
+    if (from === second.index && command === Command.joinView) late = bytes;
+    return from === second.index && (command === Command.joinView || command === Command.exitView);
+  };
+  replaceFile(first);
+  for (let start = 0; start < 3; start += 1) {
+    wait(cluster, 3);
+    replaceFile(first);
+  }
+  // That peer loses power, and the replacement finishes without it.
+  second.stop();
+  cluster.loses = () => false;
+  reach(cluster, () => votes(first));
+  // Its file turns out to be lost.
+  replaceFile(second);
+  reach(cluster, () => votes(second));
+  primary.restart();
+  reach(cluster, () => cluster.primary === next && cluster.level([0, 1, 2, 3, 4]));
+  wait(cluster, 1.5);
+  for (const one of [primary, first])
+    for (const other of [next, third, second]) cluster.cutBetween(one.index, other.index);
+  const op = acknowledged(cluster);
+  primary.receive(late!, fromReplica);
+  wait(cluster, 1);
+  cluster.cut.clear();
+  expectKept(cluster, op);
+});
+
+test("nor does it with three replicas, where a hung disk lets one peer run ahead", () => {
+  const [cluster, primary, first, second] = begin();
+  let request: Uint8Array | null = null;
+  second.io.stalled.add(0).add(superblockCopySpacing);
+  cluster.loses = (from, to, bytes) => {
+    if (from !== first.index || commandOf(bytes) !== Command.getView) return false;
+    if (request === null || viewOf(bytes) > viewOf(request)) request = bytes;
+    return to !== second.index;
+  };
+  for (let start = 0; start < 3; start += 1) {
+    replaceFile(first);
+    wait(cluster, 3);
+  }
+  first.stop();
+  second.crash(1);
+  second.start();
+  cluster.loses = () => false;
+  replaceFile(first);
+  reach(cluster, () => votes(first));
+  wait(cluster, 1.5);
+  let late: Uint8Array | null = null;
+  cluster.loses = (from, _, bytes) => {
+    if (from === second.index && commandOf(bytes) === Command.joinView) late = bytes;
+    return from === second.index;
+  };
+  second.receive(request!, fromReplica);
+  wait(cluster, 0.1);
+  second.stop();
+  cluster.loses = () => false;
+  replaceFile(second);
+  reach(cluster, () => votes(second));
+  primary.restart();
+  reach(cluster, () => cluster.primary === first && cluster.level([0, 1, 2]));
+  wait(cluster, 1.5);
+  for (const other of [first, second]) cluster.cutBetween(primary.index, other.index);
+  const op = acknowledged(cluster);
+  if (late !== null) primary.receive(late, fromReplica);
+  wait(cluster, 1);
+  cluster.cut.clear();
+  expectKept(cluster, op);
+});
+
+test("repeating `recover` does not raise the requested view while the peers' disks hang", () => {
+  const [cluster, primary, other, lost] = begin();
+  const { view } = primary.replica;
+  for (const { io } of [primary, other]) io.stalled.add(0);
+  const asked = new Set<number>();
+  cluster.loses = (from, _, bytes) => {
+    if (from === lost.index && commandOf(bytes) === Command.getView) asked.add(viewOf(bytes));
+    return false;
+  };
+  for (let start = 0; start < 3; start += 1) {
+    replaceFile(lost);
+    wait(cluster, 2);
+  }
+  expect(Math.max(...asked)).toBe(view + 3);
+  for (const { io } of [primary, other]) io.stalled.clear();
+  reach(cluster, () => votes(lost));
+});
+
+test.each(["lost pings", "late pongs"])(
+  "one of two does not go through views unseen: %s",
+  (how) => {
+    const [cluster, lost, other] = begin(2);
+    let ping: Uint8Array | null = null;
+    cluster.loses = (from, _, bytes) => {
+      if (from === other.index && commandOf(bytes) === Command.ping) ping ??= bytes;
+      return false;
+    };
+    replaceFile(other);
+    reach(cluster, () => votes(other));
+    const stranded = otherClient(cluster);
+    wait(cluster, 1.5);
+    expect(cluster.primary).toBe(lost);
+    const pongs: Uint8Array[] = [];
+    if (how === "late pongs") {
+      cluster.loses = (from, _, bytes) => {
+        if (from === other.index && commandOf(bytes) === Command.pong) pongs.push(bytes);
+        return false;
+      };
+      wait(cluster, 3);
+    }
+    let late: Uint8Array | null = null;
+    cluster.loses = (from, _, bytes) => {
+      const command = commandOf(bytes);
+      if (from === lost.index && command === Command.view) late = bytes;
+      if (how === "late pongs") return true;
+      return command !== (from === lost.index ? Command.ping : Command.pong);
+    };
+    lost.receive(ping!, fromReplica);
+    stranded.send(lost);
+    for (let step = 0; step < 15; step += 1) {
+      if (pongs.length > 0) lost.receive(pongs[step % pongs.length]!, fromReplica);
+      wait(cluster, 2);
+    }
+    cluster.loses = () => false;
+    cluster.others.length = 0;
+    replaceFile(lost);
+    reach(cluster, () => votes(lost));
+    wait(cluster, 1.5);
+    const op = acknowledged(cluster);
+    if (late !== null) other.receive(late, fromReplica);
+    expect(holds(other, op), "the acknowledged op is still in the log").toBe(true);
+    expectKept(cluster, op);
+  },
+);
+
+test.each([2, 3])("late rejections do not stop a rebuilt replica of %i", (count) => {
+  const [cluster, , lost] = begin(count);
+  const late = new Map<number, Uint8Array>();
+  cluster.loses = (from, to, bytes) => {
+    if (from === lost.index && commandOf(bytes) === Command.ping && !late.has(to))
+      late.set(to, bytes);
+    return false;
+  };
+  // The clock is behind, so the new file seems older than the lost one.
+  lost.stop();
+  lost.io = blankFile(lost.format, true, 0).clone(1);
+  lost.start();
+  reach(cluster, () => votes(lost));
+  for (const [to, ping] of late) cluster.nodes[to]!.receive(ping, fromReplica);
+  expectKept(cluster, acknowledged(cluster));
 });

@@ -198,6 +198,8 @@ describe("what a file that replaces a lost one may follow", () => {
     expect([watch.nothingAfter(9), watch.viewToAskFor]).toEqual([false, -1]);
     three.pong(2, 4);
     expect([5, 7, 8].map((view) => watch.nothingAfter(view))).toEqual([false, false, true]);
+    expect(watch.viewToAskFor).toBe(5);
+    three.pong(2, 5);
     // Replica 2 leads view 5, and stays the primary.
     expect(watch.viewToAskFor).toBe(8);
   });
@@ -214,9 +216,12 @@ describe("what a file that replaces a lost one may follow", () => {
     expect(watch.nothingAfter(20)).toBe(false);
     five.pong(3, 7);
     expect([7, 11, 12].map((view) => watch.nothingAfter(view))).toEqual([false, false, true]);
+    // First a quorum must reach the view that only one has reported.
+    expect(watch.viewToAskFor).toBe(7);
+    for (const replica of [0, 2]) five.pong(replica, 7);
     expect(watch.viewToAskFor).toBe(12);
     // What is learnt later began later.
-    five.pong(3, 13);
+    for (const replica of [0, 2, 3]) five.pong(replica, 13);
     expect([12, 13].map((view) => watch.nothingAfter(view))).toEqual([false, true]);
     expect(watch.viewToAskFor).toBe(-1);
   });

@@ -132,15 +132,16 @@ export class PeerFiles {
   /**
    * Call before a ping. Peers reject a replacement file that seems older than the lost one. Either the clock was behind
    * when the replacement was created, or it was ahead when the lost file was. The second case takes several attempts,
-   * because peers do not report the difference.
+   * because peers do not report the difference. Returns true if the time has changed.
    */
-  correctTime(): void {
+  correctTime(): boolean {
     const { superblock, lateness } = this;
-    if (lateness === 0 || !superblock.recovering || superblock.busy) return;
+    if (lateness === 0 || !superblock.recovering || superblock.busy) return false;
     const later = Math.max(superblock.fileId[1]! + lateness, this.timeThere);
     superblock.dateFile(Math.min(later, timeMax));
     this.lateness = 0;
     this.nextLateness *= 2;
+    return true;
   }
 
   /** Whether that replica remembers a different file for this replica, and therefore ignores it. */

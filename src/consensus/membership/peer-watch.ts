@@ -6,6 +6,7 @@
  * Invariants:
  * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
  * - A pong counts only if it answers a ping of this start (ping-stamps.ts).
+ * - A peer without a vote hears only of views that are durable here. Its requests for new views build on them.
  * - One diverged replica does not stop the others. A replica stops if it differs from so many peers that it may be the
  *   outlier itself.
  */
@@ -78,6 +79,10 @@ export class PeerWatch {
   private readonly pongTicks: Float64Array;
   /** The same, also for a peer that has no vote. */
   private readonly answerTicks: Float64Array;
+  /** In a cluster of two: the view in the peer's last pong. */
+  private peerView = -1;
+  /** In a cluster of two: this replacement has promised its peer to follow no older view. */
+  private viewPromised = 0;
   private ticks = 0;
   private readonly stamps: PingStamps;
 
@@ -118,15 +123,21 @@ export class PeerWatch {
     const from = message.bytes[frame.at.replica]!;
     if (!this.belongs(message, from)) return;
     if (this.hasDiverged(message, from)) return;
+    const { replicaCount, status, view, superblock } = this.state;
     if (message.bytes[pingHeader.at.voteless] === 1) {
       this.voteless |= 1 << from;
       if (from < this.views.length) this.views[from] = -1;
       this.options.onVoteless(from);
+      if (view > superblock.view) return;
     } else {
       this.voteless &= ~(1 << from);
     }
+    const lacksLog = status === Status.recovering || status === Status.recoveringHead;
+    if (replicaCount === 2 && from < replicaCount && superblock.recovering && lacksLog) {
+      this.viewPromised = Math.max(this.viewPromised, message.words[frame.word.view]!);
+    }
     this.options.time.wallNs(this.wall, 0);
-    this.options.peers.pong(message, from, this.wall, false);
+    this.options.peers.pong(message, from, this.wall, false, this.viewPromised);
   }
 
   /** Whether the sender's checkpoint differs from this replica's checkpoint at the same op. */
@@ -283,6 +294,7 @@ export class PeerWatch {
       return;
     }
     this.answerTicks[from] = this.ticks;
+    if (from < this.state.replicaCount) this.peerView = words[frame.word.view]!;
     if (!this.isVoteless(from)) {
       this.views[from] = words[frame.word.view]!;
       this.pongTicks[from] = this.ticks;
@@ -294,14 +306,17 @@ export class PeerWatch {
    * The number of votes needed to leave a view, and of logs needed to start one. In a cluster of two, both replicas
    * have every committed op, so either log alone is safe to continue with. Two votes are required only so that an
    * isolated replica does not change views by itself. A peer that has lost its file cannot vote, perhaps not until
-   * there is a new view, so one vote is enough then. That peer must answer pings, because the ping that said so may be
-   * old. A replica that went through views unseen would break the bound in `highestHeard`.
+   * there is a new view, so one vote is enough then. That peer must have seen this view, because the ping that said so
+   * may be old. A replica that went through views unseen would break the bound in `highestHeard`.
    */
   get viewChangeQuorum(): number {
     const { replicaCount, quorums, replica } = this.state;
     const peer = 1 - replica;
-    const alone = replicaCount === 2 && this.isVoteless(peer) && this.answersPings(peer);
-    return alone ? 1 : quorums.viewChange;
+    if (replicaCount !== 2 || !this.isVoteless(peer)) return quorums.viewChange;
+    // A replacement that runs a release before 0.4.0 reports view 0 until it has a log.
+    const hasSeen =
+      this.peerView === 0 ? this.answersPings(peer) : this.peerView >= this.state.view;
+    return hasSeen ? 1 : quorums.viewChange;
   }
 
   /** Whether the replica has lost its file and is not rebuilt yet, according to its last ping. */
@@ -319,21 +334,31 @@ export class PeerWatch {
    */
   nothingAfter(view: number): boolean {
     const highest = this.highestHeard();
+    if (view < this.viewPromised) return false;
     return highest !== -1 && view >= highest && view > this.state.superblock.lostView;
   }
 
   /**
    * A view with a reachable primary that would satisfy `nothingAfter` if it began. −1 if none is needed, if that is not
    * known yet, or if no view can begin: the reachable replicas may be enough to serve but too few for a view change.
+   *
+   * The request outlives this file, and a later replacement is sure to hear only of views that a quorum has reached. So
+   * the view on which the request builds is asked for first, until a quorum is there. Otherwise each `recover` could
+   * push a single peer further ahead, beyond the bound in `highestHeard`.
    */
   get viewToAskFor(): number {
     const { state } = this;
     const highest = this.highestHeard();
     const { lostView } = state.superblock;
-    if (highest === -1 || highest > lostView) return -1;
+    if (highest === -1) return -1;
     // In a cluster of two, the peer changes views alone while this replica has no vote.
     const needed = Math.min(this.viewChangeQuorum, state.replicaCount - 1);
     if (this.votersThere(state.replica) < needed) return -1;
+    const base = Math.max(highest, lostView - state.replicaCount + 1);
+    let reached = 0;
+    for (const view of this.views) if (view >= base) reached += 1;
+    if (reached < needed) return base;
+    if (highest > lostView) return -1;
     // If the primary stays the same, clients need not look for another.
     const present = state.primaryOf(highest);
     const fits = (primary: number): boolean =>
@@ -418,7 +443,8 @@ export class PeerWatch {
     if (this.ticksToPing > 0) return;
     this.ticksToPing = clock.synchronized ? pingTicks : pingTicksUnsynchronized;
     const { superblock } = this.state;
-    this.files.correctTime();
+    // Peers may still reject pings that carried the earlier time.
+    if (this.files.correctTime()) this.stamps.forget();
     superblock.copyCheckpointId(this.fields.checkpointId, 0);
     this.fields.checkpointOp = superblock.checkpointOp;
     this.fields.voteless = superblock.recovering;

@@ -24,6 +24,11 @@ export class PingStamps {
     time.monotonicNs(this.openedAt, 0);
   }
 
+  /** Pongs for the pings so far no longer count. */
+  forget(): void {
+    this.time.monotonicNs(this.openedAt, 0);
+  }
+
   /** Writes the stamp for a ping that leaves now. */
   write(target: Uint32Array): void {
     const { latest, offset } = this;
