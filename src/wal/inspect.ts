@@ -365,7 +365,7 @@ function slotDamage(scan: JournalScan, recovery: Recovery, slot: number, unused:
     const hides = isSingle ? "an acknowledged op may be lost" : "may hide an acknowledged op";
     addHeader(true, hides);
     addPrepare(true, hides);
-  } else if (recovery.slotsToClear.includes(slot)) {
+  } else if (decision !== Decision.lost && recovery.slotsToClear.includes(slot)) {
     addHeader(false);
     addPrepare(
       false,

@@ -370,6 +370,7 @@ class Conclusion {
         this.enter(slot, op, scan.ring.words);
         result.faultyOps[slot] = op;
         result.notes.push(`op ${op} is damaged: ${this.placeText(slot, "does not hold it")}`);
+        if (this.mayBeTornRepair(slot, op)) result.slotsToClear.push(slot);
         return;
       case Decision.unknown:
         result.faultyOps[slot] = op;
@@ -388,6 +389,18 @@ class Conclusion {
       default:
         assert(false, "fatal slots end recovery before");
     }
+  }
+
+  /**
+   * The header of a committed op may be a truncated one, whose replacement a power cut tore. If that prepare stayed bad,
+   * a second cut could tear the header and leave two bad copies. Clearing it is safe: a committed op is never nacked.
+   */
+  private mayBeTornRepair(slot: number, op: number): boolean {
+    const { log } = this.start;
+    if (log === undefined || log.viewHeaderCount === 0) return false;
+    const fault = this.scan.prepareFaults[slot];
+    if (fault !== Fault.headerChecksum && fault !== Fault.bodyChecksum) return false;
+    return op <= Math.min(log.commitMax, headerOp(log.viewHeaders, 0));
   }
 
   private enter(slot: number, op: number, words: Uint32Array): void {

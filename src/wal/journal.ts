@@ -283,6 +283,17 @@ export class Journal {
     return this.writing[op % this.slotCount] === 1;
   }
 
+  /** True while the slot of one of the `count` headers at words[at] is being written with another prepare. */
+  isWritingOther(words: Uint32Array, at: number, count: number): boolean {
+    for (let from = at; from < at + count * headerWords; from += headerWords) {
+      const op = headerOp(words, from);
+      if (!this.isWriting(op)) continue;
+      if (!this.hasHeader(op) || !sameHeader(this.headers, this.headerAt(op), words, from))
+        return true;
+    }
+    return false;
+  }
+
   /**
    * Writes the prepare at the start of `buffer`, whose checksums are set, into its slot and enters
    * its header into the table. Zeroes the bytes after the message up to the end of its sector.

@@ -10,6 +10,8 @@
  * Invariants:
  * - A replica reports its log, acknowledges or leads only after its view and log view are durable.
  * - A replica never acknowledges an op in an older view after nacking it: acknowledgements carry the current view.
+ * - No log is adopted while one of its slots is being written with another prepare. The log may bring back the op that
+ *   this write destroys, and after a power cut that op would look damaged. Timers repeat the step.
  * - A log loses an op only when a new primary chooses a log without it.
  */
 
@@ -50,6 +52,9 @@ type Parts = Pick<
 >;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onFatal" | "warn">;
 
+/** The most timeouts that a replica lets pass before it votes against a view that has not begun. */
+const patienceMax = 7;
+
 export class ViewChange {
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
@@ -66,6 +71,8 @@ export class ViewChange {
   /** Asks all peers for the log: the primary's heartbeats may arrive although requests do not reach it. */
   private readonly askTimer: Timer;
   private doneThen = -1;
+  /** Views in a row that this replica has left before they began here. */
+  private viewsFailed = 0;
   /** Expires the votes of peers. A peer repeats its vote for as long as it stands. */
   private readonly forgetTimer: Timer;
   /** The highest op that the lost file can have acknowledged; −1 until a primary sends its head. */
@@ -186,6 +193,7 @@ export class ViewChange {
     this.parts.repair.forget();
     this.parts.follower.stop();
     this.parts.takingOver.stop();
+    this.viewsFailed = state.status === Status.viewChange ? this.viewsFailed + 1 : 0;
     state.enterView(view);
     this.exitVotes = 0;
     this.exitTimer.stop();
@@ -318,6 +326,7 @@ export class ViewChange {
       this.enter(state.view + 1, "this replica is too far behind to lead");
       return;
     }
+    if (state.journal.isWritingOther(this.newLog.headers, 0, this.newLog.headerCount)) return;
     this.install();
   }
 
@@ -424,11 +433,12 @@ export class ViewChange {
     if (this.parts.stateSync.begin(message)) return;
     // No correct peer sends this: its log fits above its checkpoint, and state sync would have taken that.
     if (op > state.journal.opMax) return;
+    const count = this.headerCountOf(words);
+    if (state.journal.isWritingOther(words, viewBodyHeaderAt(0), count)) return;
     if (state.status === Status.recoveringHead) this.recoverTo = op;
     else this.recoverTo = Math.min(this.recoverTo, op);
     if (view > state.view) this.leave(view, "the others have elected a new primary");
     else if (state.status === Status.recoveringHead) state.resumeViewChange();
-    const count = this.headerCountOf(words);
     this.adoptLog(op, words, viewBodyHeaderAt(0), count);
     state.learnCommit(commitMax);
     this.statusTimer.start();
@@ -506,7 +516,9 @@ export class ViewChange {
       const text = `view ${state.view} has not begun here in time: ${this.obstacle()}`;
       this.options.warn(text, "election_stalled");
     }
-    this.vote();
+    // If every replica has failed to lead, disks or links may be slower than the timeout.
+    const patience = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
+    if (this.statusTimer.attempts > patience) this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();
   }
