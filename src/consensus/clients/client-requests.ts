@@ -274,7 +274,7 @@ export class ClientRequests implements RequestContext {
     if (request.references > 1) return;
     if (this.judge(request) !== Verdict.accept) return;
     if (this.skipsLog(request)) this.onRead(request, false);
-    else this.queue(request);
+    else if (!this.isFull(request)) this.queue(request);
   };
 
   /** Forwards the kept requests, once per view. */
