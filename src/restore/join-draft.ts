@@ -1,7 +1,7 @@
 /**
  * Gives a copy of a data file the log that was joined from several journals (reach.ts):
  *
- *   forget the recorded log ▶ replay, if the log is longer than a journal ▶ write the prepares that the copy lacks
+ *   forget the recorded log ▶ replay, if the log nearly fills a journal ▶ write the prepares that the copy lacks
  *
  * The chain from the copy's checkpoint is then that log. What follows it is cleared when the copy is adopted.
  */
@@ -9,7 +9,7 @@ import type { Draft, Host } from "../backup/host.ts";
 import { OfflineFile } from "../backup/offline-file.ts";
 import { Replay } from "../backup/replay.ts";
 import { formatLevel } from "../core/format-level.ts";
-import { messageSizeMax } from "../core/limits.ts";
+import { messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
 import { type OpenCopy, openCopy } from "../server/adopt-copy.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
@@ -17,6 +17,14 @@ import type { FileSource } from "./file-source.ts";
 import type { Prepare } from "./reach.ts";
 
 const { word } = superblockLayout;
+
+/**
+ * A replica whose journal the log has filled neither leads nor keeps its checkpoint, because others must have a newer
+ * one. Restored files all have the same, so their log and a pipeline of new ops must leave room.
+ */
+export function needsReplay(length: number, slotCount: number): boolean {
+  return length + pipelinePrepareMax >= slotCount;
+}
 
 /**
  * @param path - For messages.
@@ -40,7 +48,7 @@ export async function joinDraft(
     words[word.formatVersion] = Math.max(words[word.formatVersion]!, version);
   });
   const superblock = await file.openSuperblock();
-  const replays = log.length > superblock.formatOptions.slotCount;
+  const replays = needsReplay(log.length, superblock.formatOptions.slotCount);
   if (replays) {
     const replay = new Replay(host, draft, superblock, file);
     await replay.open();

@@ -55,7 +55,7 @@ import {
 import { superblockLayout } from "../wal/superblock-layout.ts";
 import { copiedCheck, type DraftCheck, restoredCheck } from "./check-draft.ts";
 import type { FileSource } from "./file-source.ts";
-import { joinDraft } from "./join-draft.ts";
+import { joinDraft, needsReplay } from "./join-draft.ts";
 import type { Prepare } from "./reach.ts";
 
 export interface Targets {
@@ -111,7 +111,8 @@ export function restoreFromFile(
     const endsSessions = hasReplayed || (await source.lacksReplies(log));
     await file.adopt(op, { replica, fileId: drawFileId(), nonce, endsSessions });
   };
-  const joins = !source.hasAlone(log);
+  const isLong = replicaCount > 1 && needsReplay(log.length, source.content.format.slotCount);
+  const joins = isLong || !source.hasAlone(log);
   return new NewFiles(targets, restoredCheck(source.file, onProgress)).create(async (files) => {
     if (!joins && !resizes) {
       const { fd } = await files.copy(source.path, paths[0]!, (to) =>
