@@ -78,6 +78,8 @@ export class Checkpointer {
   private waitingHeader: Uint32Array | null = null;
   private onReady: (() => void) | null = null;
   private readonly repliesSynced: Completion;
+  /** A fetched reply is being written. */
+  private saving = false;
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
 
@@ -186,8 +188,30 @@ export class Checkpointer {
   private finish(): void {
     assert(this.phase === Phase.writing, "only a frozen checkpoint is finished");
     this.phase = Phase.finishing;
-    this.writeNextReply();
+    if (!this.saving) this.writeNextReply();
   }
+
+  /** Every 10 ms. Writes the replies that peers have sent, because an idle cluster reaches no checkpoint. */
+  readonly saveFetchedReplies = (): void => {
+    const { sessions, replies } = this.options;
+    if (this.saving || this.phase === Phase.finishing || this.quiescing) return;
+    for (let slot = sessions.fetched.pop(); slot !== undefined; slot = sessions.fetched.pop()) {
+      if (!sessions.replyStored(slot) || sessions.replyOp(slot) > this.durableOp) continue;
+      const from = slot * replySlotSize;
+      this.replyCopy.bytes.set(
+        sessions.replies.bytes.subarray(from, from + sessions.replySize(slot)),
+      );
+      this.saving = true;
+      replies.write(slot, this.replyCopy, 0, this.onSaved, true);
+      return;
+    }
+  };
+
+  private readonly onSaved = (): void => {
+    this.saving = false;
+    if (this.phase === Phase.finishing) this.writeNextReply();
+    else this.saveFetchedReplies();
+  };
 
   private readonly writeNextReply = (): void => {
     const { sessions, replies } = this.options;

@@ -519,6 +519,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.isNormalPrimary) this.primary.tick();
     if (this.replicaCount === 1) return;
     this.noticeCheckpoint();
+    this.checkpointer.saveFetchedReplies();
     this.requests.tick();
     this.readIndex.tick();
     this.watch.tick();

@@ -94,11 +94,17 @@ export class ClientReplies {
   }
 
   /**
-   * Writes the reply at byte `bufferAt` (a sector multiple) into the slot, not yet durably: a
-   * later sync of the file does that. Zeroes the bytes after it up to the end of its sector. The
+   * Writes the reply at byte `bufferAt` (a sector multiple) into the slot. Unless `durable`, a
+   * later sync of the file makes it so. Zeroes the bytes after it up to the end of its sector. The
    * range must not change until `onDone`, which is called later, never from inside.
    */
-  write(slot: number, buffer: IoBuffer, bufferAt: number, onDone: () => void): void {
+  write(
+    slot: number,
+    buffer: IoBuffer,
+    bufferAt: number,
+    onDone: () => void,
+    durable = false,
+  ): void {
     assert(!this.failed, "a zone whose write failed is dead");
     assert(this.canWrite(slot), "the caller asked first");
     assert(bufferAt % sectorSize === 0, "the reply starts at a sector of its buffer");
@@ -113,7 +119,7 @@ export class ClientReplies {
     write.onDone = onDone;
     this.writing[slot] = 1;
     const fileAt = this.layout.replyAt(slot);
-    this.io.write(write.completion, this.file, buffer, bufferAt, length, fileAt, false);
+    this.io.write(write.completion, this.file, buffer, bufferAt, length, fileAt, durable);
   }
 
   private onWritten(write: ReplyWrite): void {

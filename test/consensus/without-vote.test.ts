@@ -1,20 +1,24 @@
 /** A replica that syncs or replaces a lost file still keeps what it has promised. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
-import type { Cluster, Node } from "./cluster.ts";
+import { viewHeader } from "../../src/wire/replica-headers.ts";
+import { type Cluster, fromClient, type Node } from "./cluster.ts";
 import {
   acknowledged,
+  askUntilCheckpoint,
   begin,
   commandOf,
   damage,
   expectKept,
   headOf,
   holds,
+  isPrepare,
   opOf,
   otherClient,
   reach,
   replaceFile,
   said,
+  votes,
   wait,
 } from "./schedules.ts";
 
@@ -26,10 +30,6 @@ function withhold(cluster: Cluster, node: Node, op = -1): void {
       command === Command.block || (command === Command.prepare && opOf(bytes) === op);
     return to === node.index && withheld;
   };
-}
-
-function askUntilCheckpoint(cluster: Cluster, above: number): void {
-  while (cluster.primary!.parts!.superblock.checkpointOp <= above) cluster.ask();
 }
 
 const isSyncing = (node: Node): boolean => node.parts!.superblock.syncing;
@@ -175,3 +175,81 @@ test.each([0, 1])(
     reach(cluster, () => cluster.level([0, 1, 2]));
   },
 );
+
+test.each([0, 1])("two stuck replicas do not rely on each other after a restart (%i)", (swap) => {
+  const [cluster, primary, ...followers] = begin();
+  const [behind, ahead] = [followers[swap]!, followers[1 - swap]!];
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  const missed = primary.replica.op + 1;
+  const isCheckpoint = (bytes: Uint8Array): boolean =>
+    commandOf(bytes) === Command.view && bytes[4 * viewHeader.word.checkpointOnly] === 1;
+  let lost = (from: number, _to: number): boolean => from === primary.index;
+  cluster.loses = (from, to, bytes) =>
+    isPrepare(bytes, missed + (to === behind.index ? 0 : 1)) ||
+    (isCheckpoint(bytes) && lost(from, to));
+  cluster.lost.add(Command.block);
+  askUntilCheckpoint(cluster, missed);
+  const op = headOf(primary);
+  // One follower hears that the other has executed more.
+  wait(cluster, 6);
+  // That one restarts. Without a header it cannot execute again what it had, so it is now the one behind.
+  cluster.lost.add(Command.headers);
+  lost = (_, to) => to === behind.index;
+  ahead.restart();
+  wait(cluster, 12);
+  lost = () => false;
+  wait(cluster, 12);
+  const syncing = followers.map(isSyncing);
+  // The only disk fault. The network is perfect from here on.
+  replaceFile(primary);
+  cluster.lost.clear();
+  cluster.loses = () => false;
+  expect(syncing).toContain(false);
+  expectKept(cluster, op);
+});
+
+test("a replacement is rebuilt although a peer died alone in a far view", () => {
+  const [cluster, primary] = begin(5);
+  const [lost, far] = [3, 4].map((n) => cluster.nodes[(primary.index + n) % 5]!) as [Node, Node];
+  cluster.loses = (from, to, bytes) => {
+    const command = commandOf(bytes);
+    if (from === lost.index && command === Command.getView) return to !== far.index;
+    return from === far.index && (command === Command.joinView || command === Command.exitView);
+  };
+  replaceFile(lost);
+  wait(cluster, 3);
+  far.stop();
+  cluster.loses = () => false;
+  reach(cluster, () => votes(lost), 60);
+});
+
+test("a stored reply survives the replacement of every file, and a power cut", () => {
+  const [cluster, primary] = begin();
+  const { client, send } = otherClient(cluster);
+  // The request executes, but its reply is lost.
+  cluster.others.pop();
+  send(primary);
+  cluster.others.push(client);
+  cluster.askTimes(primary.format.slotCount + 8);
+  for (const node of cluster.nodes) {
+    replaceFile(node);
+    reach(cluster, () => votes(node) && cluster.level([0, 1, 2]));
+    wait(cluster, 2);
+  }
+  const missing = () => cluster.nodes.map(({ parts }) => parts!.sessions.missingReplies);
+  expect(missing()).toEqual([0, 0, 0]);
+  for (const node of cluster.nodes) node.crash(1);
+  for (const node of cluster.nodes) node.start();
+  reach(cluster, () => cluster.level([0, 1, 2]));
+  cluster.askTimes(14);
+  for (let tries = 0; tries < 20 && client.inFlight !== null; tries += 1) {
+    for (const node of cluster.nodes)
+      if (client.inFlight) node.receive(client.inFlight, fromClient);
+    wait(cluster, 1);
+  }
+  expect({ answered: client.inFlight === null, missing: missing() }).toEqual({
+    answered: true,
+    missing: [0, 0, 0],
+  });
+});

@@ -56,6 +56,8 @@ export class ClientSessions {
   /** Slots whose stored reply was lost here but is on other replicas, and their count. */
   private readonly missing: Uint8Array;
   missingReplies = 0;
+  /** Slots whose reply came from a peer, and is not in the file yet. */
+  readonly fetched: number[] = [];
   /** Slots whose entry has changed since the last `snapshot`. */
   private readonly touched: Uint8Array;
 
@@ -151,7 +153,7 @@ export class ClientSessions {
     this.replies.bytes.set(bytes.subarray(0, this.replySize(slot)), slot * replySlotSize);
     assert(this.storedReplyMatches(slot), "the reply is the one that the entry names");
     this.clearMissing(slot);
-    this.touched[slot] = 1; // The next checkpoint then writes it to the file.
+    this.fetched.push(slot);
   }
 
   /** True when the header at the start of `words` is that of the latest reply. */

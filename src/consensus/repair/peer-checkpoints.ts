@@ -4,8 +4,9 @@
  *
  * Only a replica whose state is open answers a request for its checkpoint, so each answer shows a complete one.
  *
- * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint, last executed op and index.
- * Two stuck replicas therefore never rely on each other. The one behind goes first, and is ahead afterwards.
+ * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint and index. No replica
+ * ever goes back in that order, so two never rely on each other, however old their answers are. The last executed op
+ * cannot serve, because a restart lowers it. The one behind goes first, and is ahead afterwards.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
@@ -30,14 +31,13 @@ export class PeerCheckpoints {
 
   /** Takes a `view` that answers this replica's request for a checkpoint. */
   learn({ words, bytes }: Message): void {
-    const { replica, replicaCount, commitMin, superblock } = this.state;
+    const { replica, replicaCount, superblock } = this.state;
     const from = bytes[frame.at.replica]!;
     assert(from < replicaCount, "only voting replicas send a view");
     if (this.comparedOp !== superblock.checkpointOp) this.clear();
     this.comparedOp = superblock.checkpointOp;
     const lead =
       u64ReadNumber(words, viewHeader.word.checkpointOp) - superblock.checkpointOp ||
-      u64ReadNumber(words, viewHeader.word.commitMax) - commitMin ||
       replica - from;
     this.ahead = lead > 0 ? this.ahead | (1 << from) : this.ahead & ~(1 << from);
   }

@@ -66,8 +66,7 @@ export class ViewAnswers {
     if (nonce === null) fields.nonce.fill(0);
     else fields.nonce.set(nonce);
     fields.op = state.op;
-    // With a checkpoint alone, it tells how far this replica has come by itself (peer-checkpoints.ts).
-    fields.commitMax = Math.min(checkpointOnly ? state.commitMin : state.commitMax, state.op);
+    fields.commitMax = Math.min(state.commitMax, state.op);
     fields.checkpointOp = state.superblock.checkpointOp;
     const count = this.ownLog.unbroken();
     this.parts.peers.view(to, fields, this.ownLog.headers, count);
