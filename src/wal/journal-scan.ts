@@ -392,12 +392,14 @@ class Conclusion {
   }
 
   /**
-   * The header of a committed op may be a truncated one, whose replacement a power cut tore. If that prepare stayed bad,
-   * a second cut could tear the header and leave two bad copies. Clearing it is safe: a committed op is never nacked.
+   * A header of an earlier view in a committed op's slot may be a truncated one, whose replacement a power cut tore. If
+   * that prepare stayed bad, a second cut could tear the header and leave two bad copies. Clearing it is safe: a
+   * committed op is never nacked.
    */
   private mayBeTornRepair(slot: number, op: number): boolean {
     const { log } = this.start;
     if (log === undefined || log.viewHeaderCount === 0) return false;
+    if (headerView(this.scan.ring.words, slot * headerWords) === log.logView) return false;
     const fault = this.scan.prepareFaults[slot];
     if (fault !== Fault.headerChecksum && fault !== Fault.bodyChecksum) return false;
     return op <= Math.min(log.commitMax, headerOp(log.viewHeaders, 0));

@@ -215,6 +215,9 @@ export class Budget {
       // Recovery writes bad headers back, as evidence.
       const isSound = (slot: number): boolean => this.copies.isHeaderSound(place.disk, slot);
       if (zone === Zone.headers && !slotsOf(index).every(isSound)) return;
+      // It may also empty the bad prepare of a committed op, which repairs nothing.
+      const op = zone === Zone.prepares ? this.copies.opWithoutPrepare(place.disk, index) : -1;
+      if (op > (place.parts?.superblock.checkpointOp ?? 0)) return;
     }
     atlas.rewritten(place.index, fileAt);
   }

@@ -11,6 +11,8 @@ import {
   checkSlotHeader,
   Fault,
   headerMessageSize,
+  headerOp,
+  isReserved,
   sameHeader,
   scratchMemory,
 } from "../../src/wal/headers.ts";
@@ -75,6 +77,14 @@ export class SlotCopies {
         .subarray(0, headerWords)
         .every((word, index) => word === one.words[at + index]);
     });
+  }
+
+  /** The op that the slot's sound header names although its prepare has been emptied, or −1. */
+  opWithoutPrepare(disk: SimulatedDisk, slot: number): number {
+    disk.peek(this.layout.prepareAt(slot) / sectorSize, other.words, 0);
+    if (!isReserved(other.bytes, 0) || !this.isHeaderSound(disk, slot)) return -1;
+    const at = (slot % headersPerSector) * headerSize;
+    return isReserved(one.bytes, at) ? -1 : headerOp(one.words, at / 4);
   }
 
   /** They agree, and neither is being written. */
