@@ -201,6 +201,8 @@ export interface ClusterOptions {
   readonly levels?: LevelOptions;
   /** Changes a node before its first start. */
   readonly setUp?: (node: Node) => void;
+  /** No node runs until the test starts it. */
+  readonly stopped?: boolean;
 }
 
 export class Cluster {
@@ -232,7 +234,7 @@ export class Cluster {
       (_, replica) => new Node(this, replica, { ...format, replica }),
     );
     for (const node of this.nodes) options.setUp?.(node);
-    for (const node of this.nodes) node.start();
+    if (options.stopped !== true) for (const node of this.nodes) node.start();
   }
 
   send(from: number, to: number, message: Message): boolean {

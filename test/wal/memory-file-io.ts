@@ -267,6 +267,11 @@ export class MemoryFileIo extends SubmittedFileIo {
     return new MemoryFileIo(this.sizeBytes, seed, this.stable.copy(), faults);
   }
 
+  /** The file after a power cut that loses every write that is not durable yet. */
+  durablePart(): MemoryFileIo {
+    return new MemoryFileIo(this.sizeBytes, 0, this.stable.copy(), this.faults);
+  }
+
   compact(): void {
     this.stable.compact();
   }

@@ -1,0 +1,27 @@
+/** A sample of the searches of elections. `npm run exhaustive` has the full bounds. */
+import { expect, test } from "vitest";
+import { promiseCanaries } from "../../simulator/canaries/promises.ts";
+import { type Bounds, fullBounds, searchOfCanary } from "./bounds.ts";
+import { searchElections } from "./search.ts";
+
+const samples: [Bounds, statesMin: number][] = [
+  [{ rounds: 2, ops: 1, faults: [] }, 100],
+  [{ rounds: 1, ops: 2, faults: [["lost file", "late messages"]] }, 200],
+  [{ rounds: 1, ops: "checkpoints", faults: [] }, 15],
+];
+
+test.each(samples)("no history within %j breaks a rule", (bounds, statesMin) => {
+  const { cases, failure } = searchElections(bounds);
+  expect(failure).toBeNull();
+  expect(cases).toBeGreaterThan(statesMin);
+});
+
+test.each([
+  ["nack-outranks-copy", "which one of them offers intact"],
+  ["old-pong-counts", "counts a pong to an earlier start"],
+  ["sync-acks-ahead", "while it syncs"],
+  ["sync-unguarded", "no complete checkpoint would remain"],
+])("the search finds %s", (name, reason) => {
+  const canary = promiseCanaries.find((each) => each.name === name);
+  expect(searchElections(fullBounds[searchOfCanary[name]!], canary).failure).toContain(reason);
+});

@@ -1,0 +1,200 @@
+/**
+ * Goes through every history of three real replicas within some bounds, breadth first.
+ *
+ *   state ─ a fault, or none ─▶ a round: two or three replicas run ─ power cuts at any steps ─▶ states
+ *
+ * Running replicas cannot be copied, but disks can. So every state is one without power, and one round yields all the
+ * states that it passes through (timeline.ts). A state whose key is known is skipped (state.ts).
+ *
+ * Invariants:
+ * - The disks of every state are judged, with every election that could follow (judge.ts).
+ * - From every state that has a further round, all three replicas run without hindrance, and must serve.
+ */
+import type { Canary } from "../../simulator/canaries/canary.ts";
+import type { Bounds } from "./bounds.ts";
+import { type Damage, Disk, layout, replicas } from "./disk.ts";
+import { Judge } from "./judge.ts";
+import { type Plan, Round } from "./round.ts";
+import { committedOf, describe, type Fault, keyOf, preparesOf, type State } from "./state.ts";
+
+export interface Result {
+  /** Different states. */
+  cases: number;
+  rounds: number;
+  failure: string | null;
+}
+
+const quorums = [replicas, ...replicas.map((down) => replicas.filter((each) => each !== down))];
+const damages: readonly Damage[] = ["prepare", "prepare and header"];
+
+export function searchElections(bounds: Bounds, canary?: Canary): Result {
+  const search = new Search(bounds, canary);
+  try {
+    search.run();
+  } catch (error) {
+    search.result.failure = [...search.story(), `=> ${(error as Error).message}`].join("\n");
+  }
+  return search.result;
+}
+
+class Search {
+  readonly result: Result = { cases: 0, rounds: 0, failure: null };
+  /** The history that is being tried. */
+  story: () => readonly string[] = () => [];
+  private readonly seen = new Set<string>();
+  /** The log up to here is the same on all disks, and not counted. */
+  private rootOp = 0;
+
+  constructor(
+    private readonly bounds: Bounds,
+    private readonly canary: Canary | undefined,
+  ) {}
+
+  run(): void {
+    let states = [this.root()];
+    for (let depth = 1; depth <= this.bounds.rounds; depth += 1) {
+      // The list grows meanwhile, so that faults combine.
+      for (const state of states) states.push(...this.strike(state).filter(this.isNew));
+      const next: State[] = [];
+      for (const state of states) {
+        for (const plan of this.plans(state)) {
+          if (depth === this.bounds.rounds && !this.isWorthLastRound(state, plan)) continue;
+          const found = this.play(state, plan, depth).filter(this.isNew);
+          if (depth < this.bounds.rounds) next.push(...found);
+        }
+      }
+      states = next;
+    }
+  }
+
+  /** A cluster that has raised its format level, and has served. */
+  private root(): State {
+    const disks = replicas.map((replica) => Disk.blank(replica, false));
+    const blank = { disks, facts: [], story: [], faults: [], lostView: -1 };
+    const root = this.play(blank, { running: replicas, requests: 2 }, 0).at(-1)!;
+    this.rootOp = committedOf(root).op;
+    return { ...root, story: [] };
+  }
+
+  private play(state: State, plan: Plan, depth: number): State[] {
+    const everyStep = this.bounds.ops !== "checkpoints" && depth > 0;
+    // A stuck replica waits 5 s before it syncs. The longest timeout of an election is under 3 s.
+    const quietSeconds = everyStep ? 3 : 7;
+    const story = [...state.story, describe(state, this.rootOp), `run ${JSON.stringify(plan)}`];
+    this.story = () => story;
+    this.result.rounds += 1;
+    const { canary } = this;
+    const faults: readonly Fault[] = plan.late ? [...state.faults, "late messages"] : state.faults;
+    const round = new Round({ ...state, story, faults }, plan, {
+      depth,
+      everyStep,
+      quietSeconds,
+      canary,
+    });
+    round.run();
+    return [...round.timeline.states()];
+  }
+
+  private isWorthLastRound(state: State, plan: Plan): boolean {
+    if (this.bounds.endsWithPairs !== true) return true;
+    if (plan.running.length === replicas.length) return false;
+    const { size } = this.seen;
+    return this.seen.add(keyOf(state, plan.running)).size > size;
+  }
+
+  private readonly isNew = (state: State): boolean => {
+    if (this.opsLeft(state) < 0) return false;
+    const key = keyOf(state);
+    if (this.seen.has(key)) return false;
+    this.seen.add(key);
+    this.result.cases += 1;
+    this.story = () => [...state.story, describe(state, this.rootOp)];
+    new Judge(state, this.canary).checkDisks();
+    return true;
+  };
+
+  private opsLeft(state: State): number {
+    const { ops } = this.bounds;
+    if (ops === "checkpoints" || this.rootOp === 0) return Number.POSITIVE_INFINITY;
+    return ops - [...preparesOf(state.disks).values()].filter(({ op }) => op > this.rootOp).length;
+  }
+
+  // ── Choices ──────────────────────────────────────────────────────────────────────────────────
+
+  private allows({ faults }: State, fault: Fault): boolean {
+    const all = [...faults, fault];
+    const fits = (list: readonly Fault[]) => all.every((each) => list.includes(each));
+    return !faults.includes(fault) && this.bounds.faults.some(fits);
+  }
+
+  /** The states after one more fault. */
+  private strike(state: State): State[] {
+    const struck: State[] = [];
+    const add = (fault: Fault, text: string, change: Partial<State>): void => {
+      const [faults, story] = [
+        [...state.faults, fault],
+        [...state.story, text],
+      ];
+      struck.push({ ...state, faults, story, ...change });
+    };
+    for (const [replica, disk] of state.disks.entries()) {
+      if (this.allows(state, "lost file")) {
+        add("lost file", `r${replica} loses its file`, {
+          disks: state.disks.with(replica, Disk.blank(replica, true)),
+          facts: [...state.facts, { kind: "lost file", replica }],
+          lostView: disk.position.view,
+        });
+      }
+      if (!this.allows(state, "damage")) continue;
+      for (const { prepare } of disk.slots) {
+        if (prepare === null || prepare.op <= this.rootOp) continue;
+        for (const damage of damages) {
+          const disks = state.disks.with(replica, disk.damaged(prepare.op, damage));
+          add("damage", `r${replica} has damage to the ${damage} of op ${prepare.op}`, { disks });
+        }
+      }
+    }
+    return struck;
+  }
+
+  private *plans(state: State): Generator<Plan> {
+    const late = this.allows(state, "late messages");
+    for (const running of quorums) {
+      const plans =
+        this.bounds.ops === "checkpoints"
+          ? longPlans(running)
+          : shortPlans(running, this.opsLeft(state));
+      yield* plans;
+      if (running === replicas) yield* slowRebuilds(state);
+      if (late) yield { ...plans[0]!, late };
+    }
+  }
+}
+
+/** A round always takes a request, to show that it serves. States with too many prepares are dropped afterwards. */
+function shortPlans(running: readonly number[], opsLeft: number): Plan[] {
+  if (opsLeft < 2) return [{ running, requests: 1 }];
+  if (running.length === replicas.length) return [{ running, requests: 2 }];
+  const together = { running, requests: 2, together: true };
+  return [{ running, requests: 2 }, together, { ...together, gaps: replicas.map(() => 0) }];
+}
+
+/** A replacement that misses one of its first prepares goes on without a vote. */
+function slowRebuilds({ disks }: State): Plan[] {
+  if (!disks.some(({ position }) => position.replacing)) return [];
+  const gapsAt = (index: number) => disks.map(({ position }) => (position.replacing ? index : null));
+  return [0, 1].map((index) => ({ running: replicas, requests: 1, gaps: gapsAt(index) }));
+}
+
+function longPlans(running: readonly number[]): Plan[] {
+  const { checkpointInterval, slotCount } = layout.options;
+  const slow = { running, requests: 2 * checkpointInterval, withoutBlocks: true };
+  // Each replica misses another op, so that the others can still commit it.
+  const gaps = running.length === replicas.length ? [0, 1, 2] : [0, 0, 0];
+  return [
+    { running, requests: 1 },
+    { running, requests: slotCount + checkpointInterval },
+    slow,
+    { ...slow, gaps },
+  ];
+}

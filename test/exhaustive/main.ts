@@ -1,0 +1,78 @@
+/**
+ * `npm run exhaustive`: runs the searches with their full bounds, each in a process of its own
+ * (docs/internals/exhaustive.md). It exits with 0 only if every search that it was asked for has ended as it must.
+ */
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { availableParallelism } from "node:os";
+import { parseArgs } from "node:util";
+import { useChecksumImplementation } from "../../src/native/checksum.ts";
+import type { Canary } from "../simulator/canaries/canary.ts";
+import { promiseCanaries } from "../simulator/canaries/promises.ts";
+import { fullBounds as electionBounds, searchOfCanary } from "./elections/bounds.ts";
+import { searchElections } from "./elections/search.ts";
+import { fullBounds as recoveryBounds, searchRecovery } from "./recovery/search.ts";
+
+type Search = (canary?: Canary) => { cases: number; failure: string | null };
+
+const searches = new Map<string, Search>();
+for (const [name, bounds] of Object.entries(electionBounds)) {
+  searches.set(name, (canary) => searchElections(bounds, canary));
+}
+searches.set("recovery", (canary) => searchRecovery(recoveryBounds, { canary }));
+
+const canaries = new Map(promiseCanaries.map((canary) => [canary.name, canary]));
+
+const usage = `Usage: npm run exhaustive -- [--canaries] [--jobs=COUNT] [NAME...]
+
+Runs all searches, or those named: ${[...searches.keys()].join(", ")}.
+
+  --canaries  Takes out each safety fix in turn instead, or those named. A search must then find the fault.
+              ${[...canaries.keys()].join(", ")}
+  --jobs      Runs so many searches side by side (default: one for each processor).`;
+
+/** Returns whether the search of this name, or the search for this canary, has ended as it must. */
+function runOne(name: string): boolean {
+  useChecksumImplementation("native");
+  const canary = canaries.get(name);
+  const search = canary === undefined ? name : (searchOfCanary[name] ?? "recovery");
+  const { cases, failure } = searches.get(search)!(canary);
+  const { user, system } = process.cpuUsage();
+  const cost = `${cases.toLocaleString("en-US")} states, ${Math.round((user + system) / 1e6)} CPU s`;
+  if (canary === undefined) {
+    console.log(
+      `${name}: ${failure === null ? `complete, ${cost}` : `FAILED after ${cost}\n${failure}`}`,
+    );
+    return failure === null;
+  }
+  console.log(`${name}: ${failure === null ? "NOT FOUND" : "found"} by '${search}', ${cost}`);
+  if (failure !== null) console.log(failure.replace(/^/gm, "    "));
+  return failure !== null;
+}
+
+async function runAll(names: string[], jobs: number): Promise<void> {
+  const runJob = async (): Promise<void> => {
+    for (let name = names.shift(); name !== undefined; name = names.shift()) {
+      const [code, signal] = await once(fork(process.argv[1]!, [name]), "exit");
+      if (signal !== null) console.log(`${name}: FAILED, ended by ${signal}`);
+      if (code !== 0) process.exitCode = 1;
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, runJob));
+}
+
+if (process.send !== undefined) {
+  process.exitCode = runOne(process.argv[2]!) ? 0 : 1;
+} else {
+  const { values, positionals } = parseArgs({
+    options: { canaries: { type: "boolean" }, jobs: { type: "string" }, help: { type: "boolean" } },
+    allowPositionals: true,
+  });
+  const known = [...(values.canaries ? canaries : searches).keys()];
+  const jobs = Number(values.jobs ?? availableParallelism());
+  if (values.help || !(jobs >= 1) || positionals.some((name) => !known.includes(name))) {
+    console.log(usage);
+    process.exit(values.help ? 0 : 1);
+  }
+  await runAll(positionals.length > 0 ? positionals : known, jobs);
+}
