@@ -46,6 +46,8 @@ if (tier === "release") environment.PACIOLI_WHOLE_SWEEPS = "1";
 run("a test", [...vitest, ...given], environment);
 if (tier === "release" && !selectsFiles) {
   run("the package matrix", ["scripts/matrix.mjs"]);
+  run("an exhaustive search", ["scripts/exhaustive.mjs"]);
+  run("the search for a canary", ["scripts/exhaustive.mjs", "--canaries"]);
   run("the simulator", [".ci/simulate", "--release"], {}, "bash");
   run("the formal model", ["scripts/model.mjs"]);
   run("the power cuts", ["scripts/power-cuts.mjs"]);

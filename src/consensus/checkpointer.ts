@@ -96,9 +96,11 @@ export class Checkpointer {
     return this.phase === Phase.finishing;
   }
 
-  /** The file need not hold this session's stored reply yet: the frozen checkpoint or the next one writes it. */
+  /** The file need not hold this session's stored reply yet: it was just fetched, or a checkpoint will write it. */
   owesReply(slot: number): boolean {
-    if (this.options.sessions.touchedSinceSnapshot(slot)) return true;
+    const { sessions } = this.options;
+    if (this.saving || sessions.fetched.includes(slot)) return true;
+    if (sessions.touchedSinceSnapshot(slot)) return true;
     const at = this.replySlots.indexOf(slot);
     return this.phase !== Phase.idle && at !== -1 && at < this.replySlotsCount;
   }

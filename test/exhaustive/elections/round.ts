@@ -70,6 +70,8 @@ const secondsMax = 60;
 /** A round that need not serve ends after this many views, when every replica has had its turn. */
 const viewsMax = replicas.length;
 const retryTicks = 10;
+/** Requests wait this long for all replicas to follow. Earlier power cuts give the states in which one has not. */
+const joinTicks = 200;
 
 class Member {
   readonly messages: OwnMessages;
@@ -99,6 +101,7 @@ export class Round {
   private readonly lettersNoted = new Map<string, Clock>();
   private ticks = 0;
   private changedAt = 0;
+  private electedAt: number | null = null;
 
   constructor(
     private readonly state: State,
@@ -217,6 +220,9 @@ export class Round {
     const { plan, cluster } = this;
     const { others, primary } = cluster;
     if (primary === null || others.length === plan.requests || others.some(isWaiting)) return false;
+    this.electedAt ??= this.ticks;
+    const haveJoined = this.running.every(({ node }) => node.replica.status === Status.normal);
+    if (!haveJoined && this.ticks - this.electedAt < joinTicks) return false;
     // Each request registers a new client, so that it depends on no session of an earlier round.
     do {
       const client = new TestClient(1000 * (this.options.depth + 1) + others.length);
