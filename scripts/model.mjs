@@ -124,7 +124,9 @@ function breach(check) {
 function walk(check) {
   const flags = flagsOf(check);
   for (let seed = 1; seed <= walkSeeds; seed += 1) {
-    const { output } = run(`spin ${flags} -DTRACE=1 -n${seed} -u${walkStatements} -T -B ${model}`);
+    const { output } = run(
+      `spin ${flags} -DTRACE=1 -DWALK -n${seed} -u${walkStatements} -T -B ${model}`,
+    );
     const steps = stepsIn(output).filter((step) => !step.startsWith("heal"));
     if (isVerdict(steps.at(-1))) fail(`${check.name} has a counterexample:\n${steps.join("\n")}`);
     else keep(`${check.name}-${seed}`, `${flags} -n${seed}`, steps, seed === check.stored);

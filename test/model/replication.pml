@@ -520,7 +520,12 @@ inline lose() {
 
 /* Peer y gets the replacement's ping, and answers with its view. */
 #define NEW_FILE(a) (R[a].voteless && R[a].status == awaiting)
+#ifdef WALK
+/* The code first brings both peers to the same view. Searches leave that out, and so allow more than the code does. */
+#define mayHear(a, p) (NEW_FILE(a) && !BIT(heard, p) && (!heard || R[p].view == highest))
+#else
 #define mayHear(a, p) (NEW_FILE(a) && !BIT(heard, p))
+#endif
 inline hear() {
   printf("hear %d %d", x, y);
   heard = heard | 1 << y; highest = MAX(highest, R[y].view)
@@ -545,7 +550,7 @@ inline summon() {
 /* ── State sync (repair/state-sync.ts, repair/peer-checkpoints.ts) ───────────────────────────── */
 
 /* A stuck follower gives up its checkpoint for that of y, if both peers are ahead. It rejoins with its journal. */
-#define RANK(a) (16 * R[a].checkpoint + 4 * R[a].executed + 2 - (a))
+#define RANK(a) (4 * R[a].checkpoint + 2 - (a))
 #define AHEAD(p, a) (!R[p].syncing && !NEW_FILE(p) && RANK(p) > RANK(a))
 #define maySync(a, p) (syncs < SYNCS && FOLLOWS(a) && !R[a].voteless && R[a].commit > R[a].executed && mayAsk(a, p) && \
   R[p].checkpoint > R[a].executed && (AHEAD(THIRD(a, p), a) || BROKEN(sync_unguarded)))
