@@ -45,7 +45,7 @@ const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] 
 function groupOf(path: string, text: string): keyof typeof groups {
   if (/(package\/install|interop\/client-releases)\.test\.ts$/.test(path)) return "registry";
   if (changesProcess.test(text) || /^\w+\/(io|life)\//.test(path)) return "isolated";
-  if (path.startsWith("test/simulator/")) return "simulator";
+  if (/^test\/(exhaustive|simulator)\//.test(path)) return "simulator";
   if (/^\w+\/(bus|consensus|model|replica)\//.test(path)) return "replicas";
   if (/^\w+\/(conformance|ledger|protocol|reference)\//.test(path)) return "ledger";
   return /^\w+\/(core|storage|wal|wire)\//.test(path) ? "storage" : "servers";

@@ -20,6 +20,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/backup/",
     "test/cli/",
     "test/console/",
+    "test/exhaustive/",
     "test/export/",
     "test/feeds/",
     "test/file-systems/",

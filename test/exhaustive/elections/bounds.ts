@@ -29,10 +29,9 @@ export const fullBounds = {
   sync: { rounds: 2, ops: "checkpoints", faults: [["lost file"]] },
 } as const satisfies Record<string, Bounds>;
 
-/** For each fix that is not the journal's, the search whose bounds include its faults. */
+/** For each fix that the search of recoveries does not reach, the search whose bounds include its faults. */
 export const searchOfCanary: Readonly<Record<string, keyof typeof fullBounds>> = {
   "nack-outranks-copy": "views",
-  "report-stale-header": "damage",
   "sync-skips-vote": "sync",
   "sync-acks-ahead": "sync",
   "sync-unguarded": "sync",

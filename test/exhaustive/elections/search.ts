@@ -182,7 +182,8 @@ function shortPlans(running: readonly number[], opsLeft: number): Plan[] {
 /** A replacement that misses one of its first prepares goes on without a vote. */
 function slowRebuilds({ disks }: State): Plan[] {
   if (!disks.some(({ position }) => position.replacing)) return [];
-  const gapsAt = (index: number) => disks.map(({ position }) => (position.replacing ? index : null));
+  const gapsAt = (index: number) =>
+    disks.map(({ position }) => (position.replacing ? index : null));
   return [0, 1].map((index) => ({ running: replicas, requests: 1, gaps: gapsAt(index) }));
 }
 
