@@ -82,7 +82,7 @@ export class PeerWatch {
   /** In a cluster of two: the view in the peer's last pong. */
   private peerView = -1;
   /** In a cluster of two: this replacement has promised its peer to follow no older view. */
-  private viewPromised = 0;
+  private viewMin = 0;
   private ticks = 0;
   private readonly stamps: PingStamps;
 
@@ -134,10 +134,10 @@ export class PeerWatch {
     }
     const lacksLog = status === Status.recovering || status === Status.recoveringHead;
     if (replicaCount === 2 && from < replicaCount && superblock.recovering && lacksLog) {
-      this.viewPromised = Math.max(this.viewPromised, message.words[frame.word.view]!);
+      this.viewMin = Math.max(this.viewMin, message.words[frame.word.view]!);
     }
     this.options.time.wallNs(this.wall, 0);
-    this.options.peers.pong(message, from, this.wall, false, this.viewPromised);
+    this.options.peers.pong(message, from, this.wall, false, this.viewMin);
   }
 
   /** Whether the sender's checkpoint differs from this replica's checkpoint at the same op. */
@@ -334,7 +334,7 @@ export class PeerWatch {
    */
   nothingAfter(view: number): boolean {
     const highest = this.highestHeard();
-    if (view < this.viewPromised) return false;
+    if (view < this.viewMin) return false;
     return highest !== -1 && view >= highest && view > this.state.superblock.lostView;
   }
 

@@ -373,15 +373,18 @@ function isWaiting({ inFlight }: TestClient): boolean {
   return inFlight !== null;
 }
 
+type Method = (...args: never[]) => unknown;
+
 /** Lets `watch` see each call of a method before it runs. */
-function before<Name extends string, Arguments extends unknown[]>(
-  object: Record<NoInfer<Name>, (...args: Arguments) => unknown>,
+function before<Name extends string, Owner extends Record<Name, Method>>(
+  owner: Owner,
   name: Name,
-  watch: (...args: NoInfer<Arguments>) => void,
+  watch: (...args: Parameters<Owner[Name]>) => void,
 ): void {
-  const method = object[name];
-  object[name] = (...args) => {
+  const method: Method = owner[name];
+  const watched = (...args: Parameters<Owner[Name]>): unknown => {
     watch(...args);
-    return method.apply(object, args);
+    return Reflect.apply(method, owner, args);
   };
+  Object.assign(owner, { [name]: watched });
 }
