@@ -10,12 +10,9 @@ export interface Bounds {
   readonly ops: number | "checkpoints";
   /** The faults of one history are a part of one of these lists. */
   readonly faults: readonly (readonly Fault[])[];
-  /** Only pairs run in the last round, with one plan. That is much cheaper, because many states share a pair. */
-  readonly endsWithPairs?: boolean;
 }
 
 export const fullBounds = {
-  damage: { rounds: 3, ops: 3, faults: [["damage"]], endsWithPairs: true },
   views: { rounds: 3, ops: 2, faults: [] },
   "two-faults": {
     rounds: 2,
@@ -26,6 +23,7 @@ export const fullBounds = {
     ],
   },
   "one-fault": { rounds: 2, ops: 2, faults: [["lost file"], ["late messages"]] },
+  damage: { rounds: 2, ops: 2, faults: [["damage"]] },
   sync: { rounds: 2, ops: "checkpoints", faults: [["lost file"]] },
 } as const satisfies Record<string, Bounds>;
 

@@ -19,6 +19,7 @@ test.each(samples)("no history within %j breaks a rule", (bounds, statesMin) => 
 test.each([
   ["nack-outranks-copy", "which one of them offers intact"],
   ["old-pong-counts", "counts a pong to an earlier start"],
+  ["sync-skips-vote", "no primary has a quorum"],
   ["sync-acks-ahead", "while it syncs"],
   ["sync-unguarded", "no complete checkpoint would remain"],
 ])("the search finds %s", (name, reason) => {

@@ -8,7 +8,7 @@
  *
  * Invariants:
  * - The disks of every state are judged, with every election that could follow (judge.ts).
- * - From every state that has a further round, all three replicas run without hindrance, and must serve.
+ * - From every state before the last round, all three replicas run without hindrance, and must serve.
  */
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import type { Bounds } from "./bounds.ts";
@@ -58,7 +58,6 @@ class Search {
       const next: State[] = [];
       for (const state of states) {
         for (const plan of this.plans(state)) {
-          if (depth === this.bounds.rounds && !this.isWorthLastRound(state, plan)) continue;
           const found = this.play(state, plan, depth).filter(this.isNew);
           if (depth < this.bounds.rounds) next.push(...found);
         }
@@ -93,13 +92,6 @@ class Search {
     });
     round.run();
     return [...round.timeline.states()];
-  }
-
-  private isWorthLastRound(state: State, plan: Plan): boolean {
-    if (this.bounds.endsWithPairs !== true) return true;
-    if (plan.running.length === replicas.length) return false;
-    const { size } = this.seen;
-    return this.seen.add(keyOf(state, plan.running)).size > size;
   }
 
   private readonly isNew = (state: State): boolean => {

@@ -46,9 +46,8 @@ export function preparesOf(disks: readonly Disk[]): Map<number, Header> {
   return prepares;
 }
 
-/** @param included - The replicas whose disks count. */
-export function keyOf(state: State, included = replicas): string {
-  const disks = included.map((replica) => state.disks[replica]!);
+export function keyOf(state: State): string {
+  const { disks } = state;
   const prepares = preparesOf(disks);
   const newest = Math.max(...disks.map(({ position }) => position.view));
   const views = new Set<number>();
@@ -63,9 +62,7 @@ export function keyOf(state: State, included = replicas): string {
   // A replica that is this far behind jumps ahead at the first message, wherever it was.
   const behind = (view: number): number => Math.min(newest - view, replicas.length);
   const described = replicas.map((steps) => {
-    const replica = (newest + steps) % replicas.length;
-    if (!included.includes(replica)) return null;
-    const { slots, position } = state.disks[replica]!;
+    const { slots, position } = disks[(newest + steps) % replicas.length]!;
     const { view, logView, commitMax, checkpointOp, syncing, replacing, recorded } = position;
     return [
       [behind(view), ranks.indexOf(view), ranks.indexOf(logView), commitMax, checkpointOp, syncing],
