@@ -78,7 +78,7 @@ export class Checkpointer {
   private waitingHeader: Uint32Array | null = null;
   private onReady: (() => void) | null = null;
   private readonly repliesSynced: Completion;
-  /** A fetched reply is being written. */
+  /** An unsaved reply is being written. */
   private saving = false;
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
@@ -96,10 +96,10 @@ export class Checkpointer {
     return this.phase === Phase.finishing;
   }
 
-  /** The file need not hold this session's stored reply yet: it was just fetched, or a checkpoint will write it. */
+  /** The file need not hold this session's stored reply yet: it is being saved, or a checkpoint will write it. */
   owesReply(slot: number): boolean {
     const { sessions } = this.options;
-    if (this.saving || sessions.fetched.includes(slot)) return true;
+    if (this.saving || sessions.unsaved.includes(slot)) return true;
     if (sessions.touchedSinceSnapshot(slot)) return true;
     const at = this.replySlots.indexOf(slot);
     return this.phase !== Phase.idle && at !== -1 && at < this.replySlotsCount;
@@ -193,11 +193,11 @@ export class Checkpointer {
     if (!this.saving) this.writeNextReply();
   }
 
-  /** Every 10 ms. Writes the replies that peers have sent, because an idle cluster reaches no checkpoint. */
-  readonly saveFetchedReplies = (): void => {
+  /** Every 10 ms. Writes the replies that the file has lost, because an idle cluster reaches no checkpoint. */
+  readonly saveReplies = (): void => {
     const { sessions, replies } = this.options;
     if (this.saving || this.phase === Phase.finishing || this.quiescing) return;
-    for (let slot = sessions.fetched.pop(); slot !== undefined; slot = sessions.fetched.pop()) {
+    for (let slot = sessions.unsaved.pop(); slot !== undefined; slot = sessions.unsaved.pop()) {
       if (!sessions.replyStored(slot) || sessions.replyOp(slot) > this.durableOp) continue;
       const from = slot * replySlotSize;
       this.replyCopy.bytes.set(
@@ -212,7 +212,7 @@ export class Checkpointer {
   private readonly onSaved = (): void => {
     this.saving = false;
     if (this.phase === Phase.finishing) this.writeNextReply();
-    else this.saveFetchedReplies();
+    else this.saveReplies();
   };
 
   private readonly writeNextReply = (): void => {

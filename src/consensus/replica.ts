@@ -517,9 +517,9 @@ export class Replica extends ReplicaState implements ConsensusParts {
     // Resume work that waited for a free message or read slot.
     this.execution.drain();
     if (this.isNormalPrimary) this.primary.tick();
+    this.checkpointer.saveReplies();
     if (this.replicaCount === 1) return;
     this.noticeCheckpoint();
-    this.checkpointer.saveFetchedReplies();
     this.requests.tick();
     this.readIndex.tick();
     this.watch.tick();

@@ -149,6 +149,17 @@ export class SuperblockWriter {
       this.readCopy(this.at);
       return;
     }
+    // A copy that went bad after the targets were chosen has not had its write yet.
+    const missed = allCopies.filter(
+      (copy) => this.faults[copy] !== null && !this.named[copy] && !this.targets.includes(copy),
+    );
+    if (missed.length > 0) {
+      this.targets = [...missed, ...this.targets];
+      this.phase = Phase.writing;
+      this.at = 0;
+      this.writeCopy(missed[0]!);
+      return;
+    }
     const good = this.copiesGood;
     if (good < superblockUpdateQuorum) {
       const found = `${good} of ${superblockCopies} superblock copies`;

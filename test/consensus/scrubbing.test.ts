@@ -51,6 +51,18 @@ function holdRead(cluster: Cluster, { io }: Node, offset: number): () => void {
   return end!;
 }
 
+/** Runs `then` once, just before the next read at this offset. */
+function beforeRead({ io }: Node, offset: number, then: () => void): void {
+  const read = io.read.bind(io);
+  io.read = (completion, file, buffer, bufferAt, length, fileAt) => {
+    if (fileAt === offset) {
+      io.read = read;
+      then();
+    }
+    read(completion, file, buffer, bufferAt, length, fileAt);
+  };
+}
+
 describe("in a cluster", () => {
   test.each(["primary", "follower"])("the %s repairs every zone", (role) => {
     const [cluster, primary, follower] = begin();
@@ -69,6 +81,17 @@ describe("in a cluster", () => {
     cluster.askTimes(12);
     expect(content([replyAt])).toEqual(reply);
     for (const other of cluster.nodes) if (other !== node) expect(found(other)).toEqual(nothing);
+  });
+
+  test("a damaged reply is written again although the cluster is idle", () => {
+    const [cluster, , node] = begin();
+    const { replyAt } = storeReply(cluster);
+    wait(cluster, 0.5);
+    const before = node.io.peek(replyAt, sectorSize);
+    node.io.poke(replyAt, noise);
+    reach(cluster, () => found(node).replies === 1);
+    wait(cluster, 12);
+    expect(Buffer.compare(node.io.durablePart().peek(replyAt, sectorSize), before)).toBe(0);
   });
 
   test("a prepare that no peer has is repaired from memory", () => {
@@ -139,6 +162,18 @@ describe("in a cluster", () => {
     },
   );
 
+  test("a read of a prepare that is repaired meanwhile is not taken for damage", () => {
+    const [cluster, , node] = begin();
+    const op = acknowledged(cluster);
+    const end = holdRead(cluster, node, placeOf(node, op.op, "prepare")[0]);
+    damage(node, op.op, "prepare");
+    node.replica.journal.readPrepare(op.op, op.checksum, 0, node.io.allocate(sectorSize), () => {});
+    reach(cluster, () => !holds(node, op));
+    reach(cluster, () => holds(node, op));
+    end();
+    expect([holds(node, op), found(node)]).toEqual([true, nothing]);
+  });
+
   test("the age is unknown after a restart, and grows while a read hangs", () => {
     const [cluster, , node] = begin();
     expect(ageOf(node)).toBeNull();
@@ -153,7 +188,7 @@ describe("in a cluster", () => {
 });
 
 test.each(["prepare", "reply"])(
-  "an idle single server writes a checkpoint, and can start again despite a damaged %s",
+  "an idle single server can start again despite a damaged %s",
   (part) => {
     const cluster = new Cluster(1);
     const node = cluster.nodes[0]!;
@@ -169,3 +204,33 @@ test.each(["prepare", "reply"])(
     expect(node.replica.commitMin).toBeGreaterThanOrEqual(op);
   },
 );
+
+test.each([2, 3, 4])("%i superblock copies that go bad during a pass are repaired", (count) => {
+  const cluster = new Cluster(1);
+  const node = cluster.nodes[0]!;
+  cluster.ask();
+  const places = Array.from({ length: count }, (_, copy) => copy * superblockCopySpacing);
+  const content = () => Buffer.concat(places.map((at) => node.io.peek(at, sectorSize)));
+  wait(cluster, 1);
+  const before = content();
+  beforeRead(node, places.at(-1)!, () => {
+    for (const at of places) node.io.poke(at, noise);
+  });
+  wait(cluster, 20);
+  expect(found(node).superblock).toBeGreaterThan(0);
+  expect(content().equals(before)).toBe(true);
+  expect(said(node, "Replace the disk")).toBe(false);
+});
+
+test("a single server can start again after it has found all its prepares damaged", () => {
+  const cluster = new Cluster(1);
+  const node = cluster.nodes[0]!;
+  cluster.ask();
+  const { op } = acknowledged(cluster);
+  for (let slot = 0; slot < node.format.slotCount; slot += 1) damage(node, slot, "prepare");
+  wait(cluster, 20);
+  expect(said(node, "after which a start does not need it")).toBe(true);
+  node.restart();
+  reach(cluster, () => node.opened);
+  expect(node.replica.commitMin).toBeGreaterThanOrEqual(op);
+});

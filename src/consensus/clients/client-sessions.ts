@@ -56,8 +56,8 @@ export class ClientSessions {
   /** Slots whose stored reply was lost here but is on other replicas, and their count. */
   private readonly missing: Uint8Array;
   missingReplies = 0;
-  /** Slots whose reply came from a peer, and is not in the file yet. */
-  readonly fetched: number[] = [];
+  /** Slots whose reply is here but not in the file: a peer sent it, or the scrubber found it damaged. */
+  readonly unsaved: number[] = [];
   /** Slots whose entry has changed since the last `snapshot`. */
   private readonly touched: Uint8Array;
 
@@ -153,7 +153,7 @@ export class ClientSessions {
     this.replies.bytes.set(bytes.subarray(0, this.replySize(slot)), slot * replySlotSize);
     assert(this.storedReplyMatches(slot), "the reply is the one that the entry names");
     this.clearMissing(slot);
-    this.fetched.push(slot);
+    this.unsaved.push(slot);
   }
 
   /** True when the header at the start of `words` is that of the latest reply. */
@@ -163,11 +163,6 @@ export class ClientSessions {
       if (words[word] !== this.headers[at + word]) return false;
     }
     return true;
-  }
-
-  /** Has the next checkpoint write the stored reply again. */
-  touch(slot: number): void {
-    this.touched[slot] = 1;
   }
 
   touchedSinceSnapshot(slot: number): boolean {

@@ -2,12 +2,12 @@
  * Scrubs the fixed zones of the data file, one read at a time, and has damage repaired. scrub-schedule.ts sets the pace.
  *
  *   Zone                               Repaired from
- *   superblock copies, header sectors  memory, at once
+ *   superblock copies, header sectors  memory
  *   prepares above the checkpoint      memory, or else peers (log-repair.ts)
- *   stored replies                     memory, by the next checkpoint
+ *   stored replies                     memory
  *
- * A cluster of one has no other copy of a prepare, and cannot start with a damaged prepare or reply. So it fills its log
- * with pulses up to the next checkpoint, which no longer needs either.
+ * A cluster of one has no other copy of a prepare, and cannot start with a damaged one. Nor can it if the damage reaches
+ * the slots after the head, which no pass reads. So it fills the whole ring with pulses, up to a checkpoint.
  *
  * Invariants:
  * - A place is judged only if no write to it was due from the start of the read to its end. Otherwise the pass leaves it
@@ -219,10 +219,8 @@ export class ZoneScrubber {
   }
 
   private mendReply(slot: number): void {
-    const { sessions, checkpointer } = this.options;
-    sessions.touch(slot);
-    this.needCheckpoint(checkpointer.frozenOp + 1);
-    this.tell("replies", `client reply slot ${slot}`, "the next checkpoint writes it again");
+    this.options.sessions.unsaved.push(slot);
+    this.tell("replies", `client reply slot ${slot}`, "writing it again");
   }
 
   private readonly onPrepareRead = (result: PrepareRead): void => {
@@ -232,7 +230,8 @@ export class ZoneScrubber {
     const replica = this.options.replica();
     const what = `the journal's prepare of op ${op}`;
     if (replica.replicaCount === 1) {
-      this.needCheckpoint(op);
+      const { slotCount, checkpointInterval: interval } = this.options.layout.options;
+      this.mendingOp = Math.ceil((replica.op + slotCount) / interval) * interval;
       this.tell("prepares", what, "writing a checkpoint, after which a start does not need it");
       return;
     }
@@ -240,13 +239,6 @@ export class ZoneScrubber {
     const taken = cached !== null && replica.follower.onMissing(cached);
     this.tell("prepares", what, taken ? "writing it again" : "requesting it from another replica");
   };
-
-  /** A cluster of one must get a durable checkpoint that covers this op. */
-  private needCheckpoint(op: number): void {
-    const { replicaCount, checkpointInterval: interval } = this.options.layout.options;
-    if (replicaCount > 1) return;
-    this.mendingOp = Math.max(this.mendingOp, Math.ceil(op / interval) * interval);
-  }
 
   /** Every 10 ms. */
   tick(): void {
@@ -256,7 +248,7 @@ export class ZoneScrubber {
     // Pulses pause while the disk has no room for what they write.
     if (!replica.isNormalPrimary || replica.leaving || replica.primary.pulsesPaused) return;
     while (replica.op < this.mendingOp && replica.primary.pad());
-    if (checkpointer.frozenOp >= this.mendingOp) checkpointer.hurry();
+    checkpointer.hurry();
   }
 
   private tell(zone: keyof Counters["scrub"], what: string, remedy: string): void {
