@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
-import { blankFile, fromReplica, type Node } from "./cluster.ts";
+import { loadRelease } from "../releases/in-process.ts";
+import { blankFile, Cluster, fromReplica, type Node } from "./cluster.ts";
 import {
   acknowledged,
   begin,
@@ -217,13 +218,7 @@ test.each(["lost pings", "late pongs"])(
   "one of two does not go through views unseen: %s",
   (how) => {
     const [cluster, lost, other] = begin(2);
-    let ping: Uint8Array | null = null;
-    cluster.loses = (from, _, bytes) => {
-      if (from === other.index && commandOf(bytes) === Command.ping) ping ??= bytes;
-      return false;
-    };
-    replaceFile(other);
-    reach(cluster, () => votes(other));
+    const ping = pingWithoutVote(cluster, other);
     const stranded = otherClient(cluster);
     wait(cluster, 1.5);
     expect(cluster.primary).toBe(lost);
@@ -242,21 +237,13 @@ test.each(["lost pings", "late pongs"])(
       if (how === "late pongs") return true;
       return command !== (from === lost.index ? Command.ping : Command.pong);
     };
-    lost.receive(ping!, fromReplica);
+    lost.receive(ping, fromReplica);
     stranded.send(lost);
     for (let step = 0; step < 15; step += 1) {
       if (pongs.length > 0) lost.receive(pongs[step % pongs.length]!, fromReplica);
       wait(cluster, 2);
     }
-    cluster.loses = () => false;
-    cluster.others.length = 0;
-    replaceFile(lost);
-    reach(cluster, () => votes(lost));
-    wait(cluster, 1.5);
-    const op = acknowledged(cluster);
-    if (late !== null) other.receive(late, fromReplica);
-    expect(holds(other, op), "the acknowledged op is still in the log").toBe(true);
-    expectKept(cluster, op);
+    expectLateViewIgnored(cluster, lost, other, late);
   },
 );
 
@@ -275,4 +262,118 @@ test.each([2, 3])("late rejections do not stop a rebuilt replica of %i", (count)
   reach(cluster, () => votes(lost));
   for (const [to, ping] of late) cluster.nodes[to]!.receive(ping, fromReplica);
   expectKept(cluster, acknowledged(cluster));
+});
+
+/** Rebuilds the follower of two, and returns a ping from the time when it had no vote. */
+function pingWithoutVote(cluster: Cluster, node: Node): Uint8Array {
+  let ping: Uint8Array | null = null;
+  cluster.loses = (from, _, bytes) => {
+    if (from === node.index && commandOf(bytes) === Command.ping) ping ??= bytes;
+    return false;
+  };
+  replaceFile(node);
+  reach(cluster, () => votes(node));
+  return ping!;
+}
+
+/** After the file of `lost` is rebuilt, its late `view` must change nothing. */
+function expectLateViewIgnored(cluster: Cluster, lost: Node, other: Node, late: Uint8Array | null) {
+  cluster.loses = () => false;
+  cluster.others.length = 0;
+  replaceFile(lost);
+  reach(cluster, () => votes(lost));
+  wait(cluster, 1.5);
+  const op = acknowledged(cluster);
+  if (late !== null) other.receive(late, fromReplica);
+  expect(holds(other, op), "the acknowledged op is still in the log").toBe(true);
+  expectKept(cluster, op);
+}
+
+test("one of two does not go through views that its peer forgets in a power cut", () => {
+  const [cluster, lost, other] = begin(2);
+  const ping = pingWithoutVote(cluster, other);
+  const stranded = otherClient(cluster);
+  wait(cluster, 1.5);
+  let late: Uint8Array | null = null;
+  other.io.stalled.add(0).add(superblockCopySpacing);
+  cluster.loses = (from, _, bytes) => {
+    const command = commandOf(bytes);
+    if (from === other.index) return command !== Command.pong;
+    if (command === Command.view) late = bytes;
+    return command !== Command.ping && command !== Command.joinView;
+  };
+  lost.receive(ping, fromReplica);
+  stranded.send(lost);
+  cluster.until(() => late !== null, 20);
+  lost.restart();
+  reach(cluster, () => lost.opened);
+  lost.receive(ping, fromReplica);
+  wait(cluster, 6);
+  lost.stop();
+  other.crash(1);
+  other.start();
+  expectLateViewIgnored(cluster, lost, other, late);
+});
+
+test("one of two does not go through views on a late pong from the cluster's first moments", () => {
+  const cluster = new Cluster(2);
+  const [other, lost] = cluster.nodes as [Node, Node];
+  let pong: Uint8Array | null = null;
+  cluster.loses = (from, _, bytes) => {
+    if (from === other.index && commandOf(bytes) === Command.pong) pong ??= bytes;
+    return false;
+  };
+  other.io.stalled.add(0);
+  wait(cluster, 0.5);
+  other.io.stalled.clear();
+  cluster.askTimes(2);
+  const ping = pingWithoutVote(cluster, other);
+  const stranded = otherClient(cluster);
+  wait(cluster, 1.5);
+  let late: Uint8Array | null = null;
+  cluster.loses = (from, _, bytes) => {
+    if (from === lost.index && commandOf(bytes) === Command.view) late = bytes;
+    return true;
+  };
+  lost.receive(ping, fromReplica);
+  stranded.send(lost);
+  for (let step = 0; step < 15; step += 1) {
+    lost.receive(pong!, fromReplica);
+    wait(cluster, 2);
+  }
+  expectLateViewIgnored(cluster, lost, other, late);
+});
+
+test("two replicas restart while one with release 0.3.0 is being rebuilt", () => {
+  const [cluster, primary, lost] = begin(2);
+  const op = acknowledged(cluster);
+  lost.release = loadRelease("0514db22");
+  cluster.lost.add(Command.getPrepare);
+  replaceFile(lost);
+  reach(cluster, () => lost.opened && lost.replica.isNormalFollower);
+  cluster.lost.clear();
+  lost.restart();
+  primary.restart();
+  reach(cluster, () => votes(lost));
+  expectKept(cluster, op);
+});
+
+test("a replacement regains its vote although a peer told it alone of a new view, and died", () => {
+  const [cluster, primary, lost, ahead] = begin(5);
+  cluster.lost.add(Command.getPrepare);
+  replaceFile(lost);
+  reach(cluster, () => lost.opened && lost.replica.isNormalFollower);
+  const { view } = primary.replica;
+  // The followers miss the heartbeats, and only one hears their votes.
+  cluster.loses = (from, to, bytes) => {
+    const command = commandOf(bytes);
+    if (from === ahead.index) return to !== lost.index;
+    if (command === Command.exitView) return to !== ahead.index;
+    return command === Command.commit || command === Command.view;
+  };
+  reach(cluster, () => ahead.parts!.superblock.view > view);
+  ahead.stop();
+  cluster.loses = () => false;
+  cluster.lost.clear();
+  reach(cluster, () => votes(lost));
 });

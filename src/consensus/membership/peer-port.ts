@@ -73,12 +73,12 @@ export class PeerPort {
     this.broadcast(message);
   }
 
-  pong(ping: Message, to: number, wall: Uint32Array, anotherFile: boolean, viewMin = 0): void {
+  pong(ping: Message, to: number, wall: Uint32Array, anotherFile: boolean): void {
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, replica, superblock } = this.state;
     // A replica replacing a lost file must learn of every view for which peers may hold the lost file's votes.
-    const view = Math.max(this.state.view, superblock.view, viewMin);
+    const view = Math.max(this.state.view, superblock.view);
     const { bytes, words } = message;
     writePong(bytes, words, cluster, view, replica, ping.words, wall, anotherFile);
     this.send(to, message);

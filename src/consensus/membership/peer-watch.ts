@@ -7,6 +7,7 @@
  * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
  * - A pong counts only if it answers a ping of this start (ping-stamps.ts).
  * - A peer without a vote hears only of views that are durable here. Its requests for new views build on them.
+ * - One of two replicas answers a ping only if it will never again follow a view below the ping's.
  * - One diverged replica does not stop the others. A replica stops if it differs from so many peers that it may be the
  *   outlier itself.
  */
@@ -79,8 +80,9 @@ export class PeerWatch {
   private readonly pongTicks: Float64Array;
   /** The same, also for a peer that has no vote. */
   private readonly answerTicks: Float64Array;
-  /** In a cluster of two: the view in the peer's last pong. */
-  private peerView = -1;
+  /** In a cluster of two: the view in this replica's pings, and in the last one that the peer has answered. */
+  private viewPinged = 0;
+  private viewSeen = -1;
   /** In a cluster of two: this replacement has promised its peer to follow no older view. */
   private viewMin = 0;
   private ticks = 0;
@@ -133,11 +135,13 @@ export class PeerWatch {
       this.voteless &= ~(1 << from);
     }
     const lacksLog = status === Status.recovering || status === Status.recoveringHead;
-    if (replicaCount === 2 && from < replicaCount && superblock.recovering && lacksLog) {
-      this.viewMin = Math.max(this.viewMin, message.words[frame.word.view]!);
+    if (replicaCount === 2 && from < replicaCount && !this.state.isStandby) {
+      const asked = message.words[frame.word.view]!;
+      if (superblock.recovering && lacksLog) this.viewMin = Math.max(this.viewMin, asked);
+      else if (asked > superblock.view) return;
     }
     this.options.time.wallNs(this.wall, 0);
-    this.options.peers.pong(message, from, this.wall, false, this.viewMin);
+    this.options.peers.pong(message, from, this.wall, false);
   }
 
   /** Whether the sender's checkpoint differs from this replica's checkpoint at the same op. */
@@ -294,7 +298,7 @@ export class PeerWatch {
       return;
     }
     this.answerTicks[from] = this.ticks;
-    if (from < this.state.replicaCount) this.peerView = words[frame.word.view]!;
+    if (from < this.state.replicaCount) this.viewSeen = this.viewPinged;
     if (!this.isVoteless(from)) {
       this.views[from] = words[frame.word.view]!;
       this.pongTicks[from] = this.ticks;
@@ -313,10 +317,7 @@ export class PeerWatch {
     const { replicaCount, quorums, replica } = this.state;
     const peer = 1 - replica;
     if (replicaCount !== 2 || !this.isVoteless(peer)) return quorums.viewChange;
-    // A replacement that runs a release before 0.4.0 reports view 0 until it has a log.
-    const hasSeen =
-      this.peerView === 0 ? this.answersPings(peer) : this.peerView >= this.state.view;
-    return hasSeen ? 1 : quorums.viewChange;
+    return this.viewSeen >= this.state.view ? 1 : quorums.viewChange;
   }
 
   /** Whether the replica has lost its file and is not rebuilt yet, according to its last ping. */
@@ -445,6 +446,10 @@ export class PeerWatch {
     const { superblock } = this.state;
     // Peers may still reject pings that carried the earlier time.
     if (this.files.correctTime()) this.stamps.forget();
+    if (this.state.replicaCount === 2 && superblock.view !== this.viewPinged) {
+      this.viewPinged = superblock.view;
+      this.stamps.forget();
+    }
     superblock.copyCheckpointId(this.fields.checkpointId, 0);
     this.fields.checkpointOp = superblock.checkpointOp;
     this.fields.voteless = superblock.recovering;

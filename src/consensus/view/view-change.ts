@@ -124,7 +124,7 @@ export class ViewChange {
     const { state } = this;
     const view = message.words[frame.word.view]!;
     const from = message.bytes[frame.at.replica]!;
-    if (view < state.view || state.status === Status.recoveringHead || state.isStandby) return;
+    if (!this.mayJoin(view)) return;
     // A quorum has reached that view and its primary is suspect, so join without asking for its log.
     if (view > state.view) this.enter(view, `replica ${from} is there already`);
     assert(from < state.replicaCount, "standbys have no vote");
@@ -132,6 +132,17 @@ export class ViewChange {
     this.options.debug?.(`view: replica ${from} votes to leave view ${view}`);
     this.exitVotes |= 1 << from;
     this.countVotes();
+  }
+
+  /**
+   * Whether to take part in the election of that view. A replica without a vote could never make the others follow it
+   * there, so it waits for the log. Only one of two follows its peer, which waits for that.
+   */
+  private mayJoin(view: number): boolean {
+    const { state } = this;
+    if (view < state.view || state.status === Status.recoveringHead || state.isStandby)
+      return false;
+    return view === state.view || !state.superblock.recovering || state.replicaCount === 2;
   }
 
   /** A peer has lost its file: its vote and its log are void. */
@@ -290,7 +301,7 @@ export class ViewChange {
     const { state } = this;
     const view = message.words[frame.word.view]!;
     const from = message.bytes[frame.at.replica]!;
-    if (view < state.view || state.status === Status.recoveringHead || state.isStandby) return;
+    if (!this.mayJoin(view)) return;
     if (view > state.view) this.enter(view, `replica ${from} is there already`);
     if (!state.isPrimary) return;
     if (state.status === Status.normal) {
@@ -395,7 +406,7 @@ export class ViewChange {
   private followAsker(message: Message, view: number): void {
     const { state } = this;
     const from = message.bytes[frame.at.replica]!;
-    if (from >= state.replicaCount || state.isStandby) return;
+    if (from >= state.replicaCount || !this.mayJoin(view)) return;
     if (!this.parts.watch.mayLeaveFor(from)) return;
     if (state.status === Status.normal || state.status === Status.viewChange) {
       this.enter(view, `replica ${from} needs a new view to rejoin`);
