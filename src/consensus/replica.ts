@@ -148,6 +148,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
       time: options.time,
       prng: this.prng,
       onVoteless: (replica) => this.viewChange.forget(replica),
+      onReplaced: () => {
+        this.questions.forget();
+        this.stateSync.peerCheckpoints.clear();
+      },
       formatId: options.formatId,
       alarm: options.alarm,
       onFatal: options.onFatal,

@@ -49,6 +49,7 @@ class Watched {
       prng: new Prng(1),
       formatId,
       onVoteless: (replica) => this.voteless.push(replica),
+      onReplaced: () => {},
       alarm: (text) => this.said.push(text),
       onFatal: (text) => this.fatal.push(text),
     });

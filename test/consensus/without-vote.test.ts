@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
 import { viewHeader } from "../../src/wire/replica-headers.ts";
-import { type Cluster, fromClient, type Node } from "./cluster.ts";
+import { type Cluster, fromClient, fromReplica, type Node } from "./cluster.ts";
 import {
   acknowledged,
   askUntilCheckpoint,
@@ -252,4 +252,48 @@ test("a stored reply survives the replacement of every file, and a power cut", (
     answered: true,
     missing: [0, 0, 0],
   });
+});
+
+test("a late answer of a lost file does not make two replicas give up their checkpoints", () => {
+  const [cluster, primary, ...followers] = begin();
+  const [stuck, replaced] = followers.sort((a, b) => a.index - b.index);
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  const missed = primary.replica.op + 1;
+  let late: Uint8Array | null = null;
+  let gap = -1;
+  cluster.loses = (from, to, bytes) => {
+    if (to !== stuck.index) return isPrepare(bytes, gap);
+    const isCheckpoint =
+      commandOf(bytes) === Command.view && bytes[4 * viewHeader.word.checkpointOnly] === 1;
+    if (!isCheckpoint || from !== replaced.index) return isPrepare(bytes, missed);
+    late ??= bytes;
+    return true;
+  };
+  while (primary.replica.op <= 2 * primary.format.checkpointInterval) cluster.ask();
+  wait(cluster, 0.5);
+  // Two replicas finish the next checkpoint early, as they do with a longer interval.
+  for (const { parts } of [primary, replaced]) parts!.checkpointer.hurry();
+  reach(cluster, () => late !== null);
+  replaceFile(replaced);
+  reach(cluster, () => votes(replaced) && cluster.level([replaced.index]));
+  // The replacement misses an op and its header, so it cannot execute after a restart.
+  gap = primary.replica.op + 1;
+  cluster.lost.add(Command.block);
+  const loses = cluster.loses;
+  cluster.loses = (from, to, bytes) =>
+    loses(from, to, bytes) || (to === replaced.index && commandOf(bytes) === Command.headers);
+  cluster.askTimes(2);
+  const op = headOf(primary);
+  replaced.restart();
+  wait(cluster, 12);
+  stuck.receive(late!, fromReplica);
+  wait(cluster, 6);
+  const syncing = followers.map(isSyncing);
+  // The first lost file was rebuilt long ago. The network is perfect from here on.
+  replaceFile(primary);
+  cluster.lost.clear();
+  cluster.loses = () => false;
+  expect(syncing).toContain(false);
+  expectKept(cluster, op);
 });

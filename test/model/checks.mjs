@@ -23,6 +23,11 @@ export const proofs = [
     bug: "nack_outranks_copy",
     bounds: "OPS=2 VOTES=1 DAMAGES=1 SYNCS=1",
   },
+  {
+    name: "without-asking-rule",
+    bug: "voteless_not_asked",
+    bounds: "OPS=2 DAMAGES=1 LOSSES=1 DISKS=2",
+  },
   { name: "without-own-header-rule", bug: "report_stale_header", bounds: deposedPrimary },
   { name: "without-parent-rule", bug: "header_by_word", bounds: deposedPrimary },
 ];
@@ -39,7 +44,6 @@ export const breaches = [
   { bug: "head_from_backup", bounds: "OPS=1 VOTES=1 DAMAGES=1", finds: "lost" },
   { bug: "report_stale_header header_by_word", bounds: deposedPrimary, finds: "lost" },
   { bug: "late_view_shortens", bounds: "OPS=1 VOTES=1", finds: "lost" },
-  { bug: "voteless_not_asked", bounds: "OPS=2 DAMAGES=1 LOSSES=1 DISKS=2", finds: "stuck" },
   { bug: "rebuilt_in_same_view", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost", sample: true },
   { bug: "rebuilt_from_old_view", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },
   { bug: "rebuilt_by_headers", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },

@@ -398,7 +398,7 @@ inline leave() {
 
 /* A `join_view` counts unless the receiver knows that its sender has no vote. */
 #define COUNTS(p, a) (sent[p].view && !(R[p].voteless && BIT(heard, a)))
-#define mayJoin(a, p) (JOINED(a) && sent[p].view > R[a].view && sent[p].view % 3 != (a) && COUNTS(p, a))
+#define mayJoin(a, p) (JOINED(a) && !R[a].voteless && sent[p].view > R[a].view && sent[p].view % 3 != (a) && COUNTS(p, a))
 inline join() {
   printf("join %d %d", x, y);
   enter(sent[y].view)

@@ -57,6 +57,7 @@ export class PeerFiles {
   constructor(
     private readonly superblock: Superblock,
     private readonly replicaCount: number,
+    private readonly onReplaced: () => void,
   ) {
     const { view, checkpointOp, replacement } = superblock;
     this.blank = view === 0 && checkpointOp === 0 && !replacement;
@@ -88,6 +89,7 @@ export class PeerFiles {
       ids[at] = low;
       ids[at + 1] = high;
       this.provisional |= bit;
+      if (rebuilt) this.onReplaced();
     }
     if (begun) this.provisional &= ~bit;
     // A blank file may be a mistake, and a restart would forget that its id is provisional. A file that is still

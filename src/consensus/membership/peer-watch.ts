@@ -48,6 +48,8 @@ interface PeerWatchOptions {
   readonly prng: Prng;
   /** A peer has lost its file: its earlier statements about its log and views no longer hold. */
   readonly onVoteless: (replica: number) => void;
+  /** A peer's file has taken the place of another. Answers of the earlier one may still arrive. */
+  readonly onReplaced: () => void;
   /** Checksum of the root prepare: covers all format options that replicas must share. */
   readonly formatId: Uint32Array;
   /** Logs what an operator must look into. */
@@ -93,7 +95,11 @@ export class PeerWatch {
     this.state = options.state;
     this.fields.formatId.set(options.formatId.subarray(0, 4));
     this.fields.replicaCount = options.state.replicaCount;
-    this.files = new PeerFiles(options.state.superblock, options.state.replicaCount);
+    this.files = new PeerFiles(
+      options.state.superblock,
+      options.state.replicaCount,
+      options.onReplaced,
+    );
     this.history = new PeerHistory(options);
     this.divergedAt = new Float64Array(options.state.memberCount).fill(-1);
     this.pongTicks = new Float64Array(options.state.replicaCount).fill(-Infinity);

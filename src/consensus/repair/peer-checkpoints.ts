@@ -4,9 +4,10 @@
  *
  * Only a replica whose state is open answers a request for its checkpoint, so each answer shows a complete one.
  *
- * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint and index. No replica
- * ever goes back in that order, so two never rely on each other, however old their answers are. The last executed op
- * cannot serve, because a restart lowers it. The one behind goes first, and is ahead afterwards.
+ * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint and index. No file ever
+ * goes back in that order, so two never rely on each other. The last executed op cannot serve, because a restart lowers
+ * it. A replacement may be behind its lost file, so all answers are void when one appears. The replica that is behind
+ * goes first, and is ahead afterwards.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
@@ -24,7 +25,7 @@ export class PeerCheckpoints {
 
   constructor(private readonly state: ReplicaState) {}
 
-  /** Call whenever this replica has executed an op. */
+  /** Call whenever this replica has executed an op, or a peer's file was replaced. */
   clear(): void {
     this.ahead = 0;
   }

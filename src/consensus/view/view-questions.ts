@@ -111,7 +111,12 @@ export class ViewQuestions {
     }
   }
 
-  /** True when this `view` answers a question that this replica asked since it was opened. */
+  /** Answers to the questions so far no longer count. Every question is repeated. */
+  forget(): void {
+    this.nonce[1] = this.nonce[1]! + 1;
+  }
+
+  /** True when this `view` answers a question that this replica asked since it was opened, and has not forgotten. */
   isAnswer(words: Uint32Array): boolean {
     return u128Equal(words, viewHeader.word.nonce, this.nonce, 0);
   }

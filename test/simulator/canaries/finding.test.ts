@@ -108,7 +108,7 @@ const promises = [
   ["old-pong-counts", 5n, "a pong to an earlier start"],
 ] as const;
 
-test.each(everyNth(6, promises, 4))(
+test.each(everyNth(6, promises, 3))(
   "%s is found as a bad state",
   sweep,
   async (canary, first, reason) => {
