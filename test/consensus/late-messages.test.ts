@@ -377,3 +377,24 @@ test("a replacement regains its vote although a peer told it alone of a new view
   cluster.lost.clear();
   reach(cluster, () => votes(lost));
 });
+
+test("one of two does not go through views unseen by a peer with release 0.3.0", () => {
+  const [cluster, lost, other] = begin(2);
+  other.release = loadRelease("0514db22");
+  const ping = pingWithoutVote(cluster, other);
+  const stranded = otherClient(cluster);
+  wait(cluster, 1.5);
+  let late: Uint8Array | null = null;
+  cluster.loses = (from, _, bytes) => {
+    const command = commandOf(bytes);
+    if (from === lost.index && command === Command.view) late = bytes;
+    return command !== (from === lost.index ? Command.ping : Command.pong);
+  };
+  lost.receive(ping, fromReplica);
+  stranded.send(lost);
+  wait(cluster, 30);
+  lost.stop();
+  other.release = lost.release;
+  other.restart();
+  expectLateViewIgnored(cluster, lost, other, late);
+});

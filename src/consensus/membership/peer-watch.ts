@@ -85,6 +85,8 @@ export class PeerWatch {
   /** In a cluster of two: the view in this replica's pings, and in the last one that the peer has answered. */
   private viewPinged = 0;
   private viewSeen = -1;
+  /** In a cluster of two: the highest view that the peer has reported, or in which a ping without a vote has arrived. */
+  private viewBacked = -1;
   /** In a cluster of two: this replacement has promised its peer to follow no older view. */
   private viewMin = 0;
   private ticks = 0;
@@ -137,6 +139,7 @@ export class PeerWatch {
       if (from < this.views.length) this.views[from] = -1;
       this.options.onVoteless(from);
       if (view > superblock.view) return;
+      if (from < replicaCount) this.viewBacked = Math.max(this.viewBacked, view);
     } else {
       this.voteless &= ~(1 << from);
     }
@@ -304,7 +307,10 @@ export class PeerWatch {
       return;
     }
     this.answerTicks[from] = this.ticks;
-    if (from < this.state.replicaCount) this.viewSeen = this.viewPinged;
+    if (from < this.state.replicaCount) {
+      this.viewSeen = this.viewPinged;
+      this.viewBacked = Math.max(this.viewBacked, words[frame.word.view]!);
+    }
     if (!this.isVoteless(from)) {
       this.views[from] = words[frame.word.view]!;
       this.pongTicks[from] = this.ticks;
@@ -323,7 +329,8 @@ export class PeerWatch {
     const { replicaCount, quorums, replica } = this.state;
     const peer = 1 - replica;
     if (replicaCount !== 2 || !this.isVoteless(peer)) return quorums.viewChange;
-    return this.viewSeen >= this.state.view ? 1 : quorums.viewChange;
+    // A release before 0.4.0 answers pings from any view, so its answer alone is not enough.
+    return Math.min(this.viewSeen, this.viewBacked) >= this.state.view ? 1 : quorums.viewChange;
   }
 
   /** Whether the replica has lost its file and is not rebuilt yet, according to its last ping. */
