@@ -5,6 +5,8 @@
  * Invariants:
  * - An op is committed only with a replication quorum of acknowledgements given in this view, and
  *   after all ops before it.
+ * - In a cluster, no op more than two checkpoint intervals above the durable checkpoint is committed. Followers keep to
+ *   that distance too, so a commit proves the checkpoints of a whole quorum (follower.ts).
  * - Timestamps of prepares rise strictly, whatever the clock does.
  * - A prepare names a checkpoint (checkpointer.ts); until that is durable here, no op is numbered.
  */
@@ -375,8 +377,10 @@ export class Primary {
   private advanceCommit(): void {
     const { state } = this;
     const { journal } = state;
+    const proven = state.superblock.checkpointOp + 2 * this.options.checkpointInterval;
+    const last = state.replicaCount === 1 ? state.op : Math.min(state.op, proven);
     let advanced = false;
-    while (state.commitMax < state.op) {
+    while (state.commitMax < last) {
       const next = this.pipeline.find(state.commitMax + 1);
       if (next === null || next.acks < state.quorums.replication) break;
       state.commitNext(next.acks);
@@ -413,6 +417,8 @@ export class Primary {
     this.spanOwedMs = Math.max(0, this.spanOwedMs - tickMs);
     this.tickPulse();
     if (this.state.replicaCount === 1) return;
+    // A commit may have waited for the checkpoint.
+    this.advanceCommit();
     this.pace.tick();
     this.syncPace.tick(this.counters.requests);
     if (this.ticksHeld > 0) this.ticksHeld -= 1;

@@ -142,6 +142,38 @@ test("a syncing replica does not let the ledger move on with its state on one di
   reach(cluster, () => client.inFlight === null);
 });
 
+test("a primary with a slow checkpoint does not leave the state on one disk", () => {
+  const format = { slotCount: 64, checkpointInterval: 22 };
+  const [cluster, slow, other, syncing] = begin(3, { format });
+  const early = [otherClient(cluster), otherClient(cluster)];
+  const { client, send } = otherClient(cluster);
+  syncing.stop();
+  askUntilCheckpoint(cluster, format.checkpointInterval);
+  // The primary's next write to its superblock is still waiting when the process dies.
+  const { write } = slow.io;
+  slow.io.write = (...call) => {
+    if (call[5] !== 0) write.apply(slow.io, call);
+  };
+  const limit = slow.parts!.superblock.checkpointOp + 2 * format.checkpointInterval;
+  while (slow.replica.op < limit) cluster.ask();
+  // The second prepare tells the follower whether the first has committed.
+  for (const { send } of early) send(slow);
+  wait(cluster, 0.5);
+  slow.stop();
+  slow.io.write = write;
+  cluster.lost.add(Command.block);
+  syncing.start();
+  reach(cluster, () => isSyncing(syncing) && syncing.replica.isNormalFollower);
+  while (cluster.until(() => client.inFlight === null, 8)) send(other);
+  const op = headOf(other);
+  slow.start();
+  wait(cluster, 3);
+  // The only disk fault. The network is perfect from here on.
+  replaceFile(other);
+  cluster.lost.clear();
+  expectKept(cluster, op);
+});
+
 test("a stuck replica keeps its checkpoint while only the primary has a newer one", () => {
   const [cluster, primary, stuck, away] = begin();
   askUntilCheckpoint(cluster, 0);

@@ -198,3 +198,12 @@ test("imagined recoveries and elections change neither a seed's digest nor its c
   DurableStates.prototype.afterEvent = () => {};
   expect(run()).toEqual(checked);
 });
+
+test("a commit needs a quorum of checkpoints within two intervals", () => {
+  const syncs = new StateSyncs(3, 2, 10, fail);
+  syncs.hasComplete(0, 10);
+  syncs.commits(0, 20);
+  expect(() => syncs.commits(0, 21)).toThrow("only 1 have a checkpoint");
+  syncs.hasComplete(2, 10);
+  syncs.commits(0, 21);
+});

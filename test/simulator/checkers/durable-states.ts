@@ -93,6 +93,8 @@ export class DurableStates {
   private changes = 0;
   private roundDue = false;
   private rounds = 0;
+  /** An earlier release has run as a voter. */
+  private hadOld = false;
   /** What this event has given cause to imagine. */
   private readonly due: (() => void)[] = [];
   /** Damage or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
@@ -140,6 +142,7 @@ export class DurableStates {
     const voter = this.voters[index];
     if (voter === undefined) return;
     voter.old ||= launch.release !== thisRelease;
+    this.hadOld ||= voter.old;
     voter.replacing.clear();
     voter.order.started();
     voter.messages.started();
@@ -209,6 +212,11 @@ export class DurableStates {
     superblock.updateRecovered = (view, logView, ...rest) => {
       messages.regainsVote(logView);
       updateRecovered.call(superblock, view, logView, ...rest);
+    };
+    const { commitNext } = replica;
+    replica.commitNext = (acks) => {
+      if (!this.hadOld) this.syncs.commits(place.index, replica.commitMax + 1);
+      commitNext.call(replica, acks);
     };
     const fail = (reason: string): never => this.fail(`${place.name} ${reason}`);
     watchSyncingVoter(replica, fail);

@@ -3,7 +3,7 @@
  * a complete checkpoint, and the journals of the others reach from there to the last committed op.
  *
  * A syncing replica has given up its own checkpoint and lacks blocks of the new one, so only its journal counts. Few
- * seeds come near that edge, so the two rules that keep a cluster away from it are checked as well (`StateSyncs`).
+ * seeds come near that edge, so the rules that keep a cluster away from it are checked as well (`StateSyncs`).
  */
 import type { Restarted } from "./after-power-cut.ts";
 import type { Fail } from "./history.ts";
@@ -60,6 +60,15 @@ export class StateSyncs {
     if (count >= Math.min(this.replicationQuorum, others.length)) return;
     this.fail(
       `r${replica} gives up its checkpoint ${checkpointOp} for a state sync, but only ${count} others have got as far`,
+    );
+  }
+
+  /** A commit proves that a quorum has had a complete checkpoint at most two intervals below it. */
+  commits(replica: number, op: number): void {
+    const count = this.complete.filter((each) => each + 2 * this.interval >= op).length;
+    if (count >= this.replicationQuorum) return;
+    this.fail(
+      `r${replica} commits op ${op}, but only ${count} have a checkpoint within two intervals of it`,
     );
   }
 
