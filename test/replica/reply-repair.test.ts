@@ -60,7 +60,7 @@ describe("stored replies", () => {
       expect(same).toBe(0);
       for (let slot = 0; slot < 6; slot += 1) {
         expect(last!.sessions.replyMissing(slot)).toBe(false);
-        expect(last!.sessions.touchedSinceSnapshot(slot)).toBe(true);
+        expect(last!.sessions.unsaved).toContain(slot);
       }
     }
   });
