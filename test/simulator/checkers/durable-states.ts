@@ -95,7 +95,7 @@ export class DurableStates {
   private rounds = 0;
   /** An earlier release has run as a voter. */
   private hadOld = false;
-  /** What this event has given cause to imagine. */
+  /** What this event has given cause to imagine or to check. */
   private readonly due: (() => void)[] = [];
   /** Damage or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
   private harmedOp = -1;
@@ -215,7 +215,8 @@ export class DurableStates {
     };
     const { commitNext } = replica;
     replica.commitNext = (acks) => {
-      if (!this.hadOld) this.syncs.commits(place.index, replica.commitMax + 1);
+      const op = replica.commitMax + 1;
+      if (!this.hadOld) this.due.push(() => this.syncs.commits(place.index, op));
       commitNext.call(replica, acks);
     };
     const fail = (reason: string): never => this.fail(`${place.name} ${reason}`);
