@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { startTemporaryServer, type TemporaryServer } from "../src/cli/temporary-server.ts";
-import { formatCount, formatFacts, formatMilliseconds } from "../src/terminal/output.ts";
+import { formatCount, formatFacts, formatMilliseconds } from "../src/formats/terminal/output.ts";
 import { median } from "./cluster/load.ts";
 import { OpenLoad } from "./cluster/open-load.ts";
 

@@ -23,10 +23,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { createClient } from "../src/client/index.ts";
-import { formatCount, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
 import { Follower, filesOf, now } from "../test/backup/backups.ts";
-import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp, mainScript, temporaryFolder } from "../test/process/server.ts";
+import { ClusterProcesses } from "../test/support/processes/cluster.ts";
+import { cleanUp, mainScript, temporaryFolder } from "../test/support/processes/server.ts";
 import { median } from "./cluster/load.ts";
 import { OpenLoad, type Turn } from "./cluster/open-load.ts";
 

@@ -14,8 +14,8 @@ import { parseArgs } from "node:util";
 import * as official from "tigerbeetle-node";
 import { startTemporaryServer } from "../src/cli/temporary-server.ts";
 import * as own from "../src/client/index.ts";
-import { processUsage } from "../src/load-generator/process-usage.ts";
-import { formatCount, formatMilliseconds } from "../src/terminal/output.ts";
+import { formatCount, formatMilliseconds } from "../src/formats/terminal/output.ts";
+import { processUsage } from "../src/tools/benchmark/process-usage.ts";
 import { createAccounts, runTransfers, sendBatches, sendObjects } from "./clients/load.ts";
 
 const { values } = parseArgs({

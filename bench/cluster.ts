@@ -6,9 +6,9 @@
  *   --quick  a tenth of the transfers: to see that it works, not for figures to be quoted
  */
 import { parseArgs } from "node:util";
-import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
-import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp } from "../test/process/server.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
+import { ClusterProcesses } from "../test/support/processes/cluster.ts";
+import { cleanUp } from "../test/support/processes/server.ts";
 import { benchmark, type Figures, median } from "./cluster/load.ts";
 
 const { values } = parseArgs({

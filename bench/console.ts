@@ -12,7 +12,7 @@
 import { strictEqual } from "node:assert";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { projectRoot } from "../src/cli/paths.ts";
+import { projectRoot } from "../src/service/project-root.ts";
 import { launchChromium, settled } from "../test/console/chromium.ts";
 import { BooksServer } from "./books/books-server.ts";
 import { Orders, repeat } from "./books/orders.ts";

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { openLedger } from "../src/embedded/index.ts";
-import { formatCount, formatMilliseconds } from "../src/terminal/output.ts";
+import { formatCount, formatMilliseconds } from "../src/formats/terminal/output.ts";
 import { createAccounts, runTransfers, sendBatches, sendObjects } from "./clients/load.ts";
 
 const { values } = parseArgs({

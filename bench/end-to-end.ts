@@ -10,7 +10,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { mainScript } from "../src/cli/paths.ts";
-import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
 
 interface Load {
   readonly name: string;

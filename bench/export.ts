@@ -19,8 +19,8 @@ import {
   id,
   TransferFlags,
 } from "../src/client/index.ts";
-import { formats } from "../src/import-export/export/formats.ts";
-import { formatCount, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
+import { formats } from "../src/tools/copy/export/formats.ts";
 
 const { values } = parseArgs({
   options: {

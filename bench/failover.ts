@@ -10,13 +10,13 @@
  */
 import { parseArgs } from "node:util";
 import { createClient } from "tigerbeetle-node";
-import { formatMilliseconds, formatTable } from "../src/terminal/output.ts";
-import { ClusterProcesses } from "../test/process/cluster.ts";
-import { ClusterSession } from "../test/process/cluster-session.ts";
-import { cleanUp } from "../test/process/server.ts";
+import { formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
 import { accountCodec, encodeArray, transferCodec } from "../test/reference/codec.ts";
 import { makeAccount, makeTransfer } from "../test/reference/make.ts";
 import { Operation } from "../test/reference/operations.ts";
+import { ClusterProcesses } from "../test/support/processes/cluster.ts";
+import { ClusterSession } from "../test/support/processes/cluster-session.ts";
+import { cleanUp } from "../test/support/processes/server.ts";
 
 const { values } = parseArgs({
   options: {

@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { openBooks } from "../src/books/index.ts";
 import { createClient } from "../src/client/index.ts";
-import { formatTable } from "../src/terminal/output.ts";
+import { formatTable } from "../src/formats/terminal/output.ts";
 import { serveHttp } from "../test/gateway/command.ts";
-import { cleanUp, startFresh } from "../test/process/server.ts";
+import { cleanUp, startFresh } from "../test/support/processes/server.ts";
 import { median } from "./cluster/load.ts";
 import { load, requestText } from "./gateway/load.ts";
 

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { formatCount, formatJson, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatJson, formatTable } from "../src/formats/terminal/output.ts";
 import { median } from "./cluster/load.ts";
 import { applies, backends, cases, type Figures } from "./io/cases.ts";
 

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Chart, type KeyedEntry, openBooks } from "../src/books/index.ts";
 import { mainScript } from "../src/cli/paths.ts";
-import { formatCount, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
 
 const { values } = parseArgs({
   options: {

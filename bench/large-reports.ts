@@ -9,7 +9,7 @@ import { parseArgs } from "node:util";
 import { openBooks } from "../src/books/index.ts";
 import { createClient } from "../src/client/index.ts";
 import { readTrialBalances } from "../test/gateway/large-reports.ts";
-import { cleanUp, startFresh } from "../test/process/server.ts";
+import { cleanUp, startFresh } from "../test/support/processes/server.ts";
 import { median } from "./cluster/load.ts";
 
 const { values } = parseArgs({

@@ -10,14 +10,19 @@ import { parseArgs } from "node:util";
 import type { Message } from "../src/bus/message-pool.ts";
 import { createClient } from "../src/client/index.ts";
 import { headerSize } from "../src/core/limits.ts";
+import { formatTable } from "../src/formats/terminal/output.ts";
 import { systemTime } from "../src/native/clocks.ts";
 import { Operation } from "../src/protocol/operations.ts";
 import { ReplicaMeter } from "../src/server/metrics/replica-meter.ts";
-import { formatTable } from "../src/terminal/output.ts";
 import { frame, replyHeader, requestHeader } from "../src/wire/header.ts";
 import { ask } from "../test/monitoring/scrape.ts";
-import { cleanUp, freshDataFile, removeDataFile, ServerProcess } from "../test/process/server.ts";
 import { freePorts } from "../test/support/ports.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  removeDataFile,
+  ServerProcess,
+} from "../test/support/processes/server.ts";
 import { createAccounts, sendBatches } from "./clients/load.ts";
 import { median } from "./cluster/load.ts";
 

@@ -14,8 +14,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { mainScript, projectRoot } from "../src/cli/paths.ts";
-import { formatTable } from "../src/terminal/output.ts";
+import { mainScript } from "../src/cli/paths.ts";
+import { formatTable } from "../src/formats/terminal/output.ts";
+import { projectRoot } from "../src/service/project-root.ts";
 
 const { values } = parseArgs({
   options: {

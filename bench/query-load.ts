@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import * as own from "../src/client/index.ts";
-import { Latencies } from "../src/load-generator/latencies.ts";
-import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
+import { Latencies } from "../src/tools/benchmark/latencies.ts";
 import { makeQueryFilter } from "../test/reference/make.ts";
 import { createAccounts } from "./clients/load.ts";
 

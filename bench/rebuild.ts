@@ -22,17 +22,17 @@ import { parseArgs, promisify } from "node:util";
 import { mainScript } from "../src/cli/paths.ts";
 import { createClient, TransferBatch } from "../src/client/index.ts";
 import { blockSize } from "../src/core/limits.ts";
-import { Latencies } from "../src/load-generator/latencies.ts";
-import { processUsage } from "../src/load-generator/process-usage.ts";
 import {
   formatBytes,
   formatCount,
   formatMilliseconds,
   formatTable,
-} from "../src/terminal/output.ts";
-import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp, ServerProcess } from "../test/process/server.ts";
+} from "../src/formats/terminal/output.ts";
+import { Latencies } from "../src/tools/benchmark/latencies.ts";
+import { processUsage } from "../src/tools/benchmark/process-usage.ts";
 import { makeAccount } from "../test/reference/make.ts";
+import { ClusterProcesses } from "../test/support/processes/cluster.ts";
+import { cleanUp, ServerProcess } from "../test/support/processes/server.ts";
 
 const { values } = parseArgs({
   options: {

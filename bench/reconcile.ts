@@ -14,8 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type Books, type Chart, openBooks } from "../src/books/index.ts";
-import { reconcile } from "../src/import-export/reconcile/reconcile.ts";
-import { formatCount, formatTable } from "../src/terminal/output.ts";
+import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
+import { reconcile } from "../src/tools/reconcile/reconcile.ts";
 
 const { values } = parseArgs({
   options: {

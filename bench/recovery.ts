@@ -14,10 +14,10 @@
 import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
 import { startTemporaryServer } from "../src/cli/temporary-server.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
 import { openIo } from "../src/io/open-io.ts";
-import { processUsage } from "../src/load-generator/process-usage.ts";
-import { Runner } from "../src/load-generator/runner.ts";
-import { formatCount, formatMilliseconds, formatTable } from "../src/terminal/output.ts";
+import { processUsage } from "../src/tools/benchmark/process-usage.ts";
+import { Runner } from "../src/tools/benchmark/runner.ts";
 
 const { values } = parseArgs({
   options: {

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import copyStreams from "pg-copy-streams";
 import { createClient, id } from "../src/client/index.ts";
 import { Child, Postgres, password, Rabbit } from "../test/feeds/services.ts";
-import { cleanUp, mainScript, startFresh } from "../test/process/server.ts";
+import { cleanUp, mainScript, startFresh } from "../test/support/processes/server.ts";
 
 const { values } = parseArgs({
   options: {

@@ -10,10 +10,10 @@
  */
 import { parseArgs } from "node:util";
 import { createClient } from "../src/client/index.ts";
-import { formatCount, formatTable } from "../src/terminal/output.ts";
-import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp, temporaryFolder } from "../test/process/server.ts";
+import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
 import { makeAuthority, writeCredentials } from "../test/support/certificates.ts";
+import { ClusterProcesses } from "../test/support/processes/cluster.ts";
+import { cleanUp, temporaryFolder } from "../test/support/processes/server.ts";
 import { createAccounts, type Send, sendBatches } from "./clients/load.ts";
 import { benchmark, median } from "./cluster/load.ts";
 

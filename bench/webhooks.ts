@@ -15,7 +15,12 @@ import { parseArgs } from "node:util";
 import { Webhook } from "standardwebhooks";
 import { createClient, id } from "../src/client/index.ts";
 import { Child } from "../test/feeds/services.ts";
-import { cleanUp, mainScript, startFresh, temporaryFolder } from "../test/process/server.ts";
+import {
+  cleanUp,
+  mainScript,
+  startFresh,
+  temporaryFolder,
+} from "../test/support/processes/server.ts";
 
 type Body = { type: "transfer"; data: { id: string } } | { type: "batch"; data: Body[] };
 

@@ -23,18 +23,23 @@ const samples: Readonly<Record<string, readonly [string[], string[]]>> = {
     ["bus", "ledger"],
     ["service", "server"],
   ],
-  client: [["wire"], ["locks", "io", "service", "server"]],
+  client: [["wire"], ["io", "service", "server"]],
   backup: [["server"], ["client", "embedded"]],
   embedded: [
     ["backup", "client"],
     ["books", "cli"],
   ],
-  books: [["client"], ["embedded", "history"]],
-  "import-export": [
-    ["history", "client", "books"],
-    ["server", "cli"],
+  books: [["client"], ["embedded", "formats"]],
+  formats: [["io"], ["client", "formats/sheets", "tools/copy"]],
+  "tools/copy": [
+    ["formats", "formats/sheets", "books"],
+    ["server", "tools/restore", "cli"],
   ],
-  cli: [["core", "restore", "admin"], ["unknown"]],
+  "edges/feeds": [["formats"], ["books", "tools/copy", "edges/gateway"]],
+  cli: [
+    ["core", "tools/restore", "edges/gateway"],
+    ["unknown", "tools/unknown"],
+  ],
 };
 const deterministic = ["consensus", "wal", "storage", "ledger"];
 
@@ -65,7 +70,7 @@ const accepted = (text: string): Line => [text, false];
 function linesOf(layer: string, up: string): Line[] {
   const isDeterministic = deterministic.includes(layer);
   const [allowed, forbidden] = samples[layer]!;
-  const importOf = (other: string): string => `import { ${other} } from "${up}/${other}/a.ts";`;
+  const importOf = (other: string): string => `import "${up}/${other}/a.ts";`;
   return [
     ...allowed.map(importOf).map(accepted),
     ...forbidden.map(importOf).map(rejected),
@@ -109,8 +114,9 @@ const tree: Record<string, readonly Line[]> = {
   "src/io/types-b.ts": [accepted('import type { A } from "./types-a.ts";')],
 };
 for (const layer of Object.keys(samples)) {
-  tree[`src/${layer}/top.ts`] = linesOf(layer, "..");
-  tree[`src/${layer}/deep/nested.ts`] = linesOf(layer, "../..");
+  const up = layer.replace(/[^/]+/g, "..");
+  tree[`src/${layer}/top.ts`] = linesOf(layer, up);
+  tree[`src/${layer}/deep/nested.ts`] = linesOf(layer, `../${up}`);
 }
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-lint-"));

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type * as library from "../../src/books/index.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { temporaryFolder } from "../peers/processes.ts";
 
 type Books = library.Books;

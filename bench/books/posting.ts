@@ -3,8 +3,8 @@
  * same disturbances. Rates and CPU times are medians of the turns. Bytes are averages, because merges come in bursts.
  */
 
-import { projectRoot } from "../../src/cli/paths.ts";
-import { formatCount, formatTable } from "../../src/terminal/output.ts";
+import { formatCount, formatTable } from "../../src/formats/terminal/output.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { BooksServer } from "./books-server.ts";
 import { ApplicationOrders, Orders, repeat } from "./orders.ts";
 import { postgresBooks } from "./postgres-books.ts";

@@ -4,7 +4,7 @@
  */
 
 import * as own from "../../src/client/index.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import { makeAccount } from "../../test/reference/make.ts";
 
 const accounts = 10_000;

@@ -1,6 +1,6 @@
 /** Runs `pacioli benchmark` as a child process. */
 import { spawn } from "node:child_process";
-import { mainScript } from "../../test/process/server.ts";
+import { mainScript } from "../../test/support/processes/server.ts";
 
 /** What `pacioli benchmark --json` prints, as far as it is used here. */
 export interface Figures {

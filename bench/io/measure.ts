@@ -8,7 +8,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { closeDataFile, openDataFile } from "../../src/io/files.ts";
 import { Completion, type IoStats } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import {
   applies,
   type BackendName,

@@ -9,10 +9,6 @@ import type { Prng } from "../../src/core/prng.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { recordConstants } from "../../src/ledger/record-constants.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
-import { processReadBytes, processUsage } from "../../src/load-generator/process-usage.ts";
-import { RequestBuffer } from "../../src/load-generator/request-buffer.ts";
-import { Session } from "../../src/load-generator/session.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import {
   AccountFilterFlag,
@@ -20,6 +16,10 @@ import {
   queryFilterRecord,
   transferRecord,
 } from "../../src/protocol/records.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
+import { processReadBytes, processUsage } from "../../src/tools/benchmark/process-usage.ts";
+import { RequestBuffer } from "../../src/tools/benchmark/request-buffer.ts";
+import { Session } from "../../src/tools/benchmark/session.ts";
 import type { SocketAddress } from "../../src/wire/addresses.ts";
 import type { IdSample } from "./id-sample.ts";
 

@@ -5,7 +5,7 @@ import {
   formatFacts,
   formatMilliseconds,
   formatTable,
-} from "../../src/terminal/output.ts";
+} from "../../src/formats/terminal/output.ts";
 import type { QuestionFigures } from "./questions.ts";
 import type { Sample, Summary } from "./samples.ts";
 

@@ -2,7 +2,7 @@
  * A load cut into samples: one whenever so many transfers were answered, or so much time has passed.
  * Every answer belongs to one sample, and a sample ends with the answer that fills it.
  */
-import { Latencies } from "../../src/load-generator/latencies.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 
 /** What is read of the server and its file when a sample ends. */
 export interface Probe {

@@ -12,9 +12,9 @@ import {
 } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
-import { Runner } from "../../src/load-generator/runner.ts";
-import type { WorkloadOptions } from "../../src/load-generator/workload.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
+import { Runner } from "../../src/tools/benchmark/runner.ts";
+import type { WorkloadOptions } from "../../src/tools/benchmark/workload.ts";
 import { Program } from "./processes.ts";
 import {
   accounts,

@@ -6,7 +6,7 @@ import { execFileSync, type SpawnOptions } from "node:child_process";
 import { chownSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import pg from "pg";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { postgresSession, runLoad } from "./postgres-load.ts";
 import { Program, temporaryFolder } from "./processes.ts";
 import type { Contender, Database } from "./scenarios.ts";

@@ -1,5 +1,5 @@
 /** Collects the figures of all rounds, and prints their medians and ratios. */
-import { formatCount, formatMilliseconds, formatTable } from "../../src/terminal/output.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../../src/formats/terminal/output.ts";
 import type { Contender, Figure, Row } from "./scenarios.ts";
 
 type Named = Pick<Contender, "name" | "isPeer">;

@@ -11,7 +11,7 @@
 
 import { id, type Transfer, TransferFlags } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import type { Figure, Reading, Session } from "./scenarios.ts";
 
 export const statementLimit = 100;

@@ -5,51 +5,49 @@ import { isBuiltin } from "node:module";
 import { join, posix, sep } from "node:path";
 import { parseSync } from "rolldown/utils";
 
-/** Each folder may import the folders listed for it, and whatever those may import. Lowest first. */
+/**
+ * Each folder may import the folders listed for it, and whatever those may import. Lowest first. A file belongs to the
+ * longest name that its path begins with.
+ */
 const layers = {
   core: [],
   protocol: ["core"],
   native: ["core"],
-  locks: ["native"],
   wire: ["protocol", "native"],
-  io: ["wire", "locks"],
+  service: ["wire"],
+
+  io: ["wire"],
   bus: ["io"],
   wal: ["io"],
   storage: ["wal"],
   ledger: ["protocol"], // It declares the storage interface that it uses.
   consensus: ["bus", "storage", "ledger"],
-  service: ["wire"],
   server: ["consensus", "service"],
-  client: ["wire"],
   backup: ["server"],
-  embedded: ["backup", "client"],
+
+  client: ["wire"],
   books: ["client"],
+  embedded: ["backup", "client"],
   "books/index.ts": ["books", "embedded"], // Only the entry point knows the embedded ledger.
-  demo: ["books"],
-  history: ["client"],
-  "import-export": ["books", "history", "io", "service"],
-  feeds: ["import-export"],
-  admin: ["client", "consensus"],
-  restore: ["embedded", "import-export"],
-  gateway: ["import-export", "admin"],
-  terminal: ["service"],
-  shell: ["terminal", "import-export"],
-  inspect: ["terminal", "server"],
-  "load-generator": ["terminal", "client", "io", "ledger"],
-  connector: ["client", "service"],
-  cli: [
-    "books/index.ts",
-    "shell",
-    "inspect",
-    "load-generator",
-    "connector",
-    "gateway",
-    "demo",
-    "restore",
-    "feeds",
-    "admin",
-  ],
+
+  formats: ["io", "service"],
+  "formats/sheets": ["formats", "books"],
+
+  "tools/copy": ["formats/sheets"],
+  "tools/journal-import": ["formats/sheets"],
+  "tools/reconcile": ["tools/journal-import"],
+  "tools/restore": ["embedded", "tools/copy"],
+  "tools/status": ["client", "consensus"],
+  "tools/inspect": ["formats", "server"],
+  "tools/shell": ["formats", "client"],
+  "tools/benchmark": ["formats", "client", "ledger"],
+  "tools/demo": ["books"],
+
+  "edges/gateway": ["formats/sheets", "tools/status"],
+  "edges/feeds": ["formats", "client"],
+  "edges/connector": ["client", "service"],
 };
+layers.cli = Object.keys(layers);
 
 /** The simulator runs these, so they reach the system only through what they are given. */
 const withoutNode = ["core", "wal", "storage", "ledger", "consensus"];
@@ -59,7 +57,9 @@ for (const [layer, below] of Object.entries(layers)) {
   reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
 }
 
-const layerOf = (file) => (file in layers ? file : file.split("/")[0]);
+function layerOf(path) {
+  return Object.hasOwn(layers, path) || !path.includes("/") ? path : layerOf(posix.dirname(path));
+}
 
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
 function importsOf(file, text) {

@@ -4,7 +4,7 @@ import { closeSync, constants, openSync, statSync } from "node:fs";
 import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
-import { lockDataFile, unlockDataFile } from "../locks/data-file-lock.ts";
+import { lockDataFile, unlockDataFile } from "../io/locks/data-file-lock.ts";
 import { platform } from "../native/platform.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Files, Folder, Host } from "./host.ts";

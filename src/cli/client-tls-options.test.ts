@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, temporaryFolder } from "../../test/process/server.ts";
 import { makeAuthority, writeCredentials } from "../../test/support/certificates.ts";
+import { cleanUp, temporaryFolder } from "../../test/support/processes/server.ts";
 import { clientTlsOptions, readClientSecurity } from "./client-tls-options.ts";
 import { parseOptions } from "./options.ts";
 

@@ -1,5 +1,5 @@
 /** Defines subcommands. One table of options drives both the parser and the help text. */
-import type { Terminal } from "../terminal/terminal.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
 import {
   type OptionTable,
   type OptionValues,

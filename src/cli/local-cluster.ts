@@ -5,12 +5,13 @@
  */
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
+import type { Terminal } from "../formats/terminal/terminal.ts";
 import { askToStop, childServerOptions } from "../service/child-server.ts";
+import { projectRoot } from "../service/project-root.ts";
 import { leftOutText } from "../service/server-output.ts";
 import { endBy, startedByClusterVariable, watchForStop } from "../service/stop-signals.ts";
-import type { Terminal } from "../terminal/terminal.ts";
 import { CommandError } from "./command-error.ts";
-import { mainScript, projectRoot } from "./paths.ts";
+import { mainScript } from "./paths.ts";
 import { shortageText } from "./shortage.ts";
 
 /** Replicas that have not stopped after this time are killed. Milliseconds. */

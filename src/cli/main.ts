@@ -1,8 +1,8 @@
 /** The process entry point. It handles only the streams and the exit code; see run.ts for the rest. */
 import { parse } from "node:path";
 import { isatty } from "node:tty";
+import type { Terminal } from "../formats/terminal/terminal.ts";
 import { neverWait, ServerOutput, written } from "../service/server-output.ts";
-import type { Terminal } from "../terminal/terminal.ts";
 import { explain, run } from "./run.ts";
 
 /** How long to wait for a stalled reader to take a server's last output. Milliseconds. */

@@ -1,7 +1,7 @@
 import { rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { temporaryFolder } from "../../test/process/server.ts";
+import { temporaryFolder } from "../../test/support/processes/server.ts";
 
 // Real devices need root: files stand in for them.
 vi.mock("../io/files.ts", async (original) => ({

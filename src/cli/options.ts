@@ -5,8 +5,8 @@
  * instead, because a mistyped option of a database must not be ignored.
  */
 
-import { nearest } from "../terminal/nearest.ts";
-import { formatSize, parseDecimal, parseSize } from "../terminal/values.ts";
+import { nearest } from "../formats/terminal/nearest.ts";
+import { formatSize, parseDecimal, parseSize } from "../formats/terminal/values.ts";
 import { parseAddresses, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 

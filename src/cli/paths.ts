@@ -1,18 +1,8 @@
 /** Where files that the user names, and the project's own files, are. */
 import { existsSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, resolve } from "node:path";
+import { projectRoot } from "../service/project-root.ts";
 import { CommandError } from "./command-error.ts";
-
-/** The project's folder: the nearest one above with a package.json, wherever this was compiled to. */
-export const projectRoot = findProjectRoot(dirname(fileURLToPath(import.meta.url)));
-
-function findProjectRoot(folder: string): string {
-  const parent = dirname(folder);
-  return existsSync(join(folder, "package.json")) || parent === folder
-    ? folder
-    : findProjectRoot(parent);
-}
 
 /** Whether the sources are present. An installed package has neither them nor the official client. */
 export const isClone: boolean = existsSync(join(projectRoot, "src"));

@@ -1,5 +1,5 @@
 /** A progress bar that redraws in place on the error stream. It prints nothing when that stream is a file. */
-import type { Terminal } from "../terminal/terminal.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
 
 const barWidth = 30;
 

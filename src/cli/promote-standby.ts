@@ -1,9 +1,9 @@
 /** `pacioli recover --from`. The standby's file has the cluster's options; those that are given too must match. */
 
 import { readU64 } from "../backup/prepares.ts";
-import { isSame } from "../restore/choose.ts";
-import { promote } from "../restore/promote.ts";
-import type { Terminal } from "../terminal/terminal.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import { isSame } from "../tools/restore/choose.ts";
+import { promote } from "../tools/restore/promote.ts";
 import { developmentPreset, type FormatOptions } from "../wal/data-file.ts";
 import { CommandError } from "./command-error.ts";
 import { checkNewFile, replicaIndex } from "./new-data-file.ts";

@@ -1,12 +1,12 @@
 /** Runs a connector in the foreground until a signal stops it. It reloads its files when they change. */
 import { tlsClientOf } from "../client/tls-socket.ts";
-import { Connector, type Route } from "../connector/connector.ts";
-import type { Identity } from "../connector/tunnel.ts";
 import type { Log } from "../core/log.ts";
+import { Connector, type Route } from "../edges/connector/connector.ts";
+import type { Identity } from "../edges/connector/tunnel.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import { visible } from "../formats/terminal/visible.ts";
 import { beginLog, type LogOptions } from "../service/log-lines.ts";
 import { endBy, watchForStop } from "../service/stop-signals.ts";
-import type { Terminal } from "../terminal/terminal.ts";
-import { visible } from "../terminal/visible.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { ClientCredentials } from "./client-credentials.ts";
 import type { ClientSecurity } from "./client-tls-options.ts";

@@ -2,11 +2,11 @@
 
 import { fstatSync } from "node:fs";
 import { createClient } from "../client/client.ts";
-import type { Zone } from "../import-export/zones.ts";
-import { readScript, readTerminal } from "../shell/input.ts";
-import { openScreen } from "../shell/screen.ts";
-import { Shell } from "../shell/shell.ts";
-import type { Terminal } from "../terminal/terminal.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import type { Zone } from "../formats/zones.ts";
+import { readScript, readTerminal } from "../tools/shell/input.ts";
+import { openScreen } from "../tools/shell/screen.ts";
+import { Shell } from "../tools/shell/shell.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { ClientCredentials } from "./client-credentials.ts";
 import { CommandError } from "./command-error.ts";

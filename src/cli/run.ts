@@ -9,10 +9,10 @@
 import { BackupError } from "../backup/backup-error.ts";
 import { DataFileError } from "../core/data-file-error.ts";
 import { UserError } from "../core/user-error.ts";
+import { nearest } from "../formats/terminal/nearest.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import { visible } from "../formats/terminal/visible.ts";
 import { IoBackendError } from "../io/open-io.ts";
-import { nearest } from "../terminal/nearest.ts";
-import type { Terminal } from "../terminal/terminal.ts";
-import { visible } from "../terminal/visible.ts";
 import type { Command } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { amqpCommand } from "./commands/amqp.ts";

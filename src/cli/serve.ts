@@ -1,14 +1,14 @@
 /** Runs a server in the foreground until a signal or a fatal error stops it. */
 
 import type { Log } from "../core/log.ts";
-import type { LockPatience } from "../locks/lock-patience.ts";
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import type { LockPatience } from "../io/locks/lock-patience.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
 import { beginLog, type LogOptions, type LogPosition } from "../service/log-lines.ts";
 import { endBy, watchForStop } from "../service/stop-signals.ts";
-import type { Terminal } from "../terminal/terminal.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 import { listenForMetrics } from "./metrics-option.ts";

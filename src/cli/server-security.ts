@@ -4,6 +4,7 @@
  */
 import { createSecureContext } from "node:tls";
 import type { Log } from "../core/log.ts";
+import { visible } from "../formats/terminal/visible.ts";
 import type { ServerCredentials } from "../io/tls/secure-sockets.ts";
 import {
   type AccessFile,
@@ -15,7 +16,6 @@ import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
 import type { CertificateFigures } from "../server/metrics/certificate-metrics.ts";
 import { Reloader } from "../service/reloader.ts";
-import { visible } from "../terminal/visible.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { type Credentials, certificatesOf } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";

@@ -1,7 +1,8 @@
 /** Options that are times. They stay text until all options are parsed, because `--zone` may follow them. */
-import { otherUnitText, readTime, TimeError, type TimeRules } from "../import-export/timestamps.ts";
-import { readZone, type Zone } from "../import-export/zones.ts";
-import type { Terminal } from "../terminal/terminal.ts";
+
+import type { Terminal } from "../formats/terminal/terminal.ts";
+import { otherUnitText, readTime, TimeError, type TimeRules } from "../formats/timestamps.ts";
+import { readZone, type Zone } from "../formats/zones.ts";
 import { CommandError } from "./command-error.ts";
 import type { Option } from "./options.ts";
 

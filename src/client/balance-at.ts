@@ -6,7 +6,7 @@
  * transfers are read backwards until its open holds are known, and each is looked for at its deadline.
  *
  * The balances of an imported transfer may already lack holds that expired at a later timestamp
- * (history/accounts-at.ts). Its pending amounts are therefore summed from all transfers of the account.
+ * (tools/copy/history/accounts-at.ts). Its pending amounts are therefore summed from all transfers of the account.
  */
 import { pulseExpiryMax } from "../protocol/operations.ts";
 import type { CallOptions } from "./call.ts";

@@ -1,6 +1,6 @@
 /** The engine over a data file: a server without sockets that runs inside the application's process. */
 import { pageSize } from "../core/limits.ts";
-import type { LockPatience } from "../locks/lock-patience.ts";
+import type { LockPatience } from "../io/locks/lock-patience.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server } from "../server/server.ts";
 import { defaultHost } from "../wire/addresses.ts";

@@ -19,8 +19,6 @@ import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
-import { confirmDataFileLock, lockDataFile, unlockDataFile } from "../locks/data-file-lock.ts";
-import type { LockPatience } from "../locks/lock-patience.ts";
 import { loadAddon } from "../native/addon.ts";
 import { createDataFile, type NewDataFile } from "../native/create-data-file.ts";
 import {
@@ -33,6 +31,8 @@ import {
 } from "../native/file-errors.ts";
 import { allocatePages } from "../native/memory.ts";
 import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
+import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
+import type { LockPatience } from "./locks/lock-patience.ts";
 
 export { syncDirectory } from "../native/create-data-file.ts";
 export { codeOf, fileError, fileInUse } from "../native/file-errors.ts";

@@ -5,7 +5,7 @@
  * - The system allocates the space where it can. Otherwise (no addon; ext3, FUSE) zeros are written in the background,
  *   a piece at a time, and never below the file's size, where blocks are in use.
  * - A failed step may have taken the disk's last space, so that space is released. The exception is when another
- *   machine may have taken over the file (locks/data-file-lock.ts): the space may hold its data by now.
+ *   machine may have taken over the file (io/locks/data-file-lock.ts): the space may hold its data by now.
  * - A block device has a fixed size, and all space within it is available.
  * - Some space is reserved for the next start, which replays the log. So a replica that stopped for lack of space can
  *   start on the full disk.

@@ -1,5 +1,5 @@
 /**
- * The I/O of a replica whose data file another machine may take over (locks/data-file-lock.ts). Nothing is written or
+ * The I/O of a replica whose data file another machine may take over (io/locks/data-file-lock.ts). Nothing is written or
  * sent, and no write counts as done, unless this process holds the file at that moment. Refused operations end with
  * −ECANCELED.
  *

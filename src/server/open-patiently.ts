@@ -1,5 +1,5 @@
 /** Opens a data file that another machine may still hold. The process can be stopped while it waits for the lock. */
-import { LockPatience, LockWait } from "../locks/lock-patience.ts";
+import { LockPatience, LockWait } from "../io/locks/lock-patience.ts";
 
 interface PatientOptions<T> {
   /** Opens the file. Throws `LockWait` if it must be called again later. */

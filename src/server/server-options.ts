@@ -8,7 +8,7 @@ import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { Log } from "../core/log.ts";
 import type { TimerIo } from "../io/io.ts";
-import type { LockPatience } from "../locks/lock-patience.ts";
+import type { LockPatience } from "../io/locks/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 import type { ServerSecurity } from "./server-security.ts";
 import type { SteadyClock } from "./steady-clock.ts";

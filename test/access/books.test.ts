@@ -13,10 +13,10 @@ import { emptyRequest } from "../books/empty-request.ts";
 import { ada, all, chart, codeOf, line } from "../books/shop.ts";
 import { makeHello } from "../interop/messages.ts";
 import { scrape } from "../monitoring/scrape.ts";
-import { ClusterProcesses, freePorts } from "../process/cluster.ts";
-import { ConnectorProcess } from "../process/connector.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { writeCredentials } from "../support/certificates.ts";
+import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
+import { ConnectorProcess } from "../support/processes/connector.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { digestOf, reload, SecurityFolder, Visitor } from "./secured.ts";
 
 /** The name, its rights, and whether it may read, post to and change the book "main". */

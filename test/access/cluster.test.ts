@@ -6,12 +6,12 @@ import { Command } from "../../src/wire/header.ts";
 import { internal } from "../bus/bus-harness.ts";
 import { at, command, field, makePing, withField } from "../interop/messages.ts";
 import { isReply, RawConnection } from "../interop/raw-client.ts";
-import { ClusterProcesses, until } from "../process/cluster.ts";
-import { cleanUp, ServerProcess } from "../process/server.ts";
 import { accountCodec, decodeArray, encodeArray, idCodec } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
 import { type Authority, makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import { reload, SecurityFolder, untilLogged, Visitor } from "./secured.ts";
 
 let cluster: ClusterProcesses;

@@ -2,13 +2,13 @@
 import { afterAll, expect, type TestContext, test } from "vitest";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { ask, untilReady, untilScraped } from "../monitoring/scrape.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { digestOf, reload, SecurityFolder, untilLogged } from "./secured.ts";
 
 afterAll(cleanUp);

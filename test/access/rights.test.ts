@@ -5,7 +5,6 @@
 import type { ConnectionOptions } from "node:tls";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Operation as Op, operationFromClients } from "../../src/protocol/operations.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import {
   accountBalanceCodec,
   accountCodec,
@@ -34,6 +33,7 @@ import {
   TransferStatus,
 } from "../reference/records.ts";
 import { makeAuthority } from "../support/certificates.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { type Answer, SecurityFolder, untilLogged, Visitor } from "./secured.ts";
 
 const accounts = (...list: Account[]) => encodeArray(accountCodec, list);

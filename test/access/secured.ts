@@ -6,10 +6,10 @@ import type { ConnectionOptions } from "node:tls";
 import { isCopy, isOfBooks, Operation } from "../../src/protocol/operations.ts";
 import { at, bodyOf, command, equalBytes, makeHello, rejectionOf } from "../interop/messages.ts";
 import { isEviction, isReply, RawConnection, RawSession } from "../interop/raw-client.ts";
-import { until } from "../process/cluster.ts";
-import { type ServerProcess, temporaryFolder } from "../process/server.ts";
 import { encodeRequest, splitReply } from "../reference/operations.ts";
 import { type Authority, makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { until } from "../support/processes/cluster.ts";
+import { type ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 export const digestOf = (token: string): string =>
   `sha256:${createHash("sha256").update(token).digest("hex")}`;

@@ -4,11 +4,11 @@ import type { ConnectionOptions } from "node:tls";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { at, command, makeHello, makePing } from "../interop/messages.ts";
 import { RawConnection } from "../interop/raw-client.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { accountCodec, idCodec } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { digestOf, reload, SecurityFolder, untilLogged, Visitor } from "./secured.ts";
 
 const token = "a-token-for-this-test";

@@ -5,16 +5,16 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { issueAuthority } from "../../src/cli/certificates/issue.ts";
 import { readSmallText } from "../../src/cli/credential-files.ts";
-import { pacioliHere } from "../process/command-here.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { freePorts } from "../support/ports.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
   freshDataFile,
   pacioli,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
-import { makeAuthority, writeCredentials } from "../support/certificates.ts";
-import { freePorts } from "../support/ports.ts";
+} from "../support/processes/server.ts";
 import { untilLogged } from "./secured.ts";
 
 afterAll(cleanUp);

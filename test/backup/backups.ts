@@ -13,10 +13,10 @@ import type { BackupLink } from "../../src/backup/replicas.ts";
 import { folderAt } from "../../src/backup/system-host.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { Progress } from "../../src/cli/progress.ts";
-import { withBackupLedger } from "../../src/restore/open-backup.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
+import { withBackupLedger } from "../../src/tools/restore/open-backup.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { killAtCleanUp, mainScript, temporaryFolder } from "../support/processes/server.ts";
 import type { Written } from "./written.ts";
 
 /** `pacioli backup --follow`. */

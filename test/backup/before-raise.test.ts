@@ -8,7 +8,7 @@ import { planRestore } from "../../src/backup/plan.ts";
 import { openBooks } from "../../src/books/index.ts";
 import { Primary } from "../../src/consensus/primary.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterEach(async () => {
   vi.restoreAllMocks();

@@ -5,9 +5,9 @@
 import { spawn } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { freePorts } from "../support/ports.ts";
+import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 /** Has `rclone` and `weed`. */
 export const programs = join(projectRoot, "build", "off-site", "bin");

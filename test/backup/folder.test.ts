@@ -16,8 +16,8 @@ import { readCatalog } from "../../src/backup/catalog.ts";
 import { planRestore } from "../../src/backup/plan.ts";
 import { prune } from "../../src/backup/prune.ts";
 import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { copyOfBackup, expectRestores, filesOf, flip, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 

@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readCatalog } from "../../src/backup/catalog.ts";
 import { prune } from "../../src/backup/prune.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { copyOfBackup, filesOf, statusOf } from "./backups.ts";
 
 afterAll(cleanUp);

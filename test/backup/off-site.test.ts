@@ -9,14 +9,14 @@ import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { all, chart, line, openShop } from "../books/shop.ts";
 import { pagesIn } from "../docs/pages.ts";
-import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import {
   cleanUp,
   killAtCleanUp,
   mainScript,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
+} from "../support/processes/server.ts";
 import { releaseTest } from "../support/sweeps.ts";
 import { Follower, now } from "./backups.ts";
 import { programs, startStore } from "./bucket.ts";

@@ -13,8 +13,8 @@ import { backupView } from "../../src/cli/backup/backup-status.ts";
 import { createClient } from "../../src/client/index.ts";
 import { backupHeader, Outcome, stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { frame } from "../../src/wire/header.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import {
   copyOfBackup,
   expectRestores,

@@ -10,12 +10,12 @@ import {
   type ExtendedClient,
   TransferFlags,
 } from "../../src/client/index.ts";
-import { transferColumns } from "../../src/import-export/columns.ts";
-import { openList } from "../../src/import-export/resubmit/list.ts";
-import { resubmit as resubmitList } from "../../src/import-export/resubmit/resubmit.ts";
+import { transferColumns } from "../../src/tools/copy/columns.ts";
+import { openList } from "../../src/tools/copy/resubmit/list.ts";
+import { resubmit as resubmitList } from "../../src/tools/copy/resubmit/resubmit.ts";
 import * as ledgers from "../export/ledgers.ts";
-import { startFresh, temporaryFolder } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
+import { startFresh, temporaryFolder } from "../support/processes/server.ts";
 
 const batch = 8189;
 const columns = transferColumns.map(({ name }) => name);

@@ -24,8 +24,8 @@ import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { sealMessage } from "../../src/wal/headers.ts";
 import { stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { copyOfBackup, expectRestores, filesOf, now, recorderOf, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 

@@ -9,11 +9,16 @@ import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Topic } from "../../src/wire/backup-message.ts";
 import { SecurityFolder } from "../access/secured.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { expectRestores, Follower, linkTo, now, recorderOf, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 

@@ -13,7 +13,7 @@ import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
 import { writePongLevels } from "../../src/wire/cluster-size.ts";
 import { frame, pongClientHeader } from "../../src/wire/header.ts";
 import { stopTime } from "../client/harness.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { ada, all, chart, line } from "./shop.ts";
 
 afterEach(() => void vi.useRealTimers());

@@ -7,7 +7,6 @@ import { Prng } from "../../src/core/prng.ts";
 import { at, bodyOf as bodyOfMessage, field } from "../interop/messages.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { InvalidBody } from "../ledger/harness.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
 import { idAt } from "../reference/books/books.ts";
 import {
   type AccountKey,
@@ -38,6 +37,7 @@ import { ReferenceLedger } from "../reference/ledger.ts";
 import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, executeRequest, Operation } from "../reference/operations.ts";
 import { BookWorkload } from "../simulator/workload/books.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, openRig, times } from "./items.ts";
 import { Rig } from "./rig.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "./shop.ts";
 
 afterAll(cleanUp);

@@ -1,8 +1,8 @@
 /** The benchmark's load on a cluster whose primary changes: it goes on, and nothing happens twice. */
 import { afterEach, expect, test, vi } from "vitest";
 import { openIo } from "../../src/io/open-io.ts";
-import { complaint } from "../../src/load-generator/report.ts";
-import { Runner, type RunOptions, type RunResult } from "../../src/load-generator/runner.ts";
+import { complaint } from "../../src/tools/benchmark/report.ts";
+import { Runner, type RunOptions, type RunResult } from "../../src/tools/benchmark/runner.ts";
 import {
   ReferenceCluster,
   type ReferenceServer,

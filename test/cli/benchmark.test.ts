@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { BatchLog } from "../../src/load-generator/batch-log.ts";
-import { Latencies } from "../../src/load-generator/latencies.ts";
-import { complaint, reportJson, reportText } from "../../src/load-generator/report.ts";
-import { Runner, type RunOptions } from "../../src/load-generator/runner.ts";
 import { Operation } from "../../src/protocol/operations.ts";
+import { BatchLog } from "../../src/tools/benchmark/batch-log.ts";
+import { Latencies } from "../../src/tools/benchmark/latencies.ts";
+import { complaint, reportJson, reportText } from "../../src/tools/benchmark/report.ts";
+import { Runner, type RunOptions } from "../../src/tools/benchmark/runner.ts";
 import { TransferFlag, u128Max } from "../reference/records.ts";
 import {
   type Misbehaviour,

@@ -7,8 +7,8 @@ import { actionOf, actions, booksOptions } from "../../src/cli/books/syntax.ts";
 import { parseOptions } from "../../src/cli/options.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { wordsOf } from "../support/shell-words.ts";
 
 const folder = temporaryFolder();

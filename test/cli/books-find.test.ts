@@ -4,10 +4,10 @@ import { openBooks } from "../../src/books/index.ts";
 import { CommandError } from "../../src/cli/command-error.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
 import { startGateway } from "../gateway/http.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
 
 let port = 0;
 beforeAll(async () => {

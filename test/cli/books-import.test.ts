@@ -3,10 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { run } from "../../src/cli/run.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { ada, bob, chart, fees, line } from "../books/shop.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import type { Reconciliation } from "../../src/import-export/reconcile/reconcile.ts";
+import type { Reconciliation } from "../../src/tools/reconcile/reconcile.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 
 const path = join(temporaryFolder(), "statement.csv");
 const march = ["--from=2024-03-01", "--through=2024-03-31"];

@@ -7,7 +7,7 @@ import { openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, bob, chart, fees, line } from "../books/shop.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 
 const folder = temporaryFolder();
 const memo = '=1+1;@x,"y"\n -2\u001b[2J\u009b\u202e';

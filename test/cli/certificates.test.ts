@@ -17,9 +17,15 @@ import { afterAll, describe, expect, test } from "vitest";
 import { certificateNames } from "../../src/server/access/certificate-names.ts";
 import { tokenFault } from "../../src/wire/access-messages.ts";
 import { certificateReplicas, credentialsFault } from "../../src/wire/credentials.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, mainScript, pacioli, shell, temporaryFolder } from "../process/server.ts";
 import { makeAuthority } from "../support/certificates.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  mainScript,
+  pacioli,
+  shell,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
 import { platformRules } from "../../src/native/platform.ts";
 import { askToStop, childServerOptions } from "../../src/service/child-server.ts";
-import { cleanUp, freshDataFile, mainScript } from "../process/server.ts";
+import { cleanUp, freshDataFile, mainScript } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

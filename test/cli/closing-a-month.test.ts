@@ -4,9 +4,10 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "csv-parse/sync";
 import { afterAll, expect, test } from "vitest";
-import { mainScript, projectRoot } from "../../src/cli/paths.ts";
+import { mainScript } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { pagesIn } from "../docs/pages.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { wordsOf } from "../support/shell-words.ts";
 
 afterAll(cleanUp);

@@ -12,7 +12,7 @@ import { createServer, type TLSSocket } from "node:tls";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { tlsClientOf } from "../../src/client/tls-socket.ts";
-import { Connector, type ConnectorOptions } from "../../src/connector/connector.ts";
+import { Connector, type ConnectorOptions } from "../../src/edges/connector/connector.ts";
 import { writeHello } from "../../src/wire/access-messages.ts";
 import { writeEviction } from "../../src/wire/build.ts";
 import type { Credentials } from "../../src/wire/credentials.ts";
@@ -26,12 +26,12 @@ import {
   withField,
 } from "../interop/messages.ts";
 import { RawConnection } from "../interop/raw-client.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { ConnectorProcess } from "../process/connector.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { ConnectorProcess } from "../support/processes/connector.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const authority = await makeAuthority();
 const stranger = await makeAuthority("Another CA");

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { cleanUp, pacioli, startFresh, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { cleanUp, pacioli, startFresh, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

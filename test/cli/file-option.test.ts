@@ -8,7 +8,7 @@ import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { serveHttp } from "../gateway/command.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

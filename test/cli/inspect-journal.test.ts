@@ -4,7 +4,7 @@ import {
   journalContentText,
   readJournalContent,
   requestedText,
-} from "../../src/inspect/journal-content.ts";
+} from "../../src/tools/inspect/journal-content.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectJournal, inspectSuperblock } from "../../src/wal/inspect.ts";
 import { Command } from "../../src/wire/header.ts";

@@ -4,10 +4,10 @@ import { closeLog } from "../../src/consensus/close-log.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Cluster, type Node } from "../consensus/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp } from "../process/server.ts";
 import { restore } from "../restore/restoring.ts";
 import { save } from "../restore/saved-files.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

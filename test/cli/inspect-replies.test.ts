@@ -6,19 +6,19 @@ import { replySlotSize } from "../../src/core/limits.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { resealHeader } from "../../src/wire/build.ts";
 import { replyHeader } from "../../src/wire/header.ts";
-import { until } from "../process/cluster.ts";
-import { ClusterSession } from "../process/cluster-session.ts";
-import { pacioliHere } from "../process/command-here.ts";
+import { accountCodec, encodeArray } from "../reference/codec.ts";
+import { makeAccount } from "../reference/make.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { until } from "../support/processes/cluster.ts";
+import { ClusterSession } from "../support/processes/cluster-session.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
   copyDataFile,
   format,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
-import { accountCodec, encodeArray } from "../reference/codec.ts";
-import { makeAccount } from "../reference/make.ts";
-import { encodeRequest, Operation } from "../reference/operations.ts";
+} from "../support/processes/server.ts";
 
 const clientsMax = 2;
 const layout = new DataFileLayout({

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { integrityView, superblockView } from "../../src/inspect/views.ts";
 import type { IntegrityReport } from "../../src/storage/checkpoint/integrity-check.ts";
+import { integrityView, superblockView } from "../../src/tools/inspect/views.ts";
 import type { SuperblockContent } from "../../src/wal/inspect.ts";
 import { tinyFormat } from "../replica/harness.ts";
 

@@ -6,11 +6,11 @@ import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { ask } from "../monitoring/scrape.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, format, mainScript, temporaryFolder } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 import { freePortsInARow } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, format, mainScript, temporaryFolder } from "../support/processes/server.ts";
 
 const runs: Run[] = [];
 /** A replica that was started by hand. */

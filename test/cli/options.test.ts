@@ -12,8 +12,8 @@ import {
   text,
   u128,
 } from "../../src/cli/options.ts";
-import { editDistance, nearest } from "../../src/terminal/nearest.ts";
-import { formatSize, parseSize } from "../../src/terminal/values.ts";
+import { editDistance, nearest } from "../../src/formats/terminal/nearest.ts";
+import { formatSize, parseSize } from "../../src/formats/terminal/values.ts";
 import { formatAddress, parseAddresses } from "../../src/wire/addresses.ts";
 
 const table = {

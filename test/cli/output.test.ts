@@ -7,7 +7,7 @@ import {
   formatJson,
   formatMilliseconds,
   formatTable,
-} from "../../src/terminal/output.ts";
+} from "../../src/formats/terminal/output.ts";
 
 test("JSON keeps what a double cannot hold, and drops digits that say nothing", () => {
   const value = {

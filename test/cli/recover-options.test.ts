@@ -4,8 +4,8 @@ import { afterAll, expect, test } from "vitest";
 import { formatOptionsOf } from "../../src/consensus/membership/format-match.ts";
 import { defaultPreset, developmentPreset } from "../../src/wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../src/wal/headers.ts";
-import { ClusterProcesses } from "../process/cluster.ts";
-import { cleanUp, pacioli, ServerProcess } from "../process/server.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { cleanUp, pacioli, ServerProcess } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openLedger } from "../../src/embedded/index.ts";
 import { superblockCopySpacing } from "../../src/wal/data-file.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, format, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, format, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 let folder = "";
 beforeAll(() => {

@@ -2,13 +2,13 @@
 import { PassThrough, Readable } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { helpText } from "../../src/shell/help.ts";
-import { History } from "../../src/shell/history.ts";
-import { readScript, readTerminal } from "../../src/shell/input.ts";
-import { parseStatements } from "../../src/shell/parse.ts";
-import { Shell, type ShellMode } from "../../src/shell/shell.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
+import { helpText } from "../../src/tools/shell/help.ts";
+import { History } from "../../src/tools/shell/history.ts";
+import { readScript, readTerminal } from "../../src/tools/shell/input.ts";
+import { parseStatements } from "../../src/tools/shell/parse.ts";
+import { Shell, type ShellMode } from "../../src/tools/shell/shell.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {

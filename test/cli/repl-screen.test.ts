@@ -2,7 +2,13 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, format, mainScript, ServerProcess, temporaryFolder } from "../process/server.ts";
+import {
+  cleanUp,
+  format,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

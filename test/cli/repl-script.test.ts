@@ -4,10 +4,16 @@ import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { readScript } from "../../src/shell/input.ts";
-import { Shell } from "../../src/shell/shell.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
-import { cleanUp, format, mainScript, ServerProcess, temporaryFolder } from "../process/server.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
+import { readScript } from "../../src/tools/shell/input.ts";
+import { Shell } from "../../src/tools/shell/shell.ts";
+import {
+  cleanUp,
+  format,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 /** Statements as people type them, and as editors, word processors and spreadsheets save them. */
 
 import { describe, expect, test } from "vitest";
-import { formatTimestamp, readTimestamp } from "../../src/import-export/timestamps.ts";
-import { utc } from "../../src/import-export/zones.ts";
-import { InputText } from "../../src/shell/input-text.ts";
-import { parseStatements, refuseSlips, StatementError } from "../../src/shell/parse.ts";
+import { formatTimestamp, readTimestamp } from "../../src/formats/timestamps.ts";
+import { utc } from "../../src/formats/zones.ts";
+import { InputText } from "../../src/tools/shell/input-text.ts";
+import { parseStatements, refuseSlips, StatementError } from "../../src/tools/shell/parse.ts";
 
 const sample = [
   "create_accounts id=1 ledger=700 code=10 flags=history|debits_must_not_exceed_credits,",

@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { History, readHistory, writeHistory } from "../../src/shell/history.ts";
-import { readTerminal } from "../../src/shell/input.ts";
-import { parseStatements } from "../../src/shell/parse.ts";
-import { Paste } from "../../src/shell/paste.ts";
-import { rowsForPeople } from "../../src/shell/print.ts";
-import { type Editor, Search } from "../../src/shell/search.ts";
-import { Shell } from "../../src/shell/shell.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
-import { visible } from "../../src/terminal/visible.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
+import { visible } from "../../src/formats/terminal/visible.ts";
+import { History, readHistory, writeHistory } from "../../src/tools/shell/history.ts";
+import { readTerminal } from "../../src/tools/shell/input.ts";
+import { parseStatements } from "../../src/tools/shell/parse.ts";
+import { Paste } from "../../src/tools/shell/paste.ts";
+import { rowsForPeople } from "../../src/tools/shell/print.ts";
+import { type Editor, Search } from "../../src/tools/shell/search.ts";
+import { Shell } from "../../src/tools/shell/shell.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {

@@ -3,11 +3,11 @@ import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
 import { headerSize } from "../../src/core/limits.ts";
-import { readTerminal } from "../../src/shell/input.ts";
-import { Shell } from "../../src/shell/shell.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
+import { readTerminal } from "../../src/tools/shell/input.ts";
+import { Shell } from "../../src/tools/shell/shell.ts";
 import { connect, endAll, requests, start, until } from "../client/harness.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 // Where the history goes.
 process.env["XDG_STATE_HOME"] = temporaryFolder();

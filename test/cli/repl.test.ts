@@ -5,14 +5,20 @@ import { PassThrough } from "node:stream";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { complete } from "../../src/shell/complete.ts";
-import { forms } from "../../src/shell/forms.ts";
-import { readTerminal } from "../../src/shell/input.ts";
-import { parseStatements, StatementError } from "../../src/shell/parse.ts";
-import { mistake } from "../../src/shell/print.ts";
-import { Shell } from "../../src/shell/shell.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
-import { cleanUp, format, mainScript, ServerProcess, temporaryFolder } from "../process/server.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
+import { complete } from "../../src/tools/shell/complete.ts";
+import { forms } from "../../src/tools/shell/forms.ts";
+import { readTerminal } from "../../src/tools/shell/input.ts";
+import { parseStatements, StatementError } from "../../src/tools/shell/parse.ts";
+import { mistake } from "../../src/tools/shell/print.ts";
+import { Shell } from "../../src/tools/shell/shell.ts";
+import {
+  cleanUp,
+  format,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 let ledger: Ledger;
 beforeAll(async () => {

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, mainScript, pacioli, temporaryFolder } from "../process/server.ts";
 import { freePorts } from "../support/ports.ts";
+import { cleanUp, mainScript, pacioli, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -20,7 +20,8 @@ import {
 } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealSuperblock, superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { pacioliHere } from "../process/command-here.ts";
+import { makeAccount } from "../reference/make.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -29,8 +30,7 @@ import {
   pacioli,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
-import { makeAccount } from "../reference/make.ts";
+} from "../support/processes/server.ts";
 
 let folder = "";
 beforeAll(() => {

@@ -1,14 +1,14 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
-import { leaderOf, type ReplicaAnswer } from "../../src/admin/cluster-status.ts";
-import { type ClusterStatus, judge } from "../../src/admin/judge.ts";
 import { statusText } from "../../src/cli/status/status-text.ts";
+import { leaderOf, type ReplicaAnswer } from "../../src/tools/status/cluster-status.ts";
+import { type ClusterStatus, judge } from "../../src/tools/status/judge.ts";
 import type { StatusReport } from "../../src/wire/status-message.ts";
-import { ClusterProcesses, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, killAtCleanUp, mainScript, ServerProcess } from "../process/server.ts";
 import { releasedMain } from "../releases/released.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, killAtCleanUp, mainScript, ServerProcess } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

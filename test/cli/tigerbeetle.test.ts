@@ -6,8 +6,13 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, expect, test } from "vitest";
 import { translate } from "../../src/cli/tigerbeetle/arguments.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, freshDataFile, killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  killAtCleanUp,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -6,7 +6,7 @@ import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { replyHeader, requestHeader } from "../../src/wire/header.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { connect, endAll, inTime, start, stopTime, transfer } from "./harness.ts";
 
 afterEach(endAll);

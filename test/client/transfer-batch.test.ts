@@ -8,7 +8,7 @@ import { CreateTransferStatus, type Transfer, TransferFlags } from "../../src/cl
 import { TransferBatch } from "../../src/client/transfer-batch.ts";
 import { RequestError } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -1,8 +1,8 @@
 /** The released code of feb387d next to this release, before, during and after a raise. */
 import { afterAll, describe, expect, test } from "vitest";
 import { Command, frame } from "../../src/wire/header.ts";
-import { cleanUp } from "../process/server.ts";
 import { loadRelease } from "../releases/in-process.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { failOnFatal, openSuperblock } from "../wal/harness.ts";
 import { Crash } from "../wal/memory-file-io.ts";

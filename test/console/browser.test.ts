@@ -10,11 +10,11 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vi
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
-import { fillDemo } from "../../src/demo/marketplace.ts";
+import { fillDemo } from "../../src/tools/demo/marketplace.ts";
 import { digestOf, reload, SecurityFolder } from "../access/secured.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { bearer, startGateway } from "../gateway/http.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { launchChromium, settled } from "./chromium.ts";
 import { fillOldBooks, numbers } from "./old-books.ts";
 import { barsOf, captionAt, lineAt } from "./plots.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { type Books, type Entry, openBooks } from "../../src/books/index.ts";
-import { fillDemo } from "../../src/demo/marketplace.ts";
+import { fillDemo } from "../../src/tools/demo/marketplace.ts";
 
 test("the demo completes an interrupted year, and then changes nothing", async () => {
   const books = await openBooks(":memory:");

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 
 const read = (path: string): string => readFileSync(join(projectRoot, path), "utf8");
 const page = read("docs/reference/books.md");

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parseAccessFile } from "../../src/server/access/access-file.ts";
-import { pacioliHere } from "../process/command-here.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
 
 const read = (name: string): string => readFileSync(`docs/operating/${name}`, "utf8");
 

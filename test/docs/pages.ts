@@ -1,7 +1,7 @@
 /** The pages of the documentation, as texts with code blocks, headings and links. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 
 export interface Block {
   readonly language: string;

@@ -8,7 +8,7 @@ import {
   QueryFilterFlags,
   TransferFlags,
 } from "../../src/client/records.ts";
-import { forms } from "../../src/shell/forms.ts";
+import { forms } from "../../src/tools/shell/forms.ts";
 import { pagesIn } from "./pages.ts";
 
 /** The text of a page, or with `page#Title` that of one of its main sections. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { generalLedgerSheet } from "../../src/import-export/export/report-sheets.ts";
+import { generalLedgerSheet } from "../../src/formats/sheets/report-sheets.ts";
 import { pagesIn, sourcesIn } from "./pages.ts";
 
 test("the page on reports names every option, field and column of the general ledger", () => {

@@ -6,10 +6,15 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { createClient } from "../../src/client/client.ts";
-import { Shell } from "../../src/shell/shell.ts";
-import { cleanUp, type ServerProcess, startFresh, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { Shell } from "../../src/tools/shell/shell.ts";
+import {
+  cleanUp,
+  type ServerProcess,
+  startFresh,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { type Block, type Page, pagesIn } from "./pages.ts";
 
 /** Within the project, where `pacioli/client` is the project itself. */

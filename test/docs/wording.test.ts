@@ -1,6 +1,6 @@
 /** The manual writes sizes as the command line takes them, and has one word for each thing. */
 import { expect, test } from "vitest";
-import { parseSize } from "../../src/terminal/values.ts";
+import { parseSize } from "../../src/formats/terminal/values.ts";
 import { pagesIn } from "./pages.ts";
 
 const lines = pagesIn("docs").flatMap(({ prose }) => prose.split("\n"));

@@ -16,7 +16,7 @@ import { type Books, openBooks } from "../../src/books/index.ts";
 import type { EngineEvents } from "../../src/embedded/engine.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { momentText } from "../../src/protocol/books/texts.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 /** The next engine to stop reports this as its failure. */
 const engines = vi.hoisted(() => ({ failure: null as string | null, stopLatest: (): void => {} }));

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
 import { TransferFlags } from "../../src/client/records.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const machine = vi.hoisted(() => ({ aheadNs: 0n }));
 

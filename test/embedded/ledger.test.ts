@@ -8,7 +8,7 @@ import { createClient } from "../../src/client/client.ts";
 import { CreateTransferStatus, type Transfer } from "../../src/client/records.ts";
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
 import {
   type Account,
   AccountFilterFlags,
@@ -14,7 +13,8 @@ import {
 import { Prng } from "../../src/core/prng.ts";
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);

@@ -1,7 +1,7 @@
 /** A program that embeds the ledger outlives what the machine does not have. */
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, shell, temporaryFolder } from "../process/server.ts";
+import { cleanUp, shell, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

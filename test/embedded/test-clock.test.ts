@@ -5,8 +5,8 @@ import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { TransferFlags } from "../../src/client/records.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 afterEach(() => {

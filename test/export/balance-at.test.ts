@@ -1,7 +1,7 @@
 /** `getBalanceAt` agrees with the export of balances, which finds them in another way. */
 import { afterAll, expect, test } from "vitest";
 import { type ExtendedClient, TransferFlags } from "../../src/client/index.ts";
-import { balanceNames } from "../../src/history/balances.ts";
+import { balanceNames } from "../../src/tools/copy/history/balances.ts";
 import { closeAll, emptyLedger, move, open, rowsOf, send, untilReleased } from "./ledgers.ts";
 
 afterAll(closeAll);

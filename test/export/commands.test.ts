@@ -5,11 +5,11 @@ import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { readTimestamp } from "../../src/import-export/timestamps.ts";
+import { readTimestamp } from "../../src/formats/timestamps.ts";
 import { SecurityFolder } from "../access/secured.ts";
-import { ClusterProcesses } from "../process/cluster.ts";
-import { pacioli, ServerProcess, startFresh } from "../process/server.ts";
 import { writeCredentials } from "../support/certificates.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { pacioli, ServerProcess, startFresh } from "../support/processes/server.ts";
 import {
   closeAll,
   emptyLedger,

@@ -7,17 +7,17 @@ import type { Request } from "../../src/client/forms.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import { exportBooks } from "../../src/import-export/export/export-books.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
-import { importLedger } from "../../src/import-export/import/import-ledger.ts";
-import { openList } from "../../src/import-export/resubmit/list.ts";
 import { Envelope } from "../../src/protocol/books/envelope.ts";
 import { cellWords } from "../../src/protocol/books/format.ts";
 import { isRead, Operation } from "../../src/protocol/operations.ts";
+import { exportBooks } from "../../src/tools/copy/export/export-books.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
+import { openList } from "../../src/tools/copy/resubmit/list.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { startFresh } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { startFresh } from "../support/processes/server.ts";
 import { closeAll, emptyLedger, move, newPath, open, rowsOf, send } from "./ledgers.ts";
 
 const files = {

@@ -6,7 +6,7 @@ import { parquetWriteBuffer } from "hyparquet-writer";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { UserError } from "../../src/core/user-error.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import * as ledgers from "./ledgers.ts";
 
 const { exported, newPath } = ledgers;

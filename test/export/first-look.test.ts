@@ -1,9 +1,9 @@
 /** Export and import in the quick tier: one book, from one ledger in memory to another. */
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
-import { exportBooks } from "../../src/import-export/export/export-books.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
-import { importLedger } from "../../src/import-export/import/import-ledger.ts";
+import { exportBooks } from "../../src/tools/copy/export/export-books.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { ada, all, bob, codeOf, line, openShop } from "../books/shop.ts";
 import { closeAll, emptyLedger, exported, newPath } from "./ledgers.ts";
 

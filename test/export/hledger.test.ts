@@ -12,15 +12,15 @@ import {
   openBooks,
 } from "../../src/books/index.ts";
 import { post } from "../../src/books/post.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { hledgerText } from "../../src/import-export/export/hledger.ts";
-import { currencyOf, unitsOf } from "../../src/import-export/export/sheets.ts";
+import { hledgerText } from "../../src/formats/sheets/hledger.ts";
+import { currencyOf, unitsOf } from "../../src/formats/sheets/sheets.ts";
 import { moneyText } from "../../src/protocol/books/texts.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { ada, all, chart, codeOf, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
+import { until } from "../support/processes/cluster.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 
 const env = {

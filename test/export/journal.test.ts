@@ -7,9 +7,9 @@ import { Prng } from "../../src/core/prng.ts";
 import {
   type ImportOptions,
   importJournal,
-} from "../../src/import-export/journal/import-journal.ts";
+} from "../../src/tools/journal-import/import-journal.ts";
 import { ada, all, bob, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 const path = join(temporaryFolder(), "journal.csv");

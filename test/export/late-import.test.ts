@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { amount_max, ChangeEventType, TransferFlags } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import type { Source } from "../../src/history/snapshot.ts";
+import type { Source } from "../../src/tools/copy/history/snapshot.ts";
 import * as ledgers from "./ledgers.ts";
 
 const { move, rowsOf, send } = ledgers;

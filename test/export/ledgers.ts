@@ -13,11 +13,11 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import type { Source } from "../../src/history/snapshot.ts";
-import { type ExportOptions, exportFile } from "../../src/import-export/export/export-file.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
-import { importLedger } from "../../src/import-export/import/import-ledger.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { type ExportOptions, exportFile } from "../../src/tools/copy/export/export-file.ts";
+import type { Source } from "../../src/tools/copy/history/snapshot.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const ledgers: Ledger[] = [];
 let folder: string | undefined;

@@ -16,21 +16,21 @@ import {
 } from "../../src/client/index.ts";
 import { senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import { newPage, recordWords } from "../../src/history/page.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
-import { importLedger, takesExactImport } from "../../src/import-export/import/import-ledger.ts";
-import { checkMove } from "../../src/import-export/move/check.ts";
-import { sendCopies } from "../../src/import-export/move/copies.ts";
-import { movePass } from "../../src/import-export/move/move.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { releaseNumber } from "../../src/protocol/release.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
+import { newPage, recordWords } from "../../src/tools/copy/history/page.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger, takesExactImport } from "../../src/tools/copy/import/import-ledger.ts";
+import { checkMove } from "../../src/tools/copy/move/check.ts";
+import { sendCopies } from "../../src/tools/copy/move/copies.ts";
+import { movePass } from "../../src/tools/copy/move/move.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { startFresh } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { startFresh } from "../support/processes/server.ts";
 import {
   closeAll,
   emptyLedger,

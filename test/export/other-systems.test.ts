@@ -5,10 +5,10 @@ import { parquetWriteBuffer, type SchemaElement } from "hyparquet-writer";
 import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 import { UserError } from "../../src/core/user-error.ts";
-import { checkFiles, type Files } from "../../src/import-export/import/check-files.ts";
-import { importLedger } from "../../src/import-export/import/import-ledger.ts";
-import { formatTimestamp } from "../../src/import-export/timestamps.ts";
-import { readZone, utc } from "../../src/import-export/zones.ts";
+import { formatTimestamp } from "../../src/formats/timestamps.ts";
+import { readZone, utc } from "../../src/formats/zones.ts";
+import { checkFiles, type Files } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);

@@ -6,8 +6,8 @@ import { ByteWriter, ParquetWriter, parquetWriteBuffer } from "hyparquet-writer"
 import { writePageHeader } from "hyparquet-writer/src/datapage.js";
 import { Compression, readParquet, WriterPropertiesBuilder, writeParquet } from "parquet-wasm";
 import { afterAll, expect, test } from "vitest";
-import { parquetTable } from "../../src/import-export/import/parquet-table.ts";
-import { mainScript, shell } from "../process/server.ts";
+import { parquetTable } from "../../src/formats/tables/parquet-table.ts";
+import { mainScript, shell } from "../support/processes/server.ts";
 import { closeAll, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);

@@ -9,10 +9,10 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import { formats } from "../../src/import-export/export/formats.ts";
-import { checkFiles } from "../../src/import-export/import/check-files.ts";
-import { importLedger } from "../../src/import-export/import/import-ledger.ts";
-import { voidIdOf } from "../../src/import-export/import/row-transfer.ts";
+import { formats } from "../../src/tools/copy/export/formats.ts";
+import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
+import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
+import { voidIdOf } from "../../src/tools/copy/import/row-transfer.ts";
 import * as ledgers from "./ledgers.ts";
 
 const { emptyLedger, exported, imported, move, rowsOf } = ledgers;

@@ -10,11 +10,11 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import { balanceNames } from "../../src/history/balances.ts";
-import { latestTimestamp, type Source } from "../../src/history/snapshot.ts";
-import { exportFile } from "../../src/import-export/export/export-file.ts";
-import { csvText } from "../../src/import-export/export/text-encoders.ts";
-import { formatTimestamp } from "../../src/import-export/timestamps.ts";
+import { formatTimestamp } from "../../src/formats/timestamps.ts";
+import { exportFile } from "../../src/tools/copy/export/export-file.ts";
+import { csvText } from "../../src/tools/copy/export/text-encoders.ts";
+import { balanceNames } from "../../src/tools/copy/history/balances.ts";
+import { latestTimestamp, type Source } from "../../src/tools/copy/history/snapshot.ts";
 import * as ledgers from "./ledgers.ts";
 
 const { emptyLedger, exported, move, newPath, rowsOf } = ledgers;

@@ -7,10 +7,10 @@ import { openLedger } from "../../src/embedded/index.ts";
 import {
   type ImportOptions,
   importJournal,
-} from "../../src/import-export/journal/import-journal.ts";
-import { fileLimits } from "../../src/import-export/journal/journal-file.ts";
+} from "../../src/tools/journal-import/import-journal.ts";
+import { fileLimits } from "../../src/tools/journal-import/journal-file.ts";
 import { all, line } from "../books/shop.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const path = join(temporaryFolder(), "journal.csv");
 const chart: Chart = {

@@ -10,9 +10,9 @@ import {
   openLedger,
 } from "../../src/embedded/index.ts";
 import { ada, bob, line, openShop } from "../books/shop.ts";
-import { ClusterProcesses } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { transfersOf } from "./transfers.ts";
 
 afterAll(cleanUp);

@@ -3,9 +3,9 @@ import { appendFileSync, closeSync, openSync, readFileSync, writeFileSync } from
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { ask, untilScraped } from "../monitoring/scrape.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, ServerProcess } from "../process/server.ts";
 import { freePorts } from "../support/ports.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import {
   allEvents,
   chart,

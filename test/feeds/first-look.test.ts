@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
-import { cleanUp } from "../process/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { command, freshLedger, newPath, succeeds } from "./harness.ts";
 
 afterAll(cleanUp);

@@ -9,9 +9,9 @@ import { expect, onTestFinished } from "vitest";
 import type { FeedEvent } from "../../src/client/feed/types.ts";
 import { CreateTransferStatus, createClient, type ExtendedClient } from "../../src/client/index.ts";
 import type { NewTransfer } from "../../src/client/schema.ts";
-import { until } from "../process/cluster.ts";
-import { mainScript, startFresh, temporaryFolder } from "../process/server.ts";
 import { freePorts } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { mainScript, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { Child, password } from "./services.ts";
 
 export const secret = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;

@@ -9,10 +9,10 @@ import { TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { issueAuthority, issueLeaf } from "../../src/cli/certificates/issue.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { connect } from "../../src/feeds/postgres/connect.ts";
-import { parseUrl } from "../../src/feeds/postgres/url.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { connect } from "../../src/edges/feeds/postgres/connect.ts";
+import { parseUrl } from "../../src/edges/feeds/postgres/url.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { command, fails, freshLedger, succeeds } from "./harness.ts";
 import { Postgres, password } from "./services.ts";
 

@@ -12,11 +12,11 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type ChannelModel, connect } from "amqplib";
 import pg from "pg";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { until } from "../process/cluster.ts";
-import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
+import { until } from "../support/processes/cluster.ts";
+import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 export const password = "s3cret-pw";
 const run = promisify(execFile);

@@ -15,11 +15,11 @@ import {
 } from "../../src/client/index.ts";
 import { SecurityFolder } from "../access/secured.ts";
 import { ask } from "../monitoring/scrape.ts";
-import { ClusterProcesses, until } from "../process/cluster.ts";
-import { cleanUp, ServerProcess } from "../process/server.ts";
 import { releasedMain } from "../releases/released.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import {
   allEvents,

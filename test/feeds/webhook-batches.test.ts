@@ -1,7 +1,7 @@
 /** Batches and filters of webhooks, and events that a receiver never accepts. */
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
-import { cleanUp } from "../process/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import {
   allEvents,
   chart,

@@ -3,12 +3,12 @@ import { text } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { parse } from "csv-parse/sync";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import type { GatewayOptions } from "../../src/gateway/gateway.ts";
-import { limits } from "../../src/gateway/limits.ts";
-import { routes } from "../../src/gateway/routes.ts";
+import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
+import { limits } from "../../src/edges/gateway/limits.ts";
+import { routes } from "../../src/edges/gateway/routes.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, freshDataFile, ServerProcess, startFresh } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, freshDataFile, ServerProcess, startFresh } from "../support/processes/server.ts";
 import { type Api, bearer, putHead, startGateway } from "./http.ts";
 
 let server: ServerProcess;

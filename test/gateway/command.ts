@@ -1,8 +1,8 @@
 /** `pacioli gateway` or `pacioli development` in a process of its own. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { until } from "../process/cluster.ts";
-import { killAtCleanUp, mainScript } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { killAtCleanUp, mainScript } from "../support/processes/server.ts";
 
 /** Resolves once it has printed its URL. */
 export async function serveHttp(args: readonly string[], main = mainScript, cwd = process.cwd()) {

@@ -2,11 +2,11 @@
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
-import { limits } from "../../src/gateway/limits.ts";
+import { limits } from "../../src/edges/gateway/limits.ts";
 import { digestOf, reload, SecurityFolder } from "../access/secured.ts";
 import { ada, chart, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { type Api, bearer, startGateway } from "./http.ts";
 
 const identity = (name: string, rights: object) => ({ name, tokens: [digestOf(name)], ...rights });

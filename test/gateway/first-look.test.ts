@@ -1,7 +1,7 @@
 /** The gateway in the quick tier: one book over HTTP, on a real server. */
 import { afterAll, expect, test } from "vitest";
 import { ada, bob, chart, line } from "../books/shop.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { startGateway } from "./http.ts";
 
 afterAll(cleanUp);

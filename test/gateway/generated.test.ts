@@ -1,11 +1,11 @@
 /** Requests made from the routes' own schemas, half of them damaged. `Api` checks that each answer is documented. */
 import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
-import type { Route } from "../../src/gateway/route.ts";
-import { routes } from "../../src/gateway/routes.ts";
-import { object } from "../../src/gateway/schemas.ts";
+import type { Route } from "../../src/edges/gateway/route.ts";
+import { routes } from "../../src/edges/gateway/routes.ts";
+import { object } from "../../src/edges/gateway/schemas.ts";
 import { ada, bob, chart, fees, line } from "../books/shop.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { startGateway } from "./http.ts";
 

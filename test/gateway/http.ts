@@ -5,9 +5,9 @@ import { connect } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { Compile } from "typebox/schema";
 import { onTestFinished } from "vitest";
-import { Gateway, type GatewayOptions } from "../../src/gateway/gateway.ts";
-import { openApiOf } from "../../src/gateway/openapi.ts";
-import { routes } from "../../src/gateway/routes.ts";
+import { Gateway, type GatewayOptions } from "../../src/edges/gateway/gateway.ts";
+import { openApiOf } from "../../src/edges/gateway/openapi.ts";
+import { routes } from "../../src/edges/gateway/routes.ts";
 
 const host = "127.0.0.1";
 const { paths, components } = JSON.parse(JSON.stringify(openApiOf(routes)));

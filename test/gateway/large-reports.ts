@@ -5,7 +5,7 @@
 import { ok, strictEqual } from "node:assert";
 import { get, type IncomingMessage } from "node:http";
 import { setTimeout } from "node:timers/promises";
-import { mainScript } from "../process/server.ts";
+import { mainScript } from "../support/processes/server.ts";
 import { serveHttp } from "./command.ts";
 
 const forms = {

@@ -4,7 +4,7 @@ import { basename, delimiter, join } from "node:path";
 import { InputData, JSONSchemaInput, quicktypeMultiFile } from "quicktype-core";
 import { afterAll, expect, test } from "vitest";
 import { ada, chart } from "../books/shop.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { releaseTest } from "../support/sweeps.ts";
 import { book, inProject, run, startBook, startNginx } from "./nginx.ts";
 

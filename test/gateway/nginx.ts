@@ -6,8 +6,13 @@ import { promisify } from "node:util";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
 import { digestOf, SecurityFolder } from "../access/secured.ts";
 import { chart } from "../books/shop.ts";
-import { freePorts, until } from "../process/cluster.ts";
-import { freshDataFile, killAtCleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import {
+  freshDataFile,
+  killAtCleanUp,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { Api, bearer, startGateway } from "./http.ts";
 
 export const inProject = (path: string): string => join(import.meta.dirname, "../..", path);

@@ -7,11 +7,16 @@ import { afterAll, expect, test } from "vitest";
 import { digestOf, SecurityFolder } from "../access/secured.ts";
 import { ada, chart, line } from "../books/shop.ts";
 import { scrape } from "../monitoring/scrape.ts";
-import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { tlsArguments } from "../process/connector.ts";
-import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { tlsArguments } from "../support/processes/connector.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { serveHttp } from "./command.ts";
 import { Api, startGateway } from "./http.ts";
 

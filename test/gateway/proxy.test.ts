@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { ada, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { book, env, inProject, run, startBook, startNginx } from "./nginx.ts";
 
 afterAll(cleanUp);

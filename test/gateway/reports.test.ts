@@ -7,12 +7,12 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient } from "../../src/client/index.ts";
-import { limits } from "../../src/gateway/limits.ts";
-import { openList } from "../../src/restore/undo/list-forms.ts";
+import { limits } from "../../src/edges/gateway/limits.ts";
+import { openList } from "../../src/tools/restore/undo/list-forms.ts";
 import { addMembers, fillCompany, rail, secondYear } from "../books/company.ts";
 import { all, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { startGateway } from "./http.ts";
 import { readTrialBalances } from "./large-reports.ts";
 

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { expect, test } from "vitest";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
-import type { GatewayOptions } from "../../src/gateway/gateway.ts";
+import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
 import { ada, bob, chart, line, openShop } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
+import { until } from "../support/processes/cluster.ts";
 import { putHead, startGateway } from "./http.ts";
 
 const book = "/v1/books/main";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import * as clientModule from "../../src/client/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pagesIn } from "../docs/pages.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 type Names = Readonly<Record<string, unknown>>;
 

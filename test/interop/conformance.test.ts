@@ -7,8 +7,8 @@ import { createClient } from "tigerbeetle-node";
 import { afterAll, describe, expect, test } from "vitest";
 import { type Replayed, recordingsFor, replayReally } from "../conformance/real-replay.ts";
 import type { ReplayClient } from "../conformance/replay.ts";
-import { cleanUp, removeDataFile, startFresh } from "../process/server.ts";
-import { watchedClient } from "../process/server-watch.ts";
+import { cleanUp, removeDataFile, startFresh } from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
 import { sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);

@@ -8,19 +8,19 @@ import { join } from "node:path";
 import { inspect, promisify } from "node:util";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ClusterProcesses, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { ConnectorProcess, tlsArguments } from "../process/connector.ts";
+import { makeAccount } from "../reference/make.ts";
+import { created } from "../reference/records.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { ConnectorProcess, tlsArguments } from "../support/processes/connector.ts";
 import {
   cleanUp,
   freshDataFile,
   killAtCleanUp,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
-import { watched, watchedClient } from "../process/server-watch.ts";
-import { makeAccount } from "../reference/make.ts";
-import { created } from "../reference/records.ts";
+} from "../support/processes/server.ts";
+import { watched, watchedClient } from "../support/processes/server-watch.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 
 afterAll(cleanUp);

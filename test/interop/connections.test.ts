@@ -5,11 +5,11 @@
 import { readdirSync } from "node:fs";
 import { createConnection, type Socket } from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
-import { until } from "../process/cluster.ts";
-import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import { queryFilterCodec } from "../reference/codec.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import { at, headerSize, makePing, sealHeader } from "./messages.ts";
 import { RawConnection, RawSession, randomClientId } from "./raw-client.ts";
 

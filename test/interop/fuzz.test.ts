@@ -6,7 +6,6 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import {
   accountCodec,
   accountFilterCodec,
@@ -23,6 +22,7 @@ import {
   makeTransfer,
 } from "../reference/make.ts";
 import { isValidBody, Operation, splitReply } from "../reference/operations.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { at, command, headerSize, makePing, seal } from "./messages.ts";
 import { EvictedError, type RawConnection, RawSession, replyLimitMs } from "./raw-client.ts";

@@ -4,7 +4,6 @@
  * and serves a bystander on another connection.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import { accountCodec, createResultCodec, decodeArray, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation, splitReply } from "../reference/operations.ts";
@@ -15,6 +14,7 @@ import {
   TransferFlag,
   TransferStatus,
 } from "../reference/records.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import { at, bodyOf, headerSize, makePing, seal, sealHeader, withField } from "./messages.ts";
 import {
   isEviction,

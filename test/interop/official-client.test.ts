@@ -1,8 +1,8 @@
 /** The official client's own test suite, unmodified, against a cluster and a single server on each backend. */
 import { afterAll, expect, test } from "vitest";
-import { ClusterProcesses } from "../process/cluster.ts";
-import { cleanUp, startFresh } from "../process/server.ts";
-import { watched } from "../process/server-watch.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
+import { watched } from "../support/processes/server-watch.ts";
 import { everyNth, sweep } from "../support/sweeps.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 import { stopIntact } from "./stop-intact.ts";

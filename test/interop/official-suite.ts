@@ -9,7 +9,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { killAtCleanUp } from "../process/server.ts";
+import { killAtCleanUp } from "../support/processes/server.ts";
 
 export const suitePath = join(
   dirname(createRequire(import.meta.url).resolve("tigerbeetle-node")),

@@ -8,14 +8,14 @@ import { batchEventsMax } from "../../src/client/schema.ts";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
 import { connect, endAll } from "../client/harness.ts";
 import { testCredentials } from "../client/over-tls.ts";
+import { makeAuthority } from "../support/certificates.ts";
 import {
   cleanUp,
   freshDataFile,
   ServerProcess,
   startFresh,
   temporaryFolder,
-} from "../process/server.ts";
-import { makeAuthority } from "../support/certificates.ts";
+} from "../support/processes/server.ts";
 import { serverArguments } from "./substituted-suite.ts";
 
 const { authority, client: tls } = await testCredentials();

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
 import { allOverTls, testCredentials } from "../client/over-tls.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 import { exampleOverTls, serverArguments, substituteClient } from "./substituted-suite.ts";
 

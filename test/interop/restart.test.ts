@@ -1,6 +1,5 @@
 /** What survives kill -9: sessions, stored replies byte for byte, and everything acknowledged. */
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, ServerProcess, startFresh } from "../process/server.ts";
 import {
   accountCodec,
   decodeArray,
@@ -10,6 +9,7 @@ import {
 } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
+import { cleanUp, ServerProcess, startFresh } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { at, bodyOf, equalBytes, field } from "./messages.ts";
 import { RawConnection, RawSession } from "./raw-client.ts";

@@ -3,11 +3,11 @@
  * duplicates, gaps, the chain of parents, and each reason for an eviction.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { until } from "../process/cluster.ts";
-import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import { accountCodec, idCodec, queryFilterCodec } from "../reference/codec.ts";
 import { makeAccount, makeQueryFilter } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
 import {
   at,
   bodyOf,

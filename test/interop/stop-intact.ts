@@ -1,5 +1,5 @@
-import type { ClusterProcesses } from "../process/cluster.ts";
-import { assertIntact } from "../process/file-damage.ts";
+import type { ClusterProcesses } from "../support/processes/cluster.ts";
+import { assertIntact } from "../support/processes/file-damage.ts";
 
 /** Stops a cluster of three once all have caught up, checks its files and removes them. */
 export async function stopIntact(cluster: ClusterProcesses): Promise<void> {

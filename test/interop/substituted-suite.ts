@@ -6,9 +6,9 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { Credentials } from "../../src/wire/credentials.ts";
 import { testCredentials } from "../client/over-tls.ts";
-import { tlsArguments } from "../process/connector.ts";
-import { temporaryFolder } from "../process/server.ts";
 import { writeCredentials } from "../support/certificates.ts";
+import { tlsArguments } from "../support/processes/connector.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 import { suitePath } from "./official-suite.ts";
 
 /** The options of `start` that match `testCredentials`. */

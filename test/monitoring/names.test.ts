@@ -1,9 +1,9 @@
 /** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { createFeedRegistry } from "../../src/feeds/metrics.ts";
-import { FeedStatus } from "../../src/feeds/runner.ts";
-import { createGatewayRegistry } from "../../src/gateway/metrics.ts";
+import { createFeedRegistry } from "../../src/edges/feeds/metrics.ts";
+import { FeedStatus } from "../../src/edges/feeds/runner.ts";
+import { createGatewayRegistry } from "../../src/edges/gateway/metrics.ts";
 import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
 import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
 import { dashboardQueries, operatingPath, operatingText, rules } from "./files.ts";

@@ -11,9 +11,14 @@ import { json } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
 import { serveHttp } from "../gateway/command.ts";
-import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
-import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import {
+  cleanUp,
+  killAtCleanUp,
+  mainScript,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { dashboardQueries, operatingText, prometheusEnv, promtool, rulesText } from "./files.ts";
 import { ask, startWithMetrics } from "./scrape.ts";
 
@@ -110,7 +115,7 @@ test("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
   const smallDisk = `--require ${join(import.meta.dirname, "small-disk.cjs")}`;
   vi.stubEnv("NODE_OPTIONS", smallDisk);
   await Promise.all([0, 1].map((replica) => startWithMetrics(cluster, replica, targets[replica]!)));
-  const laterClock = `--require ${join(import.meta.dirname, "..", "process", "later-clock.cjs")}`;
+  const laterClock = `--require ${join(import.meta.dirname, "..", "support", "processes", "later-clock.cjs")}`;
   vi.stubEnv("NODE_OPTIONS", `${smallDisk} ${laterClock}`);
   vi.stubEnv("PACIOLI_NO_ADDON", "1");
   vi.stubEnv("JUMP_MS", "5000");

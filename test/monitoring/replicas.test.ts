@@ -6,11 +6,11 @@ import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { metricsOption } from "../../src/cli/metrics-option.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { damage } from "../process/file-damage.ts";
-import { cleanUp, freshDataFile, pacioli, ServerProcess } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { damage } from "../support/processes/file-damage.ts";
+import { cleanUp, freshDataFile, pacioli, ServerProcess } from "../support/processes/server.ts";
 import { ask, type Samples, scrape, startWithMetrics, untilReady, untilScraped } from "./scrape.ts";
 
 afterAll(cleanUp);

@@ -1,7 +1,7 @@
 /** Reads what a process serves with `--metrics`, and starts replicas that do. */
 import { get } from "node:http";
-import { type ClusterProcesses, until } from "../process/cluster.ts";
-import { ServerProcess } from "../process/server.ts";
+import { type ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { ServerProcess } from "../support/processes/server.ts";
 
 export interface Answer {
   readonly status: number;

@@ -12,10 +12,15 @@ import {
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import * as books from "../../src/books/index.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
 import * as client from "../../src/client/index.ts";
 import * as embedded from "../../src/embedded/index.ts";
-import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

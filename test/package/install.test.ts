@@ -14,12 +14,12 @@ import {
 import { join } from "node:path";
 import { transformSync } from "rolldown/utils";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { version } from "../../src/core/version.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { scrape } from "../monitoring/scrape.ts";
-import { ClusterProcesses } from "../process/cluster.ts";
-import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { cleanUp, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 let folder = "";
 

@@ -10,7 +10,7 @@ import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { endSignals } from "../soak/run.ts";
 import type { FileSystem } from "./machine.ts";
 

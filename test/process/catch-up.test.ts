@@ -3,9 +3,9 @@ import { rmSync } from "node:fs";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { ClusterProcesses, until } from "./cluster.ts";
-import { pacioliHere } from "./command-here.ts";
-import { cleanUp } from "./server.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

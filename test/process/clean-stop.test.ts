@@ -8,8 +8,14 @@ import { openLedger } from "../../src/embedded/index.ts";
 import { Follower, now, statusOf } from "../backup/backups.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { releasedMain } from "../releases/released.ts";
-import { pacioliHere } from "./command-here.ts";
-import { cleanUp, freshDataFile, mainScript, ServerProcess, temporaryFolder } from "./server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

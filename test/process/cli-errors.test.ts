@@ -19,7 +19,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { RawSession } from "../interop/raw-client.ts";
-import { pacioliHere } from "./command-here.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   type CommandResult,
   cleanUp,
@@ -30,7 +30,7 @@ import {
   ServerProcess,
   shell,
   temporaryFolder,
-} from "./server.ts";
+} from "../support/processes/server.ts";
 
 /** Of the data file's format: copies of the superblock, their distance, and fields in each. */
 const superblock = { copies: 4, spacing: 16 * 1024, versionAt: 40, size: 64 * 1024 };

@@ -11,13 +11,12 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { releaseTest, sized, sweep } from "../support/sweeps.ts";
-import { ClusterProcesses, freePorts } from "./cluster.ts";
-import { ClusterSession } from "./cluster-session.ts";
-import { pacioliHere } from "./command-here.ts";
-import { FaultyLink, Way } from "./fault-proxy.ts";
-import { assertIntact, damage, type RotKind } from "./file-damage.ts";
-import { untilLevel } from "./levels.ts";
+import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
+import { ClusterSession } from "../support/processes/cluster-session.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { FaultyLink, Way } from "../support/processes/fault-proxy.ts";
+import { assertIntact, damage, type RotKind } from "../support/processes/file-damage.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -25,7 +24,8 @@ import {
   formatAnew,
   ServerProcess,
   temporaryFolder,
-} from "./server.ts";
+} from "../support/processes/server.ts";
+import { releaseTest, sized, sweep } from "../support/sweeps.ts";
 
 /** It asks for its own address for a while, which the other tests need not wait for. */
 let nameless: ServerProcess;

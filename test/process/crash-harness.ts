@@ -10,9 +10,14 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
 import { at, field } from "../interop/messages.ts";
 import { EvictedError, NoReplyError, RawConnection, RawSession } from "../interop/raw-client.ts";
-import { Judge } from "./judge.ts";
-import { format, ServerProcess, type StartOptions, temporaryFolder } from "./server.ts";
-import { type LoadRequest, Workload } from "./workload.ts";
+import { Judge } from "../support/processes/judge.ts";
+import {
+  format,
+  ServerProcess,
+  type StartOptions,
+  temporaryFolder,
+} from "../support/processes/server.ts";
+import { type LoadRequest, Workload } from "../support/processes/workload.ts";
 
 export interface CrashOptions {
   readonly seed: number;

@@ -8,11 +8,11 @@ import { expect, test } from "vitest";
 import { createClient, type ExtendedClient, TransferBatch } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { makeAccount } from "../reference/make.ts";
+import { freePorts } from "../support/processes/cluster.ts";
+import { assertIntact, damageOf } from "../support/processes/file-damage.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { freePorts } from "./cluster.ts";
-import { assertIntact, damageOf } from "./file-damage.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
-import { watchedClient } from "./server-watch.ts";
 
 const cycles = Number(process.env["PACIOLI_CRASH_CYCLES"] ?? sized(2, 5));
 const seed = Number(process.env["PACIOLI_CRASH_SEED"] ?? 1);

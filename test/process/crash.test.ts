@@ -4,9 +4,9 @@
  * an earlier run.
  */
 import { afterAll, expect, test } from "vitest";
+import { cleanUp } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { crashRun } from "./crash-harness.ts";
-import { cleanUp } from "./server.ts";
 
 /** Slots of a development data file's journal. */
 const journalSlots = 64;

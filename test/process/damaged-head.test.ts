@@ -6,8 +6,8 @@ import { headerSize } from "../../src/core/limits.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import type { JournalSummary } from "../../src/wal/inspect.ts";
 import { makeAccount } from "../reference/make.ts";
-import { pacioliHere } from "./command-here.ts";
-import { cleanUp, freshDataFile, pacioli, ServerProcess } from "./server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, freshDataFile, pacioli, ServerProcess } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -5,8 +5,8 @@ import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
 import { makeAccount } from "../reference/make.ts";
-import { until } from "./cluster.ts";
-import { cleanUp, pacioli, ServerProcess, startFresh } from "./server.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, pacioli, ServerProcess, startFresh } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -1,13 +1,13 @@
 /** The logs of real replicas tell the causes of a failover apart, as docs/operating/troubleshooting.md says. */
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { askCluster, leaderOf } from "../../src/admin/cluster-status.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { version } from "../../src/core/version.ts";
-import { ClusterProcesses, until } from "./cluster.ts";
-import { FaultyLink, Way } from "./fault-proxy.ts";
-import { cleanUp } from "./server.ts";
+import { askCluster, leaderOf } from "../../src/tools/status/cluster-status.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { FaultyLink, Way } from "../support/processes/fault-proxy.ts";
+import { cleanUp } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -6,8 +6,8 @@ import { afterAll, expect, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
 import { ask, scrape } from "../monitoring/scrape.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { freePorts, until } from "./cluster.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 
 afterAll(async () => {
   vi.unstubAllEnvs();
@@ -26,7 +26,7 @@ test("writes resume when a file size limit is raised, and a clock jump stays ign
     fileSizeMax: statSync(path).size + 30 * 1024 * 1024,
   };
   const jump = `${path}.jump`;
-  vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/process/later-clock.cjs")}`);
+  vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/support/processes/later-clock.cjs")}`);
   vi.stubEnv("PACIOLI_NO_ADDON", "1"); // The addon does not ask `Date`.
   vi.stubEnv("JUMP_FILE", jump);
   vi.stubEnv("JUMP_MS", String(yearMs));

@@ -16,8 +16,8 @@ import {
 } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 import { everyNth, sweep } from "../support/sweeps.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
 
 afterAll(cleanUp);
 

@@ -13,7 +13,7 @@ import {
 } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 
 const losePages = createRequire(import.meta.url)("./lose-pages.cjs") as (path: string) => void;
 

@@ -7,13 +7,18 @@
  */
 import { join } from "node:path";
 import type { Prng } from "../../src/core/prng.ts";
-import { ClientProcess } from "./client-process.ts";
-import { freePorts, until } from "./cluster.ts";
-import { ClusterSession } from "./cluster-session.ts";
-import { ConnectorProcess } from "./connector.ts";
-import type { ClusterCredentials, Member } from "./fault-credentials.ts";
-import { FaultyLink } from "./fault-proxy.ts";
-import { type FormatOptions, format, ServerProcess, temporaryFolder } from "./server.ts";
+import { ClientProcess } from "../support/processes/client-process.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { ClusterSession } from "../support/processes/cluster-session.ts";
+import { ConnectorProcess } from "../support/processes/connector.ts";
+import type { ClusterCredentials, Member } from "../support/processes/fault-credentials.ts";
+import { FaultyLink } from "../support/processes/fault-proxy.ts";
+import {
+  type FormatOptions,
+  format,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 export const replicaCount = 3;
 

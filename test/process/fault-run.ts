@@ -8,16 +8,21 @@
  * may fail beside that in any way, which may stop the cluster for a while and may harm nothing.
  */
 import { Prng } from "../../src/core/prng.ts";
-import { ClientProcess } from "./client-process.ts";
-import type { ClusterSession } from "./cluster-session.ts";
+import { ClientProcess } from "../support/processes/client-process.ts";
+import type { ClusterSession } from "../support/processes/cluster-session.ts";
+import { ClusterCredentials, type Identity } from "../support/processes/fault-credentials.ts";
+import { FaultLoad, type LoadCounts, pause } from "../support/processes/fault-load.ts";
+import { type FaultyLink, Way } from "../support/processes/fault-proxy.ts";
+import {
+  checkpointOf,
+  damage,
+  lostPlaces,
+  type RotKind,
+} from "../support/processes/file-damage.ts";
+import { Judge } from "../support/processes/judge.ts";
+import { watched } from "../support/processes/server-watch.ts";
+import { Workload } from "../support/processes/workload.ts";
 import { FaultCluster, replicaCount } from "./fault-cluster.ts";
-import { ClusterCredentials, type Identity } from "./fault-credentials.ts";
-import { FaultLoad, type LoadCounts, pause } from "./fault-load.ts";
-import { type FaultyLink, Way } from "./fault-proxy.ts";
-import { checkpointOf, damage, lostPlaces, type RotKind } from "./file-damage.ts";
-import { Judge } from "./judge.ts";
-import { watched } from "./server-watch.ts";
-import { Workload } from "./workload.ts";
 
 export interface FaultOptions {
   readonly seed: number;

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { type ExtendedClient, type Outcome, RequestError } from "../../src/client/index.ts";
 import { makeAccount, makeQueryFilter, makeTransfer } from "../reference/make.ts";
 import { created, type Transfer } from "../reference/records.ts";
-import { pause } from "./fault-load.ts";
+import { pause } from "../support/processes/fault-load.ts";
 
 export type Create = (
   transfers: Transfer[],

@@ -5,8 +5,8 @@
  * choices of an earlier one, and PACIOLI_FAULT_TLS=1 turns on TLS, which the second short run always uses.
  */
 import { afterAll, expect, test } from "vitest";
+import { cleanUp } from "../support/processes/server.ts";
 import { faultRun } from "./fault-run.ts";
-import { cleanUp } from "./server.ts";
 
 const minutes = Number(process.env["PACIOLI_FAULT_MINUTES"] ?? 0);
 const seed = Number(process.env["PACIOLI_FAULT_SEED"] ?? 3);

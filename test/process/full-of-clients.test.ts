@@ -3,7 +3,13 @@ import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
-import { cleanUp, format, pacioli, ServerProcess, temporaryFolder } from "./server.ts";
+import {
+  cleanUp,
+  format,
+  pacioli,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -11,8 +11,8 @@ import {
   Operation,
   timestampDelta,
 } from "../reference/operations.ts";
-import { type Checker, Judge, JudgementError } from "./judge.ts";
-import { Workload } from "./workload.ts";
+import { type Checker, Judge, JudgementError } from "../support/processes/judge.ts";
+import { Workload } from "../support/processes/workload.ts";
 
 /** A server without disk or network: a second reference ledger behind the judge's interface. */
 class FakeServer implements Checker {

@@ -26,9 +26,9 @@ import {
   TransferStatus,
   u128Max,
 } from "../reference/records.ts";
-import type { ClusterSession } from "./cluster-session.ts";
-import { pause } from "./fault-load.ts";
-import type { Judge } from "./judge.ts";
+import type { ClusterSession } from "../support/processes/cluster-session.ts";
+import { pause } from "../support/processes/fault-load.ts";
+import type { Judge } from "../support/processes/judge.ts";
 
 /** Far from the ids of the workload and of its markers. */
 const idMin = 1n << 100n;

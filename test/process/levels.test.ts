@@ -7,9 +7,9 @@ import { openLedger } from "../../src/embedded/index.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
 import { releasedMain } from "../releases/released.ts";
-import { pacioliHere } from "./command-here.ts";
-import { assertIntact } from "./file-damage.ts";
-import { levelsInFile, untilLevel } from "./levels.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { assertIntact } from "../support/processes/file-damage.ts";
+import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -17,8 +17,8 @@ import {
   ServerProcess,
   type StartOptions,
   temporaryFolder,
-} from "./server.ts";
-import { watchedClient } from "./server-watch.ts";
+} from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
 
 let oldMain = "";
 beforeAll(() => {

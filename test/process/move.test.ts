@@ -8,12 +8,12 @@ import {
 } from "../../src/client/index.ts";
 import { senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { movePass } from "../../src/import-export/move/move.ts";
 import { Operation } from "../../src/protocol/operations.ts";
+import { movePass } from "../../src/tools/copy/move/move.ts";
 import { closeAll, emptyLedger, move, open, send, untilReleased } from "../export/ledgers.ts";
 import { untilScraped } from "../monitoring/scrape.ts";
+import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { ClusterProcesses, freePorts } from "./cluster.ts";
 
 afterAll(closeAll);
 

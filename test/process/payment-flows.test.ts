@@ -6,11 +6,11 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks, Refused } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
-import { ClusterProcesses } from "./cluster.ts";
-import { ClusterSession } from "./cluster-session.ts";
-import { untilLevel } from "./levels.ts";
-import { cleanUp } from "./server.ts";
-import { watched } from "./server-watch.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { ClusterSession } from "../support/processes/cluster-session.ts";
+import { untilLevel } from "../support/processes/levels.ts";
+import { cleanUp } from "../support/processes/server.ts";
+import { watched } from "../support/processes/server-watch.ts";
 
 afterAll(cleanUp);
 

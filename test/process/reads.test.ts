@@ -6,11 +6,11 @@ import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { Follower, filesOf, now } from "../backup/backups.ts";
 import { scrape, untilReady, untilScraped } from "../monitoring/scrape.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { untilLevel } from "../support/processes/levels.ts";
+import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { ClusterProcesses, freePorts, until } from "./cluster.ts";
-import { pacioliHere } from "./command-here.ts";
-import { untilLevel } from "./levels.ts";
-import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "./server.ts";
 
 let cluster: ClusterProcesses;
 let standby: ServerProcess;

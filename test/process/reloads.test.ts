@@ -11,21 +11,21 @@ import { Prng } from "../../src/core/prng.ts";
 import { at, command, makePing } from "../interop/messages.ts";
 import { RawConnection } from "../interop/raw-client.ts";
 import { Operation } from "../reference/operations.ts";
-import { ClientProcess } from "./client-process.ts";
-import { until } from "./cluster.ts";
-import type { ClusterSession } from "./cluster-session.ts";
-import { FaultCluster, replicaCount } from "./fault-cluster.ts";
+import { ClientProcess } from "../support/processes/client-process.ts";
+import { until } from "../support/processes/cluster.ts";
+import type { ClusterSession } from "../support/processes/cluster-session.ts";
 import {
   ClusterCredentials,
   type Identity,
   type Member,
   makeAuthorities,
   type TlsParts,
-} from "./fault-credentials.ts";
-import { Way } from "./fault-proxy.ts";
+} from "../support/processes/fault-credentials.ts";
+import { Way } from "../support/processes/fault-proxy.ts";
+import { cleanUp, type FormatOptions } from "../support/processes/server.ts";
+import { watched } from "../support/processes/server-watch.ts";
+import { FaultCluster, replicaCount } from "./fault-cluster.ts";
 import { type Call, type Create, Writers } from "./fault-writers.ts";
-import { cleanUp, type FormatOptions } from "./server.ts";
-import { watched } from "./server-watch.ts";
 
 afterAll(cleanUp);
 

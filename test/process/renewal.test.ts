@@ -15,13 +15,18 @@ import { replicaName } from "../../src/wire/credentials.ts";
 import { Follower, now } from "../backup/backups.ts";
 import { untilReady, untilScraped } from "../monitoring/scrape.ts";
 import { type Authority, makeAuthority } from "../support/certificates.ts";
+import { ClientProcess } from "../support/processes/client-process.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { ConnectorProcess, tlsArguments } from "../support/processes/connector.ts";
+import { pause } from "../support/processes/fault-load.ts";
+import {
+  cleanUp,
+  killAtCleanUp,
+  mainScript,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { ClientProcess } from "./client-process.ts";
-import { ClusterProcesses, freePorts, until } from "./cluster.ts";
-import { ConnectorProcess, tlsArguments } from "./connector.ts";
-import { pause } from "./fault-load.ts";
 import { Writers } from "./fault-writers.ts";
-import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "./server.ts";
 
 afterAll(cleanUp);
 

@@ -30,11 +30,10 @@ import {
 import { Superblock } from "../../src/wal/superblock.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
-import { ClusterProcesses, freePorts, until } from "./cluster.ts";
-import { pacioliHere } from "./command-here.ts";
-import { assertIntact, checkpointOf, wholeLogEndOf } from "./file-damage.ts";
-import { untilLevel } from "./levels.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { assertIntact, checkpointOf, wholeLogEndOf } from "../support/processes/file-damage.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -45,8 +44,9 @@ import {
   shell,
   startFresh,
   temporaryFolder,
-} from "./server.ts";
-import { watchedClient } from "./server-watch.ts";
+} from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 

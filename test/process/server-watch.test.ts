@@ -1,9 +1,9 @@
 /** A wait for a server that will never answer fails with the server's log, and an unasked exit is reported. */
 import { connect } from "node:net";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { until } from "./cluster.ts";
-import { cleanUp, startFresh } from "./server.ts";
-import { watched, watchedClient } from "./server-watch.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
+import { watched, watchedClient } from "../support/processes/server-watch.ts";
 
 const report = vi.spyOn(console, "error").mockImplementation(() => {});
 

@@ -11,7 +11,7 @@ import { NoReplyError, RawSession } from "../interop/raw-client.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
-import { cleanUp, format, ServerProcess, temporaryFolder } from "./server.ts";
+import { cleanUp, format, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 afterEach(() => {
@@ -74,7 +74,7 @@ test("a server that was suspended looks at its lock before it answers", async ()
   const jump = join(folder, "jump");
   format(path);
   onMachine("one");
-  vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/process/later-clock.cjs")}`);
+  vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/support/processes/later-clock.cjs")}`);
   vi.stubEnv("JUMP_FILE", jump);
   let server = await ServerProcess.start(path);
   let session = await RawSession.register(server.port);

@@ -1,10 +1,10 @@
 /** Too few files or too little memory: one sentence that says what to raise, and no trace. */
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { shortageText } from "../../src/cli/shortage.ts";
 import { MemoryError } from "../../src/native/memory.ts";
-import { type CommandResult, cleanUp, freshDataFile, shell } from "./server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { type CommandResult, cleanUp, freshDataFile, shell } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { projectRoot } from "../../src/cli/paths.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { until } from "../support/processes/cluster.ts";
+import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { releaseTest } from "../support/sweeps.ts";
-import { until } from "./cluster.ts";
-import { cleanUp, killAtCleanUp, temporaryFolder } from "./server.ts";
 
 afterAll(cleanUp);
 

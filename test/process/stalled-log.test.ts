@@ -4,8 +4,13 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createClient } from "../../src/client/index.ts";
-import { freePorts, until } from "./cluster.ts";
-import { cleanUp, freshDataFile, mainScript, temporaryFolder } from "./server.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  mainScript,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 
 const started: ChildProcess[] = [];
 afterEach(() => {

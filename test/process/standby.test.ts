@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { freePorts, until } from "./cluster.ts";
-import { pacioliHere } from "./command-here.ts";
-import { assertIntact, checkpointOf } from "./file-damage.ts";
-import { cleanUp, format, ServerProcess, temporaryFolder } from "./server.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { assertIntact, checkpointOf } from "../support/processes/file-damage.ts";
+import { cleanUp, format, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -3,9 +3,9 @@ import { rmSync } from "node:fs";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { ClusterProcesses } from "./cluster.ts";
-import { pacioliHere } from "./command-here.ts";
-import { cleanUp } from "./server.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

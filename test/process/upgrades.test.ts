@@ -9,10 +9,10 @@
  * PACIOLI_UPGRADE_SEED is the seed of the first.
  */
 import { afterAll, expect, test } from "vitest";
-import { formatMilliseconds, formatTable } from "../../src/terminal/output.ts";
+import { formatMilliseconds, formatTable } from "../../src/formats/terminal/output.ts";
 import { type Release, releasedMain } from "../releases/released.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { releaseTest, sized, sweep } from "../support/sweeps.ts";
-import { cleanUp } from "./server.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
 
 const rounds = Number(process.env["PACIOLI_UPGRADE_ROUNDS"] ?? 0);

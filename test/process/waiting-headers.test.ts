@@ -13,8 +13,8 @@ import { RawConnection, RawSession } from "../interop/raw-client.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
-import { pacioliHere } from "./command-here.ts";
-import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

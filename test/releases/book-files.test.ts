@@ -8,10 +8,12 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { createClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { until } from "../process/cluster.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { created } from "../reference/records.ts";
+import { until } from "../support/processes/cluster.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -20,9 +22,7 @@ import {
   pacioli,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
-import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { created } from "../reference/records.ts";
+} from "../support/processes/server.ts";
 import {
   askCursors,
   askFigures,

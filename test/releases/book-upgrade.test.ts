@@ -6,12 +6,12 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
-import { until } from "../process/cluster.ts";
-import { pause } from "../process/fault-load.ts";
-import { untilLevel } from "../process/levels.ts";
-import { MixedCluster } from "../process/mixed-cluster.ts";
-import { cleanUp } from "../process/server.ts";
-import { watched } from "../process/server-watch.ts";
+import { until } from "../support/processes/cluster.ts";
+import { pause } from "../support/processes/fault-load.ts";
+import { untilLevel } from "../support/processes/levels.ts";
+import { MixedCluster } from "../support/processes/mixed-cluster.ts";
+import { cleanUp } from "../support/processes/server.ts";
+import { watched } from "../support/processes/server-watch.ts";
 import { releasedLibrary } from "./modules.ts";
 import { releasedMain } from "./released.ts";
 

@@ -8,8 +8,8 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { Visitor } from "../access/secured.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { ada, chart, line } from "../books/shop.ts";
-import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { freePorts } from "../support/ports.ts";
+import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 import { releasedLevel, releasedMain } from "./released.ts";
 
 afterAll(cleanUp);

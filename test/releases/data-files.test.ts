@@ -6,13 +6,13 @@ import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { freePorts, until } from "../process/cluster.ts";
-import { assertIntact } from "../process/file-damage.ts";
-import { levelsInFile, untilLevel } from "../process/levels.ts";
-import { cleanUp, pacioli, removeDataFile, ServerProcess } from "../process/server.ts";
-import { watchedClient } from "../process/server-watch.ts";
 import { makeSettling, makeTransfer } from "../reference/make.ts";
 import { created, TransferFlag, TransferStatus, u128Max } from "../reference/records.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { assertIntact } from "../support/processes/file-damage.ts";
+import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
+import { cleanUp, pacioli, removeDataFile, ServerProcess } from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
 import { ask, comparable } from "./questions.ts";
 import { type DataSet, releasedData } from "./released.ts";
 

@@ -6,8 +6,8 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { releasedMain } from "./released.ts";
 
 afterAll(cleanUp);

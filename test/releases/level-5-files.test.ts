@@ -8,11 +8,11 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
-import { projectRoot } from "../../src/cli/paths.ts";
 import { createClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { freePorts } from "../process/cluster.ts";
-import { levelsInFile } from "../process/levels.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { freePorts } from "../support/processes/cluster.ts";
+import { levelsInFile } from "../support/processes/levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -21,7 +21,7 @@ import {
   pacioli,
   ServerProcess,
   temporaryFolder,
-} from "../process/server.ts";
+} from "../support/processes/server.ts";
 import {
   askFigures,
   type Recorded,

@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Books } from "../../src/books/index.ts";
-import { untilLevel } from "../process/levels.ts";
 import { freePorts } from "../support/ports.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import * as questions from "./level-5-questions.ts";
 import { releasedFolder, releasedLibrary } from "./modules.ts";
 

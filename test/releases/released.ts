@@ -6,8 +6,8 @@ import { execFileSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 
 export type Release = "feb387d" | "c05a9a5" | "29dae8f3" | "0514db22";
 

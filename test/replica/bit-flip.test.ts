@@ -13,7 +13,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { IntegrityCheck } from "../../src/storage/checkpoint/integrity-check.ts";
 import { blockName } from "../../src/storage/format.ts";
 import type { BlockRequest } from "../../src/storage/grid/block-reader.ts";
-import { Scrubber } from "../../src/storage/grid/scrubber.ts";
+import { Scrubber } from "../../src/storage/scrubber.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectSuperblock, verifyDataFile } from "../../src/wal/inspect.ts";
 import { encodeArray, idCodec } from "../reference/codec.ts";

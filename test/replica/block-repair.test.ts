@@ -4,7 +4,7 @@ import { blocksInFlightMax } from "../../src/consensus/repair/block-serving.ts";
 import { blockSize, headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { repairsMax, repairsMin } from "../../src/storage/grid/repair-queue.ts";
-import { Scrubber } from "../../src/storage/grid/scrubber.ts";
+import { Scrubber } from "../../src/storage/scrubber.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { blockHeader, blockRequestsMax } from "../../src/wire/replica-headers.ts";

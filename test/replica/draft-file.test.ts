@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { formatFile } from "../../src/server/format-file.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
 

@@ -7,9 +7,14 @@ import { createClient } from "../../src/client/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { statusOf } from "../backup/backups.ts";
 import { ada, all, bob, codeOf, line, openShop } from "../books/shop.ts";
-import { freePorts, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, copyDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  copyDataFile,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { restore } from "./restoring.ts";
 
 afterAll(cleanUp);

@@ -11,7 +11,7 @@ import {
   ServerProcess,
   startFresh,
   temporaryFolder,
-} from "../process/server.ts";
+} from "../support/processes/server.ts";
 import { restore } from "./restoring.ts";
 
 afterAll(cleanUp);

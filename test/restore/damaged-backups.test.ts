@@ -18,9 +18,14 @@ import { openLedger } from "../../src/embedded/ledger.ts";
 import { checkPageCache } from "../../src/native/page-cache.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { copyOfBackup, filesOf, flip, linkTo, recorderOf } from "../backup/backups.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { restore } from "./restoring.ts";
 
 vi.mock("../../src/native/page-cache.ts", { spy: true });

@@ -10,8 +10,8 @@ import {
   reach,
   wait,
 } from "../consensus/schedules.ts";
-import { cleanUp } from "../process/server.ts";
 import { TestClient } from "../replica/test-client.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";

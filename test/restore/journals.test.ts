@@ -16,7 +16,7 @@ import {
   reach,
   wait,
 } from "../consensus/schedules.ts";
-import { cleanUp } from "../process/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";

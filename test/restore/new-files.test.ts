@@ -3,7 +3,7 @@ import { chownSync, linkSync, statSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { syncDirectory } from "../../src/native/create-data-file.ts";
-import { cleanUp, freshDataFile, temporaryFolder } from "../process/server.ts";
+import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { inspect, restore } from "./restoring.ts";
 
 vi.mock("node:fs", async (load) => {

@@ -3,12 +3,12 @@ import { closeSync, copyFileSync, openSync, readdirSync, writeSync } from "node:
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { checkPageCache } from "../../src/native/page-cache.ts";
-import { copyChanged } from "../../src/restore/new-files.ts";
 import { FileAtRest } from "../../src/server/at-rest/file-at-rest.ts";
+import { copyChanged } from "../../src/tools/restore/new-files.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { newClient } from "../consensus/copies.ts";
 import { begin, placeOf, wait } from "../consensus/schedules.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { stopAll } from "./restored-cluster.ts";
 import { inspect, restore } from "./restoring.ts";
 import { save } from "./saved-files.ts";

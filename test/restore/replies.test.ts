@@ -6,7 +6,7 @@ import { sectorSize } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { newClient } from "../consensus/copies.ts";
 import { begin, headOf, wait } from "../consensus/schedules.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";

@@ -5,12 +5,12 @@ import { createClient as createOfficialClient } from "tigerbeetle-node";
 import { afterAll, expect, test, vi } from "vitest";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { freePorts, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { assertIntact } from "../process/file-damage.ts";
-import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeSettling, makeTransfer as move } from "../reference/make.ts";
 import { AccountFlag, TransferFlag, TransferStatus } from "../reference/records.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { assertIntact } from "../support/processes/file-damage.ts";
+import { cleanUp, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
 import { sweep } from "../support/sweeps.ts";
 import { restore } from "./restoring.ts";
 

@@ -5,15 +5,20 @@ import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { UserError } from "../../src/core/user-error.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { rewriteInPlace } from "../../src/restore/new-files.ts";
-import * as resizing from "../../src/restore/resize.ts";
 import { FileAtRest } from "../../src/server/at-rest/file-at-rest.ts";
+import { rewriteInPlace } from "../../src/tools/restore/new-files.ts";
+import * as resizing from "../../src/tools/restore/resize.ts";
 import { superblockCopies, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, copyDataFile, freshDataFile, temporaryFolder } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 import { releasedData, releasedMain } from "../releases/released.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import {
+  cleanUp,
+  copyDataFile,
+  freshDataFile,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { inspect, restore } from "./restoring.ts";
 
 afterAll(cleanUp);

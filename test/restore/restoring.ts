@@ -2,8 +2,8 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { pacioliHere } from "../process/command-here.ts";
-import { temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 
 /** Also checks that it leaves all files or none, and nothing else. */
 export async function restore(

@@ -3,7 +3,7 @@ import { closeSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs
 import { join } from "node:path";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import type { Node } from "../consensus/cluster.ts";
-import { temporaryFolder } from "../process/server.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 import { MemoryFileIo } from "../wal/memory-file-io.ts";
 
 const zeros = Buffer.alloc(2 ** 16);

@@ -6,8 +6,8 @@ import { openLedger } from "../../src/embedded/ledger.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { Cluster, fromReplica } from "../consensus/cluster.ts";
 import { newClient } from "../consensus/copies.ts";
-import { cleanUp, copyDataFile, format, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { cleanUp, copyDataFile, format, temporaryFolder } from "../support/processes/server.ts";
 import { inspect, restore } from "./restoring.ts";
 import { save } from "./saved-files.ts";
 

@@ -10,10 +10,9 @@ import { senderOf } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { momentText } from "../../src/protocol/books/texts.ts";
-import { IdSet } from "../../src/restore/undo/id-set.ts";
-import { withUndo } from "../../src/restore/undo/undo.ts";
+import { IdSet } from "../../src/tools/restore/undo/id-set.ts";
+import { withUndo } from "../../src/tools/restore/undo/undo.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { cleanUp } from "../process/server.ts";
 import {
   accountsOf,
   BookOperation,
@@ -28,6 +27,7 @@ import {
 import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { attempt, fresh, undo } from "./undo-entries.ts";
 import { emptyPlan, type Request, writeLog } from "./written-log.ts";
 

@@ -9,9 +9,6 @@ import { readCatalog } from "../../src/backup/catalog.ts";
 import { ChangeEventType, createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { copyOfBackup, Follower, now, statusOf } from "../backup/backups.ts";
-import { ClusterProcesses, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeSettling, makeTransfer as move } from "../reference/make.ts";
 import {
   AccountFlag,
@@ -20,6 +17,9 @@ import {
   TransferStatus,
   u128Max,
 } from "../reference/records.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { changesIn, isBooked, UndoModel } from "./undo-model.ts";
 

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openLedger } from "../../src/embedded/index.ts";
 import { copyOfBackup } from "../backup/backups.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer as move } from "../reference/make.ts";
 import { TransferFlag } from "../reference/records.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const home = temporaryFolder();
 const [file, backup, late] = [join(home, "books"), join(home, "backup"), join(home, "late")];

@@ -5,10 +5,10 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, ServerProcess } from "../process/server.ts";
 import { makeAccount, makeSettling, makeTransfer } from "../reference/make.ts";
 import { TransferFlag } from "../reference/records.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp, ServerProcess } from "../support/processes/server.ts";
 import { attempt, fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);

@@ -5,8 +5,8 @@ import { parse } from "csv-parse/sync";
 import { expect, onTestFinished } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { temporaryFolder } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 
 export const fresh = () => join(temporaryFolder(), "new");
 

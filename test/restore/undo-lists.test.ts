@@ -2,12 +2,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
+import { eventJson } from "../../src/edges/feeds/event-json.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { eventJson } from "../../src/feeds/event-json.ts";
-import { readIds } from "../../src/restore/undo/ids-file.ts";
+import { readIds } from "../../src/tools/restore/undo/ids-file.ts";
 import { bob, chart, line } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { fresh } from "./undo-entries.ts";
 
 const file = fresh();

@@ -10,11 +10,10 @@ import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { Action, operationAction } from "../../src/ledger/action.ts";
 import { operationMultiBatch } from "../../src/protocol/operations.ts";
-import { IdSet } from "../../src/restore/undo/id-set.ts";
-import { withUndo } from "../../src/restore/undo/undo.ts";
+import { IdSet } from "../../src/tools/restore/undo/id-set.ts";
+import { withUndo } from "../../src/tools/restore/undo/undo.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
 import { RequestMaker } from "../ledger/random-requests.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
 import {
   accountCodec,
   decodeArray,
@@ -37,6 +36,7 @@ import {
   type Transfer,
   TransferStatus,
 } from "../reference/records.ts";
+import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { changesIn, isBooked, UndoModel } from "./undo-model.ts";
 import { emptyPlan, type LogWriter, type Request, writeLog } from "./written-log.ts";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
 import type { NewEntry } from "../../src/books/index.ts";
 import { ada, bob, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { cleanUp } from "../process/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);

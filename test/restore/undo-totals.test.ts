@@ -4,8 +4,8 @@ import { type Books, openBooks } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { PostingSpan } from "../../src/ledger/books/totals/posting-span.ts";
 import { ada, chart, fees, line, openShop } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp } from "../process/server.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);

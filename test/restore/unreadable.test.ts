@@ -6,7 +6,7 @@ import { sectorSize } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { newClient } from "../consensus/copies.ts";
 import { begin, damage, headOf, wait } from "../consensus/schedules.ts";
-import { cleanUp } from "../process/server.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";
 import { save } from "./saved-files.ts";

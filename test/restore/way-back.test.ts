@@ -4,18 +4,18 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExtendedClient } from "../../src/client/client.ts";
 import { createClient } from "../../src/client/index.ts";
-import { freePorts, until } from "../process/cluster.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { untilLevel } from "../process/levels.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { releasedMain } from "../releases/released.ts";
+import { freePorts, until } from "../support/processes/cluster.ts";
+import { pacioliHere } from "../support/processes/command-here.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   freshDataFile,
   ServerProcess,
   type StartOptions,
   temporaryFolder,
-} from "../process/server.ts";
-import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { releasedMain } from "../releases/released.ts";
+} from "../support/processes/server.ts";
 import { inspect, restore } from "./restoring.ts";
 
 afterAll(cleanUp);

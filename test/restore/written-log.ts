@@ -17,13 +17,13 @@ import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation, pulseExpiryMax } from "../../src/protocol/operations.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
-import { SpooledLog } from "../../src/restore/undo/spooled-log.ts";
-import { WatchedLedger } from "../../src/restore/undo/watched-ledger.ts";
+import { SpooledLog } from "../../src/tools/restore/undo/spooled-log.ts";
+import { WatchedLedger } from "../../src/tools/restore/undo/watched-ledger.ts";
 import { headerMessageSize, scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { frame, groupEntry, prepareHeader } from "../../src/wire/header.ts";
-import { temporaryFolder } from "../process/server.ts";
 import { timestampDelta } from "../reference/operations.ts";
+import { temporaryFolder } from "../support/processes/server.ts";
 
 export interface Request {
   readonly operation: number;

@@ -1,7 +1,7 @@
 /** Describes a stuck cluster, one line per replica, to help find the cause. */
 
 import { Status } from "../../src/consensus/replica.ts";
-import { formatTable } from "../../src/terminal/output.ts";
+import { formatTable } from "../../src/formats/terminal/output.ts";
 import { launchText } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Simulation } from "./simulation.ts";

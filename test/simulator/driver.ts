@@ -7,12 +7,12 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { Packr } from "msgpackr";
 import { Progress } from "../../src/cli/progress.ts";
+import { formatJson, formatTable } from "../../src/formats/terminal/output.ts";
+import type { Terminal } from "../../src/formats/terminal/terminal.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
-import { formatJson, formatTable } from "../../src/terminal/output.ts";
-import type { Terminal } from "../../src/terminal/terminal.ts";
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import { canarySeedsMax, find } from "./canaries/finding.ts";

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { inspectFile } from "../../src/inspect/inspect.ts";
+import { inspectFile } from "../../src/tools/inspect/inspect.ts";
 import { type DriverOptions, drive } from "./driver.ts";
 import { runSeed } from "./seed-run.ts";
 import type { Summary } from "./totals.ts";

@@ -1,6 +1,11 @@
 /** The totals of many seeds: figures that can be added up over runs, printed as tables or as JSON. */
 import { createHash } from "node:crypto";
-import { formatCount, formatFacts, formatJson, formatTable } from "../../src/terminal/output.ts";
+import {
+  formatCount,
+  formatFacts,
+  formatJson,
+  formatTable,
+} from "../../src/formats/terminal/output.ts";
 import { coverageText, missed } from "./reach/report.ts";
 import type { SeedReport } from "./seed-run.ts";
 import { seedMax } from "./streams.ts";

@@ -5,12 +5,12 @@
  */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { askCluster } from "../../src/admin/cluster-status.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import { tlsArguments } from "../process/connector.ts";
-import { ClusterCredentials, type Identity } from "../process/fault-credentials.ts";
-import { FaultyLink, Way } from "../process/fault-proxy.ts";
+import { askCluster } from "../../src/tools/status/cluster-status.ts";
 import { freePorts } from "../support/ports.ts";
+import { tlsArguments } from "../support/processes/connector.ts";
+import { ClusterCredentials, type Identity } from "../support/processes/fault-credentials.ts";
+import { FaultyLink, Way } from "../support/processes/fault-proxy.ts";
 import { pick } from "./draw.ts";
 import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";

@@ -12,8 +12,13 @@ import { X509Certificate } from "node:crypto";
 import { rmSync } from "node:fs";
 import { connect } from "node:tls";
 import { levelLatest } from "../../src/core/format-level.ts";
-import { Way } from "../process/fault-proxy.ts";
-import { checkpointOf, damage, lostPlaces, type RotKind } from "../process/file-damage.ts";
+import { Way } from "../support/processes/fault-proxy.ts";
+import {
+  checkpointOf,
+  damage,
+  lostPlaces,
+  type RotKind,
+} from "../support/processes/file-damage.ts";
 import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
 

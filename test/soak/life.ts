@@ -5,7 +5,7 @@
  *
  * The restored cluster continues the same history, so the backup must hold exactly the state of the model.
  */
-import { lostPlaces } from "../process/file-damage.ts";
+import { lostPlaces } from "../support/processes/file-damage.ts";
 import { Anomaly, Checker } from "./checker.ts";
 import { Clients } from "./clients.ts";
 import type { Cluster } from "./cluster.ts";

@@ -2,9 +2,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { projectRoot } from "../../src/cli/paths.ts";
-import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { projectRoot } from "../../src/service/project-root.ts";
 import { type Release, releasedMain } from "../releases/released.ts";
+import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import type { Watch } from "./watch.ts";
 
 const here = join(projectRoot, "test", "soak");

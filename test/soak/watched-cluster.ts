@@ -1,9 +1,9 @@
 /** What a soak knows of a cluster: its files, what its replicas report, and a log of events. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { askCluster } from "../../src/admin/cluster-status.ts";
+import type { askCluster } from "../../src/tools/status/cluster-status.ts";
 import type { StatusReport } from "../../src/wire/status-message.ts";
-import { checkpointOf } from "../process/file-damage.ts";
+import { checkpointOf } from "../support/processes/file-damage.ts";
 import { Anomaly } from "./checker.ts";
 import type { Watch } from "./watch.ts";
 

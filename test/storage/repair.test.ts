@@ -5,7 +5,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { BlockRead } from "../../src/storage/grid/peer-reads.ts";
 import { repairsMin } from "../../src/storage/grid/repair-queue.ts";
-import { Scrubber } from "../../src/storage/grid/scrubber.ts";
+import { Scrubber } from "../../src/storage/scrubber.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 import type { Donor } from "./donor.ts";

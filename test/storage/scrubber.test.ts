@@ -11,7 +11,7 @@ import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts"
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { repairsMin } from "../../src/storage/grid/repair-queue.ts";
-import { Scrubber } from "../../src/storage/grid/scrubber.ts";
+import { Scrubber } from "../../src/storage/scrubber.ts";
 import { TestTime } from "../replica/harness.ts";
 import { noZones } from "../replica/repair-net.ts";
 import { pair } from "./repair-worlds.ts";

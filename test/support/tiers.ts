@@ -36,7 +36,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/restore/",
     "test/simulator/",
     "test/soak/large/",
-    ...files("src/import-export/reconcile", "limits"),
+    ...files("src/tools/copy/reconcile", "limits"),
     ...files("src/locks", "data-file-lock lock-renewal"),
     ...files("src/storage/runs", "row-cursor"),
     ...files("src/io/uring", "uring-io"),

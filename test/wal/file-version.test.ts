@@ -4,8 +4,8 @@ import { sectorSize } from "../../src/core/limits.ts";
 import { superblockCopySize, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealSuperblock, superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { cleanUp } from "../process/server.ts";
 import { loadRelease } from "../releases/in-process.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { failOnFatal, formatted, openSuperblock, smallFormat } from "./harness.ts";
 import { Crash, type MemoryFileIo } from "./memory-file-io.ts";
 

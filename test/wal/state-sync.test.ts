@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { assert } from "../../src/core/assert.ts";
 import { headerWords } from "../../src/core/limits.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
-import { superblockView } from "../../src/inspect/views.ts";
+import { superblockView } from "../../src/tools/inspect/views.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../src/wal/checkpoint-state.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";

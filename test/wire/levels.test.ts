@@ -14,8 +14,8 @@ import {
   upgradeBody,
   writePrepareLevel,
 } from "../../src/wire/upgrade.ts";
-import { cleanUp } from "../process/server.ts";
 import { loadRelease } from "../releases/in-process.ts";
+import { cleanUp } from "../support/processes/server.ts";
 import { type Frame, frameOf } from "./bytes.ts";
 import { replicaRuleModel } from "./replica-rule-model.ts";
 import * as make from "./replica-samples.ts";

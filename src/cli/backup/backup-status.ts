@@ -3,8 +3,8 @@
 import { type Catalog, reachesEnd, troubleOf } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
 import { isBeginning, type Moment, timeText, whenText } from "../../backup/names.ts";
-import { formatBytes, formatCount, formatFacts } from "../../terminal/output.ts";
-import { visible } from "../../terminal/visible.ts";
+import { formatBytes, formatCount, formatFacts } from "../../formats/terminal/output.ts";
+import { visible } from "../../formats/terminal/visible.ts";
 
 /** More would bury the summary. JSON has all of them. */
 const linesMax = 20;

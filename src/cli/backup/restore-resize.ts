@@ -1,8 +1,8 @@
 /** `pacioli restore --replica-count`: refuses a resize that could lose acknowledged ops, and retires the old files. */
 import type { Identity } from "../../backup/identity.ts";
-import { type Choice, filesAmong } from "../../restore/choose.ts";
-import type { Targets } from "../../restore/new-files.ts";
-import { retireSource, riskOfFork, riskOfLoss } from "../../restore/resize.ts";
+import { type Choice, filesAmong } from "../../tools/restore/choose.ts";
+import type { Targets } from "../../tools/restore/new-files.ts";
+import { retireSource, riskOfFork, riskOfLoss } from "../../tools/restore/resize.ts";
 import { developmentPreset } from "../../wal/data-file.ts";
 import { CommandError } from "../command-error.ts";
 import type { RestoreRun } from "./restore-run.ts";

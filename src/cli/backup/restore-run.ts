@@ -1,11 +1,11 @@
 /** One run of `pacioli restore`: its settings, and what it prints whatever the source is. */
 import type { OnProgress, Until } from "../../backup/plan.ts";
-import type { Targets } from "../../restore/new-files.ts";
-import { progressOf } from "../../restore/open-backup.ts";
-import type { IdSet } from "../../restore/undo/id-set.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
-import { memberText } from "../../terminal/values.ts";
-import { visible } from "../../terminal/visible.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { memberText } from "../../formats/terminal/values.ts";
+import { visible } from "../../formats/terminal/visible.ts";
+import type { Targets } from "../../tools/restore/new-files.ts";
+import { progressOf } from "../../tools/restore/open-backup.ts";
+import type { IdSet } from "../../tools/restore/undo/id-set.ts";
 import { CommandError } from "../command-error.ts";
 import { replicaIndex } from "../new-data-file.ts";
 import { Progress } from "../progress.ts";

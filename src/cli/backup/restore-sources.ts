@@ -1,9 +1,9 @@
 /** `pacioli restore`: says what the sources hold and which one it takes, and restores from that one. */
 import { readCatalog } from "../../backup/catalog.ts";
-import { type Choice, isFolder, type Reach, withChoice } from "../../restore/choose.ts";
-import { restoreFromFile, type Targets } from "../../restore/new-files.ts";
-import { riskOfFork } from "../../restore/resize.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { type Choice, isFolder, type Reach, withChoice } from "../../tools/restore/choose.ts";
+import { restoreFromFile, type Targets } from "../../tools/restore/new-files.ts";
+import { riskOfFork } from "../../tools/restore/resize.ts";
 import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";

@@ -1,11 +1,11 @@
 /** `pacioli restore --without`: shows what removing the transfers and entries changes, and stops unless that is accepted. */
 
 import type { Plan } from "../../backup/plan.ts";
-import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
-import type { Change } from "../../restore/undo/change-list.ts";
-import { entryText } from "../../restore/undo/id-set.ts";
-import { type Undo, withUndo } from "../../restore/undo/undo.ts";
-import { formatCount } from "../../terminal/output.ts";
+import { formatCount } from "../../formats/terminal/output.ts";
+import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../tools/restore/new-files.ts";
+import type { Change } from "../../tools/restore/undo/change-list.ts";
+import { entryText } from "../../tools/restore/undo/id-set.ts";
+import { type Undo, withUndo } from "../../tools/restore/undo/undo.ts";
 import { CommandError } from "../command-error.ts";
 import type { RestoreRun, Without } from "./restore-run.ts";
 

@@ -6,7 +6,7 @@ import { channelOf } from "../../books/book.ts";
 import { updateWith } from "../../books/change.ts";
 import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/lists.ts";
-import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
+import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";
 import { type BookRun, dayOption, tagsOf } from "./option-values.ts";

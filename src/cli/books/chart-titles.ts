@@ -1,6 +1,6 @@
 /** A chart's file may give an account a `title`, as the charts that an import proposes do. A book stores it as a setting. */
 import type { Books, ChartPart } from "../../books/index.ts";
-import { shown } from "../../import-export/import/table.ts";
+import { shown } from "../../formats/tables/table.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";
 

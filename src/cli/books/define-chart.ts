@@ -1,7 +1,7 @@
 /** `pacioli books define`: reads a chart file, and says what it changes. */
 import type { Books, ChartChange, ChartPart, Unlimited } from "../../books/index.ts";
-import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { setTitles, splitTitles, type TitleChange } from "./chart-titles.ts";
 import { readJson } from "./json-file.ts";
 import type { BooksValues } from "./syntax.ts";

@@ -1,10 +1,10 @@
 /** What `books find` and `books accounts` add to printing a list: they show how far the scan has got. */
 import { setImmediate } from "node:timers/promises";
 import type { NamedAccount, Scan } from "../../books/index.ts";
-import type { Sheet } from "../../import-export/export/sheets.ts";
-import { incomplete } from "../../import-export/export/text-forms.ts";
-import { formatCount } from "../../terminal/output.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import type { Sheet } from "../../formats/sheets/sheets.ts";
+import { incomplete } from "../../formats/sheets/text-forms.ts";
+import { formatCount } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { Progress } from "../progress.ts";
 

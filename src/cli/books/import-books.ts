@@ -1,18 +1,18 @@
 /** `pacioli books import`: runs the import of a journal, and prints what it understood, left out and booked. */
 import { setFlagsFromString } from "node:v8";
 import type { Books } from "../../books/index.ts";
-import { refuseExisting, writeOutput } from "../../import-export/export/output-file.ts";
-import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
-import { shown } from "../../import-export/import/table.ts";
+import { refuseExisting, writeOutput } from "../../formats/output-file.ts";
+import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
+import { shown } from "../../formats/tables/table.ts";
+import { formatCount, formatTable } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import {
   type ImportOptions,
   type ImportResult,
   importJournal,
   surveyJournal,
-} from "../../import-export/journal/import-journal.ts";
-import type { ProposedChart } from "../../import-export/journal/proposed-chart.ts";
-import { formatCount, formatTable } from "../../terminal/output.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+} from "../../tools/journal-import/import-journal.ts";
+import type { ProposedChart } from "../../tools/journal-import/proposed-chart.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";

@@ -1,7 +1,7 @@
 /** Reads a chart or an entry from a file. The library checks the content. */
-import { oneLine } from "../../import-export/export/text-forms.ts";
-import { openText } from "../../import-export/import/open-table.ts";
-import { parseStrictly } from "../../import-export/strict-json.ts";
+import { oneLine } from "../../formats/sheets/text-forms.ts";
+import { parseStrictly } from "../../formats/strict-json.ts";
+import { openText } from "../../formats/tables/open-table.ts";
 import { bookLimits, jsonDepthMax } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { CommandError } from "../command-error.ts";

@@ -1,8 +1,8 @@
 /** Reads the options that several actions share. Dates and times without a zone are in the book's. */
 import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
-import { formatTimestamp, readDay, TimeError } from "../../import-export/timestamps.ts";
-import { readZone } from "../../import-export/zones.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { formatTimestamp, readDay, TimeError } from "../../formats/timestamps.ts";
+import { readZone } from "../../formats/zones.ts";
 import { CommandError } from "../command-error.ts";
 import { timeOf } from "../time-options.ts";
 import type { BooksValues } from "./syntax.ts";

@@ -5,11 +5,11 @@
  * command books nothing more, even on another day. A dry run gives the ledger the same entry to judge.
  */
 import { type NewEntry, type NewLine, type Posted, Refused } from "../../books/index.ts";
-import { currencyOf } from "../../import-export/export/sheets.ts";
-import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
+import { currencyOf } from "../../formats/sheets/sheets.ts";
+import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
+import { formatTable } from "../../formats/terminal/output.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import { formatTable } from "../../terminal/output.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { readJson } from "./json-file.ts";

@@ -1,17 +1,17 @@
 /** The actions of `pacioli books` that only read. Dates and times without a zone are in the book's. */
 import type { Books } from "../../books/index.ts";
-import { hledgerText } from "../../import-export/export/hledger.ts";
-import { writeOutput } from "../../import-export/export/output-file.ts";
-import { generalLedgerSheet, tagListsOf } from "../../import-export/export/report-sheets.ts";
-import * as sheets from "../../import-export/export/sheets.ts";
+import { writeOutput } from "../../formats/output-file.ts";
+import { hledgerText } from "../../formats/sheets/hledger.ts";
+import { generalLedgerSheet, tagListsOf } from "../../formats/sheets/report-sheets.ts";
+import * as sheets from "../../formats/sheets/sheets.ts";
 import {
   csvText,
   inChunks,
   incomplete,
   jsonText,
   oneLine,
-} from "../../import-export/export/text-forms.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+} from "../../formats/sheets/text-forms.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { accountSheet, plainAmount, printScan } from "./find.ts";

@@ -17,7 +17,7 @@ import {
   reportJson,
   reportSheet,
   totalLinesOf,
-} from "../../import-export/export/report-sheets.ts";
+} from "../../formats/sheets/report-sheets.ts";
 import {
   currencyOf,
   figureIfAny,
@@ -25,9 +25,9 @@ import {
   namesText,
   type Sheet,
   statementSheet,
-} from "../../import-export/export/sheets.ts";
-import { csvText, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
-import { formatCount } from "../../terminal/output.ts";
+} from "../../formats/sheets/sheets.ts";
+import { csvText, jsonText, oneLine } from "../../formats/sheets/text-forms.ts";
+import { formatCount } from "../../formats/terminal/output.ts";
 import type { BooksValues } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
 

@@ -1,18 +1,8 @@
 /** `pacioli books reconcile`: prints the findings and the way from one balance to the other. It fails unless all agrees. */
-import { currencyOf, figureOf, type Sheet, unitsOf } from "../../import-export/export/sheets.ts";
-import {
-  csvText,
-  inChunks,
-  jsonLine,
-  jsonText,
-  oneLine,
-} from "../../import-export/export/text-forms.ts";
-import {
-  type Finding,
-  type Reconciliation,
-  reconcile,
-} from "../../import-export/reconcile/reconcile.ts";
-import { formatCount, formatTable } from "../../terminal/output.ts";
+import { currencyOf, figureOf, type Sheet, unitsOf } from "../../formats/sheets/sheets.ts";
+import { csvText, inChunks, jsonLine, jsonText, oneLine } from "../../formats/sheets/text-forms.ts";
+import { formatCount, formatTable } from "../../formats/terminal/output.ts";
+import { type Finding, type Reconciliation, reconcile } from "../../tools/reconcile/reconcile.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { type BookRun, periodOf } from "./option-values.ts";

@@ -1,6 +1,6 @@
 /** Runs an action of `pacioli books`. Those that only read are in print-books.ts. */
 
-import type { Terminal } from "../../terminal/terminal.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { lockPeriod, updateAccount } from "./change-book.ts";

@@ -1,7 +1,7 @@
 /** A sheet as an aligned table. */
-import type { Items, Sheet } from "../../import-export/export/sheets.ts";
-import { oneLine } from "../../import-export/export/text-forms.ts";
-import { formatTable } from "../../terminal/output.ts";
+import type { Items, Sheet } from "../../formats/sheets/sheets.ts";
+import { oneLine } from "../../formats/sheets/text-forms.ts";
+import { formatTable } from "../../formats/terminal/output.ts";
 
 /** A longer list is printed as several tables, so that it need not fit in memory. */
 const tableRowsMax = 10_000;

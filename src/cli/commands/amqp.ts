@@ -95,8 +95,8 @@ export const amqpCommand = defineCommand({
     if (values.password !== undefined) process.title = "pacioli amqp";
 
     const { runJob } = await import("../feed/run-job.ts");
-    const { changeSource } = await import("../../feeds/amqp/changes.ts");
-    const { amqpSink } = await import("../../feeds/amqp/sink.ts");
+    const { changeSource } = await import("../../edges/feeds/amqp/changes.ts");
+    const { amqpSink } = await import("../../edges/feeds/amqp/sink.ts");
     const level = values.verbose ? "debug" : values["log-level"];
     const ledgerMs = 1000 * values["tigerbeetle-timeout-seconds"];
     await runJob({ ...values, "log-level": level }, terminal, ledgerMs, (link) => ({

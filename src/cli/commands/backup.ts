@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { backupDefaults } from "../../backup/defaults.ts";
 import { durationRule, readDuration } from "../../backup/duration.ts";
-import { formatCount, formatJson } from "../../terminal/output.ts";
+import { formatCount, formatJson } from "../../formats/terminal/output.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { type Command, defineCommand } from "../command.ts";
@@ -158,7 +158,7 @@ const verify = defineCommand({
     const { readCatalog } = await import("../../backup/catalog.ts");
     const { verifyBackup } = await import("../../backup/verify.ts");
     const { backupView } = await import("../backup/backup-status.ts");
-    const { progressOf, withScratchFile } = await import("../../restore/open-backup.ts");
+    const { progressOf, withScratchFile } = await import("../../tools/restore/open-backup.ts");
     const catalog = await readCatalog(userPath(folder!), { id: values["backup-id"] });
     const progress = new Progress(terminal);
     const beside = join(

@@ -3,21 +3,21 @@
 import { randomInt } from "node:crypto";
 import { tmpdir } from "node:os";
 import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { openIo } from "../../io/open-io.ts";
-import { BatchLog } from "../../load-generator/batch-log.ts";
-import { processUsage } from "../../load-generator/process-usage.ts";
+import { eventMax, Operation } from "../../protocol/operations.ts";
+import { BatchLog } from "../../tools/benchmark/batch-log.ts";
+import { processUsage } from "../../tools/benchmark/process-usage.ts";
 import {
   complaint,
   type Report,
   reportJson,
   reportText,
   type ServerFigures,
-} from "../../load-generator/report.ts";
-import { Runner, type RunOptions, type RunResult } from "../../load-generator/runner.ts";
-import { type SecureTarget, secureIo } from "../../load-generator/secure-io.ts";
-import { idOrders } from "../../load-generator/workload.ts";
-import { eventMax, Operation } from "../../protocol/operations.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+} from "../../tools/benchmark/report.ts";
+import { Runner, type RunOptions, type RunResult } from "../../tools/benchmark/runner.ts";
+import { type SecureTarget, secureIo } from "../../tools/benchmark/secure-io.ts";
+import { idOrders } from "../../tools/benchmark/workload.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";

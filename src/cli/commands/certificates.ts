@@ -2,8 +2,8 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { replicasMax, standbysMax } from "../../core/limits.ts";
-import { formatTable } from "../../terminal/output.ts";
-import { visible } from "../../terminal/visible.ts";
+import { formatTable } from "../../formats/terminal/output.ts";
+import { visible } from "../../formats/terminal/visible.ts";
 import { isHostName } from "../../wire/addresses.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import type { Made } from "../certificates/make-certificates.ts";

@@ -1,7 +1,7 @@
 /** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
 
 import { standbysMax } from "../../core/limits.ts";
-import { formatOfName, formats } from "../../import-export/export/formats.ts";
+import { formatOfName, formats } from "../../tools/copy/export/formats.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";

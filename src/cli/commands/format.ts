@@ -1,7 +1,7 @@
 /** `pacioli format`: creates the data file of one replica. */
 import { clientsMaxLimit, replicasMax, standbysMax } from "../../core/limits.ts";
+import { memberText } from "../../formats/terminal/values.ts";
 import { formatFile } from "../../server/format-file.ts";
-import { memberText } from "../../terminal/values.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";

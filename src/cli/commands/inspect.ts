@@ -1,8 +1,8 @@
 /** `pacioli inspect`: shows the content of the data file of a stopped replica. */
 import { existsSync } from "node:fs";
-import { type InspectTopic, inspectTopics } from "../../inspect/topics.ts";
-import { nearest } from "../../terminal/nearest.ts";
-import { formatJson } from "../../terminal/output.ts";
+import { nearest } from "../../formats/terminal/nearest.ts";
+import { formatJson } from "../../formats/terminal/output.ts";
+import { type InspectTopic, inspectTopics } from "../../tools/inspect/topics.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { flag } from "../options.ts";
@@ -26,7 +26,7 @@ export const inspectCommand = defineCommand({
   examples: ["pacioli inspect ledger.pacioli", "pacioli inspect integrity --json ledger.pacioli"],
   async run(values, positionals, terminal) {
     const [topic, file] = topicAndFile(positionals);
-    const { inspectFile } = await import("../../inspect/inspect.ts");
+    const { inspectFile } = await import("../../tools/inspect/inspect.ts");
     const progress = new Progress(terminal);
     const startMs = performance.now();
     const { json, text, damaged } = await inspectFile(topic, userPath(file), (done, all) => {

@@ -4,9 +4,9 @@
  */
 import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { visible } from "../../formats/terminal/visible.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
-import { visible } from "../../terminal/visible.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import type { Without } from "../backup/restore-run.ts";
 import { defineCommand } from "../command.ts";
@@ -204,7 +204,7 @@ async function withoutOf(
     );
   }
   if (file === undefined) return null;
-  const { readIds } = await import("../../restore/undo/ids-file.ts");
+  const { readIds } = await import("../../tools/restore/undo/ids-file.ts");
   const warn = (text: string): void => terminal.error(`warning: ${visible(text)}\n`);
   return { ids: await readIds(userPath(file), { book, warn }), accept };
 }
@@ -215,7 +215,7 @@ async function checkSources(from: readonly string[], given: ReadonlySet<string>)
       `--from is given more than ${sourcesMax} times; leave out the oldest sources.`,
     );
   }
-  const { isFolder } = await import("../../restore/choose.ts");
+  const { isFolder } = await import("../../tools/restore/choose.ts");
   const file = from.find((path) => !isFolder(path));
   const names = from.some(isFolder) ? backupOnly : [...backupOnly, "backup-id"];
   const option = names.find((name) => given.has(name));

@@ -23,21 +23,21 @@ export const resubmitCommand = defineCommand({
   positionals: ["FILE"],
   examples: ["pacioli resubmit --addresses=3001,3002,3003 0.pacioli.later-transfers.csv"],
   async run(values, [file], terminal) {
-    const { openList } = await import("../../import-export/resubmit/list.ts");
-    const { resubmit } = await import("../../import-export/resubmit/resubmit.ts");
+    const { openList } = await import("../../tools/copy/resubmit/list.ts");
+    const { resubmit } = await import("../../tools/copy/resubmit/resubmit.ts");
     const { withCluster } = await import("../export/with-cluster.ts");
     const progress = new Progress(terminal);
     const report = (line: string): void => {
       progress.clear();
       terminal.error(`${line}\n`);
     };
-    const { isBooksFile } = await import("../../import-export/import/books-file.ts");
+    const { isBooksFile } = await import("../../tools/copy/import/books-file.ts");
     const path = userPath(file!);
     const consequence = "It is safe to repeat the command.";
     if (isBooksFile(path)) {
       const { senderOf } = await import("../../client/raw-requests.ts");
-      const { checkBooks } = await import("../../import-export/import/book-steps.ts");
-      const { resubmitBooks } = await import("../../import-export/resubmit/resubmit-books.ts");
+      const { checkBooks } = await import("../../tools/copy/import/book-steps.ts");
+      const { resubmitBooks } = await import("../../tools/copy/resubmit/resubmit-books.ts");
       const books = await checkBooks(path, true);
       await withCluster(values.addresses, values, consequence, (client) =>
         resubmitBooks(senderOf(client)!, books, report),

@@ -16,7 +16,7 @@ export const retireCommand = defineCommand({
   positionals: ["FILE..."],
   examples: ["pacioli retire /var/lib/pacioli/0.pacioli"],
   async run({ undo }, files, terminal) {
-    const { setRetired } = await import("../../restore/resize.ts");
+    const { setRetired } = await import("../../tools/restore/resize.ts");
     for (const path of files.map((file) => userPath(file))) {
       const count = (await setRetired(path, !undo))?.replicaCount ?? 0;
       const lacks = count === 0 ? "" : `; it lacks whatever the new cluster of ${count} has booked`;

@@ -7,12 +7,13 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { replicasMax } from "../../core/limits.ts";
-import { nearest } from "../../terminal/nearest.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import { nearest } from "../../formats/terminal/nearest.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { projectRoot } from "../../service/project-root.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { choice, flag, integer, text, u128 } from "../options.ts";
-import { projectRoot, userPath } from "../paths.ts";
+import { userPath } from "../paths.ts";
 
 /** What is used here of test/simulator/driver.ts. */
 interface Simulator {

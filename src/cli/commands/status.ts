@@ -34,7 +34,7 @@ export const statusCommand = defineCommand({
       );
     }
     const security = readClientSecurity(values);
-    const { askCluster } = await import("../../admin/cluster-status.ts");
+    const { askCluster } = await import("../../tools/status/cluster-status.ts");
     const { showStatus, watchStatus } = await import("../status/run-status.ts");
     const ask = () => askCluster(values.addresses, values.cluster, security);
     return (values.watch ? watchStatus : showStatus)(ask, values.json, terminal);

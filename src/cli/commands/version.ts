@@ -1,9 +1,9 @@
 /** `pacioli version`. */
 import { levelFirst, levelLatest } from "../../core/format-level.ts";
 import { version } from "../../core/version.ts";
+import { formatFacts, formatJson } from "../../formats/terminal/output.ts";
 import { checksumImplementation } from "../../native/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
-import { formatFacts, formatJson } from "../../terminal/output.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";
 

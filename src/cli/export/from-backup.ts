@@ -6,9 +6,9 @@
 import { readCatalog } from "../../backup/catalog.ts";
 import { aroundDamage, planRestore, type Until } from "../../backup/plan.ts";
 import { formatLevel } from "../../core/format-level.ts";
-import { type AnyExport, exportAny } from "../../import-export/export/export-any.ts";
-import type { Exported } from "../../import-export/export/export-file.ts";
-import { progressOf, withBackupLedger } from "../../restore/open-backup.ts";
+import { type AnyExport, exportAny } from "../../tools/copy/export/export-any.ts";
+import type { Exported } from "../../tools/copy/export/export-file.ts";
+import { progressOf, withBackupLedger } from "../../tools/restore/open-backup.ts";
 import { CommandError } from "../command-error.ts";
 import type { Progress } from "../progress.ts";
 

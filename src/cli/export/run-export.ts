@@ -1,14 +1,14 @@
 /** Runs `pacioli export`: opens the cluster, the data file or the backup, writes the file, and reports the snapshot's timestamp. */
 
 import type { ExtendedClient } from "../../client/client.ts";
-import { latestTimestamp } from "../../history/snapshot.ts";
-import { type AnyExport, exportAny } from "../../import-export/export/export-any.ts";
-import type { Exported } from "../../import-export/export/export-file.ts";
-import { refuseExisting } from "../../import-export/export/output-file.ts";
-import { formatTimestamp } from "../../import-export/timestamps.ts";
-import { formatCount, formatJson } from "../../terminal/output.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
-import { visible } from "../../terminal/visible.ts";
+import { refuseExisting } from "../../formats/output-file.ts";
+import { formatCount, formatJson } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { visible } from "../../formats/terminal/visible.ts";
+import { formatTimestamp } from "../../formats/timestamps.ts";
+import { type AnyExport, exportAny } from "../../tools/copy/export/export-any.ts";
+import type { Exported } from "../../tools/copy/export/export-file.ts";
+import { latestTimestamp } from "../../tools/copy/history/snapshot.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { CommandError } from "../command-error.ts";
 import { Progress } from "../progress.ts";

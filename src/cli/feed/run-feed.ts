@@ -1,16 +1,16 @@
 /** Chooses the sink of `pacioli feed`. Its URL may hold a secret, so no message repeats it. */
-import { CursorFile } from "../../feeds/cursor-file.ts";
-import { eventIdPattern, parseTypes } from "../../feeds/event-types.ts";
-import { type EventSink, eventSource } from "../../feeds/events.ts";
-import { stdoutSink } from "../../feeds/stdout.ts";
+import { CursorFile } from "../../edges/feeds/cursor-file.ts";
+import { eventIdPattern, parseTypes } from "../../edges/feeds/event-types.ts";
+import { type EventSink, eventSource } from "../../edges/feeds/events.ts";
+import { stdoutSink } from "../../edges/feeds/stdout.ts";
 import {
   pageLimitOf,
   parseSecrets,
   type WebhookOptions,
   webhookSink,
-} from "../../feeds/webhook.ts";
+} from "../../edges/feeds/webhook.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import type { FeedValues } from "../commands/feed.ts";
 import { readSmallText } from "../credential-files.ts";
@@ -84,7 +84,7 @@ function kindOf(to: string): keyof typeof foreign {
 }
 
 async function databaseOf(to: string, schema: string, timeoutMs: number): Promise<EventSink> {
-  const { postgresSink } = await import("../../feeds/postgres/sink.ts");
+  const { postgresSink } = await import("../../edges/feeds/postgres/sink.ts");
   const readText = (subject: string, path: string) =>
     readSmallText(subject, userPath(path), pemFileSizeMax);
   return postgresSink(to, { environment: process.env, readText }, schema, timeoutMs);

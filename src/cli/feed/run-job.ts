@@ -2,11 +2,11 @@
 import { createClient } from "../../client/client.ts";
 import { replicasMax } from "../../core/limits.ts";
 import type { Log } from "../../core/log.ts";
-import { LedgerLink } from "../../feeds/ledger-link.ts";
-import { type Batch, FeedStatus, type Job, Runner } from "../../feeds/runner.ts";
+import { LedgerLink } from "../../edges/feeds/ledger-link.ts";
+import { type Batch, FeedStatus, type Job, Runner } from "../../edges/feeds/runner.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { beginLog } from "../../service/log-lines.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
 import { formatAddress } from "../../wire/addresses.ts";
 import { ClientCredentials } from "../client-credentials.ts";
 import { CommandError } from "../command-error.ts";
@@ -54,7 +54,7 @@ export async function runJob<Cursor, B extends Batch<Cursor>>(
   try {
     const job = jobOf(link, log);
     if (values.metrics !== undefined) {
-      const { createFeedRegistry } = await import("../../feeds/metrics.ts");
+      const { createFeedRegistry } = await import("../../edges/feeds/metrics.ts");
       const { addCertificateMetrics } = await import("../../server/metrics/certificate-metrics.ts");
       const registry = createFeedRegistry(status);
       if (credentials !== undefined) addCertificateMetrics(registry, () => credentials);

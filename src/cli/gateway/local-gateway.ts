@@ -3,8 +3,8 @@
  * If it cannot start, the ledger goes on without it.
  */
 import type { Log } from "../../core/log.ts";
-import type { Gateway } from "../../gateway/gateway.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import type { Gateway } from "../../edges/gateway/gateway.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { defaultHost, formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { gatewayDefaults } from "./defaults.ts";
 
@@ -37,7 +37,7 @@ export class LocalGateway {
   private async fill(addresses: readonly SocketAddress[]): Promise<void> {
     const { createClient } = await import("../../client/client.ts");
     const { openBook } = await import("../../books/book.ts");
-    const { fillDemo } = await import("../../demo/marketplace.ts");
+    const { fillDemo } = await import("../../tools/demo/marketplace.ts");
     if (this.stopped) return;
     this.log("info", "writing the demo's books, which takes a few seconds");
     const replica_addresses = addresses.map(({ host, port }) => formatAddress(host, port));
@@ -57,7 +57,7 @@ export class LocalGateway {
     if (fills) await this.fill(addresses);
     const { port, log } = this;
     if (port === "off") return;
-    const { Gateway } = await import("../../gateway/gateway.ts");
+    const { Gateway } = await import("../../edges/gateway/gateway.ts");
     const startAt = (port: number): Promise<Gateway> =>
       Gateway.start({
         ...gatewayDefaults,

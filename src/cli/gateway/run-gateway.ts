@@ -3,14 +3,14 @@ import { createSecureContext } from "node:tls";
 import type { ExtendedClient } from "../../client/client.ts";
 import { replicasMax } from "../../core/limits.ts";
 import type { Log } from "../../core/log.ts";
-import { Gateway } from "../../gateway/gateway.ts";
-import { isLoopback } from "../../gateway/guards.ts";
+import { Gateway } from "../../edges/gateway/gateway.ts";
+import { isLoopback } from "../../edges/gateway/guards.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { visible } from "../../formats/terminal/visible.ts";
 import type { CertificateFigures } from "../../server/metrics/certificate-metrics.ts";
 import { beginLog } from "../../service/log-lines.ts";
 import { Reloader } from "../../service/reloader.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
-import { visible } from "../../terminal/visible.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { CertificateDates } from "../../wire/certificate-dates.ts";
 import { readClientSecurity } from "../client-tls-options.ts";
@@ -149,7 +149,7 @@ async function serveMetrics(
   log: Log,
 ) {
   const { addCertificateMetrics } = await import("../../server/metrics/certificate-metrics.ts");
-  const { createGatewayRegistry } = await import("../../gateway/metrics.ts");
+  const { createGatewayRegistry } = await import("../../edges/gateway/metrics.ts");
   const registry = createGatewayRegistry(gateway);
   addCertificateMetrics(registry, figures);
   return listenForMetrics({

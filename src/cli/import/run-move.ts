@@ -1,14 +1,14 @@
 /** Runs `pacioli move`: connects to both clusters, makes one pass, and says what was compared and what comes next. */
 import { lookup } from "node:dns/promises";
-import { askCluster } from "../../admin/cluster-status.ts";
-import { judge } from "../../admin/judge.ts";
 import type { ExtendedClient } from "../../client/client.ts";
-import { checkMove } from "../../import-export/move/check.ts";
-import { probeCopies } from "../../import-export/move/copies.ts";
-import { type Counts, movePass } from "../../import-export/move/move.ts";
-import { formatTimestamp } from "../../import-export/timestamps.ts";
-import { formatCount } from "../../terminal/output.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import { formatCount } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { formatTimestamp } from "../../formats/timestamps.ts";
+import { checkMove } from "../../tools/copy/move/check.ts";
+import { probeCopies } from "../../tools/copy/move/copies.ts";
+import { type Counts, movePass } from "../../tools/copy/move/move.ts";
+import { askCluster } from "../../tools/status/cluster-status.ts";
+import { judge } from "../../tools/status/judge.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";

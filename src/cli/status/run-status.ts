@@ -1,10 +1,10 @@
 /** Prints the status once, or every second. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { patienceMs, type ReplicaAnswer } from "../../admin/cluster-status.ts";
-import { judge } from "../../admin/judge.ts";
+import { formatJson } from "../../formats/terminal/output.ts";
+import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
-import { formatJson } from "../../terminal/output.ts";
-import type { Terminal } from "../../terminal/terminal.ts";
+import { patienceMs, type ReplicaAnswer } from "../../tools/status/cluster-status.ts";
+import { judge } from "../../tools/status/judge.ts";
 import { statusText } from "./status-text.ts";
 
 type Ask = () => Promise<readonly ReplicaAnswer[]>;

@@ -3,10 +3,19 @@
  * of the table, so that its width depends only on the addresses and numbers.
  */
 
-import { clusterSize, type ReplicaAnswer, reportedSize } from "../../admin/cluster-status.ts";
-import { asksSome, type ClusterStatus, type ReplicaStatus, votersOf } from "../../admin/judge.ts";
+import { formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
 import { releaseText } from "../../protocol/release.ts";
-import { formatMilliseconds, formatTable } from "../../terminal/output.ts";
+import {
+  clusterSize,
+  type ReplicaAnswer,
+  reportedSize,
+} from "../../tools/status/cluster-status.ts";
+import {
+  asksSome,
+  type ClusterStatus,
+  type ReplicaStatus,
+  votersOf,
+} from "../../tools/status/judge.ts";
 
 const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
 const lineWidth = 100;

@@ -1,5 +1,5 @@
 /**
- * Paces the scrubbing of a serving replica's data file. A *pass* reads the grid (storage/grid/scrubber.ts) and the fixed
+ * Paces the scrubbing of a serving replica's data file. A *pass* reads the grid (storage/scrubber.ts) and the fixed
  * zones (zone-scrubber.ts), and leaves out what is written meanwhile. Its pace follows from its size and the clock, so
  * load does not prolong it.
  *
@@ -16,8 +16,8 @@ import type { LogProblem } from "../../core/log.ts";
 import type { Prng } from "../../core/prng.ts";
 import type { Time } from "../../io/io.ts";
 import type { StorageEngine } from "../../storage/engine.ts";
-import { Scrubber, scrubReadsMax } from "../../storage/grid/scrubber.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
+import { Scrubber, scrubReadsMax } from "../../storage/scrubber.ts";
 import type { ZoneScrubber } from "./zone-scrubber.ts";
 
 export interface ScrubPace {

@@ -8,7 +8,7 @@ import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts"
 import { UserError } from "../../core/user-error.ts";
 import { closeDataFile, type DataFile, openDataFile } from "../../io/files.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer } from "../../io/io.ts";
-import { dataFileUser } from "../../locks/data-file-lock.ts";
+import { dataFileUser } from "../../io/locks/data-file-lock.ts";
 import { superblockCopies, superblockCopySpacing } from "../../wal/data-file.ts";
 import {
   type FileReader,

@@ -2,7 +2,6 @@
 import { TrailerIndex } from "../../consensus/checkpointer.ts";
 import { ClientSessions } from "../../consensus/clients/client-sessions.ts";
 import { blockSize, replySlotSize } from "../../core/limits.ts";
-import { Chain } from "../../storage/checkpoint/chain.ts";
 import { CheckpointReader } from "../../storage/checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "../../storage/checkpoint/checkpoint-state.ts";
 import { IntegrityCheck, type IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
@@ -11,6 +10,7 @@ import { decodeRoot, rootDigest, rootIsEmpty } from "../../storage/checkpoint/ro
 import { StorageEngine } from "../../storage/engine.ts";
 import { BlockType, gridBlocksLimit } from "../../storage/format.ts";
 import { BlockReader } from "../../storage/grid/block-reader.ts";
+import { Chain } from "../../storage/grid/chain.ts";
 import { Grid, type GridOptions } from "../../storage/grid/grid.ts";
 import type { StorageOptions, StorageSummary } from "../../storage/options.ts";
 import { IndexesState } from "../../storage/runs/index-state.ts";

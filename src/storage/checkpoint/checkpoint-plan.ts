@@ -12,6 +12,7 @@
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
 import { indexRefs, pagesPerBlock, refWords } from "../format.ts";
+import { Chain } from "../grid/chain.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { Trailer } from "../options.ts";
 import type { IndexGroup } from "../runs/index-group.ts";
@@ -23,7 +24,6 @@ import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { PageSpace } from "../tables/page-space.ts";
 import type { PagedTable } from "../tables/paged-table.ts";
 import type { RefList } from "../tables/ref-list.ts";
-import { Chain } from "./chain.ts";
 import { type CheckpointState, trailersMax } from "./checkpoint-state.ts";
 import { manifestWords } from "./manifest.ts";
 

@@ -18,13 +18,13 @@ import {
   refWords,
 } from "../format.ts";
 import type { BlockReader, BlockRequest, BlockSource } from "../grid/block-reader.ts";
+import type { Chain } from "../grid/chain.ts";
 import type { FreeSet } from "../grid/free-set.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { RunEntry } from "../runs/index-manifest.ts";
 import { RunChains } from "../runs/run-chains.ts";
 import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { RefList } from "../tables/ref-list.ts";
-import type { Chain } from "./chain.ts";
 import type { AppendPart, CheckpointState, PagedPart } from "./checkpoint-state.ts";
 import { type ChainEntry, decodeManifest, type ManifestEntries } from "./manifest.ts";
 import { RefCursor, Visit } from "./ref-cursor.ts";

@@ -20,12 +20,12 @@ import {
   payloadSize,
   refWords,
 } from "../format.ts";
+import { Chain } from "../grid/chain.ts";
 import type { CutPosition } from "../runs/cut-position.ts";
 import type { IndexesState } from "../runs/index-state.ts";
 import { PageRefs } from "../tables/page-refs.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { SheetRefs } from "../tables/sheet-refs.ts";
-import { Chain } from "./chain.ts";
 
 /** Trailers that a checkpoint may carry. */
 export const trailersMax = dataFormat.trailersMax;

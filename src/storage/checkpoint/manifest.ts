@@ -12,6 +12,7 @@
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
 import { byDifferences, indexRefs, mayOmit, refWords, tablesAt } from "../format.ts";
+import type { Chain } from "../grid/chain.ts";
 import {
   decodeConstants,
   decodeIndexes,
@@ -21,7 +22,6 @@ import {
 import { type RunConstants, runConstantsDefault } from "../runs/options.ts";
 import { pageIndexRefs } from "../tables/page-refs.ts";
 import { blockSheetsMax } from "../tables/sheet-refs.ts";
-import type { Chain } from "./chain.ts";
 import {
   AppendPart,
   type CheckpointState,

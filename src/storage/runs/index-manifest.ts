@@ -11,9 +11,9 @@
 
 import { assert } from "../../core/assert.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
-import { Chain } from "../checkpoint/chain.ts";
 import type { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { refWords } from "../format.ts";
+import { Chain } from "../grid/chain.ts";
 import {
   type CutPosition,
   type IndexedTable,

@@ -3,8 +3,8 @@
  * single block.
  */
 import { assert } from "../../core/assert.ts";
-import type { Chain } from "../checkpoint/chain.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
+import type { Chain } from "../grid/chain.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { RunEntry } from "./index-manifest.ts";
 import { decodeRunMetadata } from "./run-metadata.ts";

@@ -12,8 +12,8 @@
  * counts and the last entry, which the next block's fence overwrites.
  */
 import { assert } from "../../core/assert.ts";
-import { Chain } from "../checkpoint/chain.ts";
 import { BlockType, indexRefs, refWords } from "../format.ts";
+import { Chain } from "../grid/chain.ts";
 import type { RefList } from "../tables/ref-list.ts";
 import type { RunPart } from "./index-state.ts";
 import type { Run } from "./run.ts";

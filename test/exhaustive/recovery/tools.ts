@@ -9,11 +9,12 @@
  * A cluster member's file is joined with that of a replica which has missed the whole history. The primary's is lost, so
  * each op that the member has acknowledged may have been acknowledged to a client.
  */
-import { type Choice, reachesOf } from "../../../src/restore/choose.ts";
-import { FileSource } from "../../../src/restore/file-source.ts";
-import { coverageOf } from "../../../src/restore/reach.ts";
-import { riskOfLoss } from "../../../src/restore/resize.ts";
+
 import { type OpenCopy, openCopy } from "../../../src/server/adopt-copy.ts";
+import { type Choice, reachesOf } from "../../../src/tools/restore/choose.ts";
+import { FileSource } from "../../../src/tools/restore/file-source.ts";
+import { coverageOf } from "../../../src/tools/restore/reach.ts";
+import { riskOfLoss } from "../../../src/tools/restore/resize.ts";
 import {
   inspectJournal,
   inspectSuperblock,

@@ -8,9 +8,9 @@
  */
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../../src/core/prng.ts";
-import { reachesOf } from "../../../src/restore/choose.ts";
-import type { FileSource } from "../../../src/restore/file-source.ts";
-import { riskOfLoss } from "../../../src/restore/resize.ts";
+import { reachesOf } from "../../../src/tools/restore/choose.ts";
+import type { FileSource } from "../../../src/tools/restore/file-source.ts";
+import { riskOfLoss } from "../../../src/tools/restore/resize.ts";
 import { startClients } from "../backup/clients.ts";
 import type { Image } from "../backup/data-files.ts";
 import { History } from "../backup/history.ts";

@@ -1,6 +1,6 @@
 /** A seed that a deliberate mistake makes fail, made smaller, and run again from what was printed. */
 import { expect, test } from "vitest";
-import type { Terminal } from "../../../src/terminal/terminal.ts";
+import type { Terminal } from "../../../src/formats/terminal/terminal.ts";
 import { canaries } from "../canaries/all.ts";
 import { createLoad } from "../clients/load.ts";
 import { Simulation } from "../simulation.ts";

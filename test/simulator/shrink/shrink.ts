@@ -5,7 +5,7 @@
 
 import { Progress } from "../../../src/cli/progress.ts";
 import { assert } from "../../../src/core/assert.ts";
-import type { Terminal } from "../../../src/terminal/terminal.ts";
+import type { Terminal } from "../../../src/formats/terminal/terminal.ts";
 import { canaries } from "../canaries/all.ts";
 import { LastMoments } from "../last-moments.ts";
 import type { SwarmOverrides } from "../swarm.ts";

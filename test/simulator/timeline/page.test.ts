@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { inflateRawSync } from "node:zlib";
 import { beforeAll, expect, test } from "vitest";
-import { projectRoot } from "../../../src/cli/paths.ts";
+import { projectRoot } from "../../../src/service/project-root.ts";
 import { readData, type TimelineData } from "./data.ts";
 import { timelinePage } from "./page.ts";
 import { rowsMax, TimelineRecorder } from "./recorder.ts";

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { deflateRawSync } from "node:zlib";
-import { projectRoot } from "../../../src/cli/paths.ts";
+import { projectRoot } from "../../../src/service/project-root.ts";
 import { EventKind, type TimelineData, writeData } from "./data.ts";
 
 /** The simulator is in clones of the project alone: its sources are there. */

@@ -1,8 +1,8 @@
 /** Three replicas with production files and small caches, each on a host of its own. They begin on release 0.2.0. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { askCluster } from "../../../src/admin/cluster-status.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
+import { askCluster } from "../../../src/tools/status/cluster-status.ts";
 import { type Commands, Program } from "../program.ts";
 import type { Run } from "../run.ts";
 import { WatchedCluster } from "../watched-cluster.ts";

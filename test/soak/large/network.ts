@@ -10,7 +10,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { projectRoot } from "../../../src/cli/paths.ts";
+import { projectRoot } from "../../../src/service/project-root.ts";
 import { Program } from "../program.ts";
 import { endSignals, type Run } from "../run.ts";
 
@@ -35,7 +35,7 @@ export async function runIsolated(script: string): Promise<number> {
   }
   const child = spawn("unshare", [...unshare, process.execPath, script, ...process.argv.slice(2)], {
     env: { ...process.env, [marker]: `${process.pid}` },
-    // The child ends when this channel closes (test/process/server.ts).
+    // The child ends when this channel closes (test/support/processes/server.ts).
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
   for (const signal of endSignals) process.on(signal, () => child.kill(signal));

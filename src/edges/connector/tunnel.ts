@@ -1,0 +1,200 @@
+/**
+ * One local connection, and the TLS connection that carries its messages to one replica.
+ *
+ *   idle ──first header──▶ dialling ──verified──▶ open ──either side ends──▶ closing ──both closed──▶ gone
+ *
+ * - Only pings, requests and `status` pass to the replica. A local program can therefore neither present another token
+ *   nor speak as a replica, even if the connector's certificate names one.
+ * - Nothing is sent before the replica's certificate is verified.
+ * - A side is not read while the other cannot take more, so a tunnel holds a few chunks at most.
+ *
+ * Dialling waits for the first header, because `hello` needs its cluster id. It also spares the replicas a handshake
+ * for each of the idle connections that official clients open and reopen.
+ */
+import type { Socket } from "node:net";
+import { allocateMemory, type Memory } from "../../client/fields.ts";
+import { explainTlsEnd, printable } from "../../client/tls-errors.ts";
+import { openTlsSocket, type TlsClient } from "../../client/tls-socket.ts";
+import { headerSize, idWords } from "../../core/limits.ts";
+import { EvictionReason } from "../../protocol/status.ts";
+import { AccessCommand, writeHello } from "../../wire/access-messages.ts";
+import type { SocketAddress } from "../../wire/addresses.ts";
+import { checkFrame, FrameVerdict } from "../../wire/frame-check.ts";
+import { Command, evictionHeader, frame } from "../../wire/header.ts";
+import { statusCommand } from "../../wire/status-message.ts";
+import { HeaderScanner } from "./header-scanner.ts";
+
+/** How the connector identifies itself, and whom it trusts. */
+export interface Identity {
+  readonly tls: TlsClient;
+  readonly token: string | undefined;
+}
+
+export interface TunnelOwner {
+  readonly replica: SocketAddress;
+  /** For connecting and the handshake together. */
+  readonly handshakeTimeoutMs: number;
+  identity(): Identity;
+  /** The replica sent its first message, and it is no eviction. */
+  answered(): void;
+  /** @param clause - Continues "HOST:PORT ". */
+  replicaFailed(clause: string): void;
+  /** @param clause - Continues "a local program ". */
+  programFailed(clause: string): void;
+  /** Both sockets are closed. Called once, and last. */
+  gone(tunnel: Tunnel): void;
+}
+
+/** How long one side may take to read what the other sent before it closed. Milliseconds. */
+const lingerMs = 5000;
+
+export class Tunnel {
+  private remote: Socket | null = null;
+  /** From the first header. */
+  private cluster: Uint32Array | null = null;
+  private verified = false;
+  private answered = false;
+  private evicted = false;
+  private closing = false;
+  private openSockets = 1;
+  private linger: NodeJS.Timeout | undefined;
+  private readonly outgoing = new HeaderScanner((header) => this.judgeOutgoing(header));
+  private readonly incoming = new HeaderScanner((header) => this.judgeIncoming(header));
+
+  constructor(
+    private readonly local: Socket,
+    private readonly owner: TunnelOwner,
+  ) {
+    local.on("data", (chunk) => this.fromProgram(chunk));
+    local.on("drain", () => this.remote?.resume());
+    // A program may end at any time. That is not a failure of the connector, and "close" follows.
+    local.on("error", () => {});
+    local.on("end", () => this.close());
+    local.on("close", () => this.socketClosed());
+  }
+
+  /** Closes both sockets, without waiting for unsent bytes. */
+  destroy(): void {
+    this.closing = true;
+    this.local.destroy();
+    this.remote?.destroy();
+  }
+
+  private fromProgram(chunk: Uint8Array): void {
+    if (this.closing) return;
+    const bytes = this.outgoing.scan(chunk);
+    if (bytes === null) this.destroy();
+    else if (bytes.length === 0) return;
+    else if (this.remote === null) this.dial(bytes);
+    else if (!this.remote.write(bytes)) this.local.pause();
+  }
+
+  private fromReplica(chunk: Uint8Array, remote: Socket): void {
+    if (this.closing) return;
+    const bytes = this.incoming.scan(chunk);
+    if (bytes === null) this.destroy();
+    else if (bytes.length > 0 && !this.local.write(bytes)) remote.pause();
+  }
+
+  private dial(first: Uint8Array): void {
+    const { local, owner } = this;
+    const { tls, token } = owner.identity();
+    const { host, port } = owner.replica;
+    local.pause();
+    const remote = openTlsSocket(host, port, tls, owner.handshakeTimeoutMs, () => {
+      this.verified = true;
+      if (token !== undefined) remote.write(helloOf(this.cluster!, token));
+      if (remote.write(first)) local.resume();
+    });
+    this.remote = remote;
+    this.openSockets += 1;
+    let failure: Error | null = null;
+    remote.on("data", (chunk) => this.fromReplica(chunk, remote));
+    remote.on("drain", () => local.resume());
+    remote.on("error", (error) => {
+      failure ??= error;
+    });
+    remote.on("close", () => {
+      if (!this.closing && !this.evicted) owner.replicaFailed(this.explainEnd(failure));
+      this.socketClosed();
+    });
+  }
+
+  private judgeOutgoing({ bytes, words }: Memory): boolean {
+    this.cluster ??= words.slice(frame.word.cluster, frame.word.cluster + idWords);
+    if (checkFrame(bytes, words, 0, this.cluster) !== FrameVerdict.ok) {
+      this.owner.programFailed("sent something other than a client's message");
+      return false;
+    }
+    const command = bytes[frame.at.command];
+    if (command === Command.request || command === Command.pingClient) return true;
+    if (command === statusCommand) return true;
+    this.owner.programFailed("sent a message that is neither a request nor a ping");
+    return false;
+  }
+
+  private judgeIncoming({ bytes, words }: Memory): boolean {
+    const verdict = checkFrame(bytes, words, 0, this.cluster!);
+    if (verdict !== FrameVerdict.ok) {
+      const other = verdict === FrameVerdict.cluster;
+      this.owner.replicaFailed(other ? "serves another cluster" : "is not a Pacioli server");
+      return false;
+    }
+    if (bytes[frame.at.command] === Command.eviction) {
+      this.evicted = true;
+      this.owner.replicaFailed(evictionClause(bytes[evictionHeader.at.reason]!));
+    } else if (!this.answered && bytes[frame.at.command] !== AccessCommand.rejection) {
+      this.owner.answered();
+    }
+    this.answered = true;
+    return true;
+  }
+
+  private explainEnd(error: NodeJS.ErrnoException | null): string {
+    if (this.answered) return "closed the connection";
+    const explained = explainTlsEnd(error, this.verified);
+    // The error for a name with several addresses has no message.
+    return explained?.text ?? `cannot be reached: ${printable(error?.message || `${error?.code}`)}`;
+  }
+
+  /** Delivers what is on its way, such as an eviction, and then closes. */
+  private close(): void {
+    if (this.closing) return;
+    this.closing = true;
+    if (!this.verified) {
+      this.destroy();
+      return;
+    }
+    // Keep reading: a socket that closes with unread bytes is reset, which can discard what it sent last.
+    this.local.resume().end();
+    this.remote?.resume().end();
+    this.linger = setTimeout(() => this.destroy(), lingerMs);
+  }
+
+  private socketClosed(): void {
+    this.close();
+    this.openSockets -= 1;
+    if (this.openSockets > 0) return;
+    clearTimeout(this.linger);
+    this.owner.gone(this);
+  }
+}
+
+/** Without `helloTakesRejections`: the program behind the connector may understand only evictions. */
+function helloOf(cluster: Uint32Array, token: string): Uint8Array {
+  const memory = allocateMemory(headerSize + 16 * Math.ceil(token.length / 16));
+  return memory.bytes.subarray(0, writeHello(memory, cluster, 0, token));
+}
+
+function evictionClause(reason: number): string {
+  const name = Object.entries(EvictionReason).find(([, value]) => value === reason)?.[0];
+  const words = name?.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) ?? "unknown reason";
+  const { noSession, invalidRequestOperation, invalidRequestBody } = EvictionReason;
+  let guess = "the replica's log has the details";
+  if (reason === noSession) {
+    guess = "the connector is not in the access file, or the client's session was displaced";
+  } else if (reason === invalidRequestOperation || reason === invalidRequestBody) {
+    guess = "probably the connector's identity lacks a right; the replica's log says which";
+  }
+  return `evicted a client (${words}); ${guess}`;
+}

@@ -1,0 +1,178 @@
+/**
+ * Copies events into PostgreSQL exactly once. Each transaction first moves the cursor from the value that this process
+ * last saw, and then adds the rows. If the cursor has another value, it adds nothing. So any number of runners may
+ * write to one schema. No lock or setting outlasts a transaction.
+ */
+import pg from "pg";
+import copyStreams from "pg-copy-streams";
+import { UserError } from "../../../core/user-error.ts";
+import { formatAddress } from "../../../wire/addresses.ts";
+import type { EventBatch, EventSink } from "../events.ts";
+import { reasonOf, type Session } from "../runner.ts";
+import { connect, UnmetDemand } from "./connect.ts";
+import { chunksOf } from "./rows.ts";
+import {
+  createStatements,
+  schemaVersion,
+  type Table,
+  tableNames,
+  tables,
+  upgradeStatements,
+} from "./schema.ts";
+import type { Surroundings } from "./tls.ts";
+import { parseUrl } from "./url.ts";
+
+/** How often an idle feed checks that the database still has its rows. */
+const checkMs = 1000;
+/** SQLSTATEs: a refused login, no such database, a missing right, or a name that is taken. */
+const mistake = /^(28|3D|42)...$/;
+const missingRight = "42501";
+
+export function postgresSink(
+  to: string,
+  around: Surroundings,
+  schema: string,
+  timeoutMs: number,
+): EventSink {
+  const url = parseUrl(to, around.environment);
+  const name = `PostgreSQL at ${formatAddress(url.host, url.port)}`;
+  let hasWorked = false;
+  return {
+    name,
+    async open(signal) {
+      try {
+        const client = await connect(url, around, signal);
+        const session = new PostgresSession(client, pg.escapeIdentifier(schema), timeoutMs);
+        await session.start();
+        hasWorked = true;
+        return session;
+      } catch (error) {
+        if (hasWorked) throw error;
+        if (error instanceof UnmetDemand)
+          throw new UserError(`cannot use ${name}: ${error.message}.`);
+        const isMistake =
+          error instanceof pg.DatabaseError
+            ? mistake.test(error.code ?? "")
+            : reasonOf(error).startsWith("SASL");
+        if (!isMistake) throw error;
+        const reason = reasonOf(error).replace(/^SASL.*password must be.*/, "it needs a password");
+        throw new UserError(`cannot use ${name}: ${reason}; check --to, --schema and PGPASSWORD.`);
+      }
+    },
+  };
+}
+
+class PostgresSession implements Session<string, EventBatch> {
+  cursor: string | undefined;
+  private checkedAtMs = 0;
+  private lost: Error | undefined;
+  private readonly begin: string;
+
+  /** @param schema - Quoted. */
+  constructor(
+    private readonly client: pg.Client,
+    private readonly schema: string,
+    timeoutMs: number,
+  ) {
+    client.on("error", (error) => {
+      this.lost ??= error;
+    });
+    // The server must give up too, or a runner that has vanished would keep the cursor locked.
+    this.begin = `begin isolation level read committed;
+      set local statement_timeout = ${timeoutMs}; set local idle_in_transaction_session_timeout = ${timeoutMs};
+      set local tcp_keepalives_idle = 10; set local tcp_keepalives_interval = 3`;
+  }
+
+  async start(): Promise<void> {
+    const { client, schema } = this;
+    await client.query(this.begin);
+    await client.query("select pg_advisory_xact_lock(hashtext('pacioli feed'), hashtext($1))", [
+      schema,
+    ]);
+    // "Create if not exists" would need the right to create, even where everything exists.
+    const { rows } = await client.query<{
+      encoding: string;
+      has_schema: boolean;
+      relations: string[];
+      has_actions: boolean;
+    }>(
+      `select current_setting('server_encoding') as encoding,
+        to_regnamespace($1) is not null as has_schema,
+        array(select relname::text from pg_class where relnamespace = to_regnamespace($1)) as relations,
+        exists (select from pg_attribute where attrelid = to_regclass($2) and attname = 'action') as has_actions`,
+      [schema, `${schema}.entries`],
+    );
+    const { encoding, has_schema, relations, has_actions } = rows[0]!;
+    if (encoding !== "UTF8")
+      throw new UserError(
+        `the database's encoding ${encoding} cannot hold every text; create one with UTF8.`,
+      );
+    if (!has_schema) await client.query(`create schema ${schema}`);
+    const isNew = !relations.includes("feed");
+    if (isNew) await client.query(createStatements(schema));
+    await this.upgrade(upgradeStatements(schema, isNew || has_actions, relations));
+    await this.readCursorAndCommit();
+  }
+
+  private async upgrade(statements: readonly string[]): Promise<void> {
+    try {
+      for (const statement of statements) await this.client.query(statement);
+    } catch (error) {
+      if (!(error instanceof pg.DatabaseError) || error.code !== missingRight) throw error;
+      throw new UserError(
+        `the schema ${this.schema} needs new columns or views (${error.message}); run this feed once as the owner of its tables.`,
+      );
+    }
+  }
+
+  async write(
+    { events, cursor }: EventBatch,
+    onDelivered: (events: number) => void,
+  ): Promise<void> {
+    const { client, schema } = this;
+    if (this.lost !== undefined) throw this.lost;
+    const isIdle = cursor === this.cursor;
+    if (isIdle && performance.now() < this.checkedAtMs + checkMs) return;
+    await client.query(this.begin);
+    if (isIdle) return this.readCursorAndCommit();
+    const { rows } = await client.query<{ seq: string }>(
+      `update ${schema}.feed set cursor = $1, seq = seq + $2
+        where version = ${schemaVersion} and cursor is not distinct from $3 returning seq`,
+      [cursor, events.length, this.cursor ?? null],
+    );
+    if (rows.length === 0) return this.readCursorAndCommit();
+    const firstSeq = Number(rows[0]!.seq) - events.length + 1;
+    for (const table of tableNames) await this.copy(table, chunksOf(table, events, firstSeq));
+    await client.query("commit");
+    this.cursor = cursor;
+    onDelivered(events.length);
+  }
+
+  /** One chunk at a time, without `pipeline`: the library throws from a callback if any is queued after an error. */
+  private async copy(table: Table, chunks: Iterator<Buffer, void>): Promise<void> {
+    let next = chunks.next();
+    if (next.done) return;
+    const columns = Object.keys(tables[table]).join();
+    const stream = this.client.query(
+      copyStreams.from(`copy ${this.schema}.${table} (${columns}) from stdin`),
+    );
+    const failed = new Promise((_, reject) => stream.on("error", reject));
+    for (; !next.done; next = chunks.next())
+      await Promise.race([failed, new Promise((resolve) => stream.write(next.value, resolve))]);
+    await Promise.race([failed, new Promise((resolve) => stream.end().on("finish", resolve))]);
+  }
+
+  private async readCursorAndCommit(): Promise<void> {
+    const { client, schema } = this;
+    const { rows } = await client.query<{ version: number; cursor: string | null }>(
+      `select version, cursor from ${schema}.feed`,
+    );
+    if (rows.length !== 1 || rows[0]!.version !== schemaVersion)
+      throw new UserError(
+        `the table ${schema}.feed was changed, or is of a later release; give a new --schema.`,
+      );
+    await client.query("commit");
+    this.cursor = rows[0]!.cursor ?? undefined;
+    this.checkedAtMs = performance.now();
+  }
+}

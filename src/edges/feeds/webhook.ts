@@ -1,0 +1,208 @@
+/**
+ * Webhooks by the Standard Webhooks specification: one signed POST per event or batch, and the next only after a 2xx
+ * answer. A retry continues with the first event that was not accepted.
+ *
+ * After a failure, batches start again at one event, and double with each success. So an event that the receiver
+ * cannot handle ends up alone in its request, with all earlier ones delivered, and the log can name it.
+ */
+import { createHash, createHmac } from "node:crypto";
+import http, { type IncomingMessage } from "node:http";
+import https from "node:https";
+import type { FeedEvent } from "../../client/feed/types.ts";
+import type { Log } from "../../core/log.ts";
+import { UserError } from "../../core/user-error.ts";
+import { version } from "../../core/version.ts";
+import { formatTimestamp } from "../../formats/timestamps.ts";
+import type { CursorStore } from "./cursor-file.ts";
+import { eventJson } from "./event-json.ts";
+import { eventText } from "./event-types.ts";
+import type { EventSink } from "./events.ts";
+import { Setback } from "./runner.ts";
+
+export interface BatchLimits {
+  readonly events: number;
+  /** Of a body. An event that exceeds it is sent alone. */
+  readonly bytes: number;
+}
+
+export interface WebhookOptions {
+  readonly url: URL;
+  readonly keys: readonly Buffer[];
+  /** Undefined: each body is one bare event. */
+  readonly batch: BatchLimits | undefined;
+  /** The ids of events that the operator has given up. */
+  readonly skip: ReadonlySet<string>;
+}
+
+interface Message {
+  readonly id: string;
+  readonly body: string;
+  readonly events: readonly FeedEvent[];
+}
+
+/** Statuses that blame the body, so that a retry is unlikely to help. */
+const refusals = [400, 409, 413, 422];
+/** An answer's body is read only to keep the connection. */
+const answerBytesMax = 64 * 1024;
+const retryAfterMsMax = 3_600_000;
+
+/** Several secrets give several signatures, so that a receiver can change its own at any time. */
+export function parseSecrets(source: string, text: string): Buffer[] {
+  return text
+    .trim()
+    .split(/\s+/)
+    .map((secret) => {
+      const key = Buffer.from(
+        /^(?:whsec_)?([A-Za-z\d+/]+={0,2})$/.exec(secret)?.[1] ?? "",
+        "base64",
+      );
+      if (key.length >= 24 && key.length <= 64) return key;
+      throw new UserError(
+        `${source} must hold whsec_ and 24 to 64 bytes in base64; ` +
+          `make a secret with 'echo whsec_$(openssl rand -base64 32)'.`,
+      );
+    });
+}
+
+/**
+ * Events per read. Single events save the cursor once per page, so a crash repeats at most this many. A page has room
+ * for several batches, because a filter may leave little of it.
+ */
+export function pageLimitOf(batch: BatchLimits | undefined): number {
+  return Math.min(8000, Math.max(100, 8 * (batch?.events ?? 1)));
+}
+
+export function webhookSink(
+  { url, keys, batch, skip }: WebhookOptions,
+  store: CursorStore,
+  log: Log,
+): EventSink {
+  const { Agent, request } = url.protocol === "https:" ? https : http;
+  let batchEvents = batch?.events ?? 1;
+  let unaccepted: Message | undefined;
+
+  function messageAt(events: readonly FeedEvent[], at: number): Message {
+    const first = events[at]!;
+    if (batch === undefined) return { id: first.id, body: eventJson(first), events: [first] };
+    batchEvents = unaccepted === undefined ? Math.min(batch.events, 2 * batchEvents) : 1;
+    return batchOf(events.slice(at, at + batchEvents), batch.bytes, skip);
+  }
+
+  function post({ id, body }: Message, agent: http.Agent): Promise<IncomingMessage> {
+    return new Promise((resolve, reject) => {
+      const headers = headersOf(id, body, keys);
+      const sent = request(url, { method: "POST", agent, headers }, (answer) => {
+        let size = 0;
+        answer.on("data", (chunk: Buffer) => {
+          size += chunk.length;
+          if (size > answerBytesMax) answer.destroy();
+        });
+        answer.on("close", () => resolve(answer));
+      });
+      sent.on("error", reject).end(body);
+    });
+  }
+
+  return {
+    // A path or a query may be a secret.
+    name: url.origin,
+    get stuckAt() {
+      if (unaccepted === undefined) return undefined;
+      const { events } = unaccepted;
+      return `${events.length > 1 ? `a batch of ${events.length} from ` : ""}${eventText(events[0]!)}`;
+    },
+    async open(signal) {
+      store.save();
+      // The timeout drops an idle connection before most receivers do.
+      const agent = new Agent({ keepAlive: true, timeout: 4000 });
+      signal.addEventListener("abort", () => agent.destroy());
+      return {
+        get cursor() {
+          return store.cursor;
+        },
+        async write({ events, cursor }, onDelivered) {
+          for (let at = 0; at < events.length; ) {
+            const first = events[at]!;
+            if (skip.has(first.id)) {
+              log("warn", `left out ${eventText(first)} because of --skip`, "feed_event_skipped");
+              store.cursor = first.cursor;
+              at += 1;
+              continue;
+            }
+            const message = messageAt(events, at);
+            unaccepted = message;
+            checkAnswer(url, message, await post(message, agent));
+            signal.throwIfAborted();
+            unaccepted = undefined;
+            at += message.events.length;
+            store.cursor = events[at - 1]!.cursor;
+            if (batch !== undefined) store.save();
+            onDelivered(message.events.length);
+          }
+          store.cursor = cursor;
+          store.save();
+        },
+      };
+    },
+  };
+}
+
+/** The first of these events, and as many more as fit. */
+function batchOf(
+  candidates: readonly FeedEvent[],
+  bytesMax: number,
+  skip: ReadonlySet<string>,
+): Message {
+  const timestamp = formatTimestamp(candidates[0]!.timestamp);
+  const wrap = (list: string) => `{"type":"batch","timestamp":"${timestamp}","data":[${list}]}`;
+  const texts: string[] = [];
+  let bytes = wrap("").length;
+  for (const event of candidates) {
+    const text = eventJson(event);
+    bytes += Buffer.byteLength(text);
+    const commas = texts.length;
+    if (commas > 0 && (bytes + commas > bytesMax || skip.has(event.id))) break;
+    texts.push(text);
+  }
+  const events = candidates.slice(0, texts.length);
+  // Receivers drop an id that they know, so only the very same events may have it again.
+  const digest = createHash("sha256")
+    .update(events.map(({ id }) => id).join())
+    .digest("hex");
+  return { id: `b${digest.slice(0, 32)}`, body: wrap(texts.join()), events };
+}
+
+function headersOf(id: string, body: string, keys: readonly Buffer[]): Record<string, string> {
+  const seconds = String(Math.floor(Date.now() / 1000));
+  const sign = (key: Buffer) =>
+    createHmac("sha256", key).update(`${id}.${seconds}.${body}`).digest("base64");
+  return {
+    "content-type": "application/json",
+    "user-agent": `pacioli/${version}`,
+    "webhook-id": id,
+    "webhook-timestamp": seconds,
+    "webhook-signature": keys.map((key) => `v1,${sign(key)}`).join(" "),
+  };
+}
+
+function checkAnswer(
+  url: URL,
+  message: Message,
+  { statusCode = 0, headers }: IncomingMessage,
+): void {
+  if (statusCode >= 200 && statusCode < 300) return;
+  if (statusCode === 410)
+    throw new UserError(
+      `${url.origin} wants no more events (status 410); remove this feed, or correct --to.`,
+    );
+  const after = headers["retry-after"] ?? "";
+  const pauseMs = /^\d+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - Date.now();
+  const text = `status ${statusCode}${hintOf(statusCode, message)}`;
+  throw new Setback(text, "sink", Math.min(pauseMs || 0, retryAfterMsMax));
+}
+
+function hintOf(status: number, { events }: Message): string {
+  if (status >= 300 && status < 400) return ", and redirects are not followed";
+  if (events.length > 1) return status === 413 ? " (lower --batch-bytes)" : "";
+  return refusals.includes(status) ? ` (--skip=${events[0]!.id} would leave it out)` : "";
+}

@@ -1,0 +1,422 @@
+/** The routes under /v1/books. Each is one call of `pacioli/books`. */
+import * as Type from "typebox/type";
+import { hasCode } from "../../books/channel.ts";
+import { refuseFault } from "../../books/input.ts";
+import { withOutcome } from "../../books/lane.ts";
+import { listOwnBooks } from "../../books/list-books.ts";
+import { listOf } from "../../books/lists.ts";
+import type { Books, List } from "../../books/types.ts";
+import { senderOf } from "../../client/raw-requests.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { entrySheet } from "../../formats/sheets/sheets.ts";
+import { parseStrictly } from "../../formats/strict-json.ts";
+import { bookNamePattern, tagsFault } from "../../protocol/books/chart.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { NewEntry, Tags } from "../../protocol/books/values.ts";
+import { type Caller, failedWith } from "./caller.ts";
+import { defineChart, updateAccount } from "./changes.ts";
+import { checkConditions, preconditionFailed, untagged } from "./conditions.ts";
+import { limits } from "./limits.ts";
+import { found, malformed, Problem, problemOf } from "./problem.ts";
+import { type Route, route } from "./route.ts";
+import * as schemas from "./schemas.ts";
+import { currency, key, name, optional, order, paging } from "./schemas.ts";
+import { csvType, sendCsv, wantsCsv } from "./streams.ts";
+
+export const book = Type.String({ pattern: bookNamePattern.source, examples: ["main"] });
+const knownAt = optional(schemas.moment("Ignores all that was recorded later."));
+const through = optional(schemas.day("The last effective date."));
+export const period = {
+  from: optional(schemas.day("The first effective date.")),
+  through,
+  knownAt,
+};
+export const under = optional(schemas.text("This name and those below it.", "wallets"));
+export const tag = optional(
+  schemas.listOf(schemas.text(), { description: "NAME=VALUE. All must match." }),
+);
+export const format = optional(schemas.oneOf(["json", "csv"], "CSV has all rows, without pages."));
+
+export const tags = optional(
+  schemas.text("More tags as a JSON object, whose names may contain `=`.", "{}"),
+);
+
+export function tagsOf(written: readonly string[] = [], json = "{}"): Tags {
+  const given = parseStrictly("tags", json, limits.bodyDepth);
+  refuseFault(tagsFault(given));
+  const tags = new Map(Object.entries(given as Tags));
+  for (const text of written) {
+    const end = text.indexOf("=");
+    if (end < 1 || tags.has(text.slice(0, end))) {
+      throw malformed("tag must be NAME=VALUE, once for each name");
+    }
+    tags.set(text.slice(0, end), text.slice(end + 1));
+  }
+  return Object.fromEntries(tags);
+}
+
+/** Items differ in size a thousandfold, so a page is read in steps of so many, and may end early. */
+const stepItems = 100;
+
+/** Each step is its own call, so a long list outlives an eviction, and not a revocation. */
+export function listIn<T>(caller: Caller, book: string, open: (books: Books) => List<T>): List<T> {
+  return listOf(async ({ after, limit = stepItems } = {}) => {
+    const items: T[] = [];
+    // What the first step says besides its items, such as the summary of a statement.
+    let head: object | undefined;
+    for (let bytes = 0; ; ) {
+      const step = { after, limit: Math.min(stepItems, limit - items.length) };
+      const page = await caller.read(book, (books) => open(books).page(step));
+      head ??= { ...page, next: undefined };
+      items.push(...page.items);
+      after = page.next;
+      if (after === undefined || items.length === limit) return { ...head, ...page, items };
+      bytes += JSON.stringify(page.items).length;
+      if (bytes > limits.pageBytes) return { ...head, ...page, items };
+    }
+  });
+}
+
+async function chartOf(caller: Caller, book: string) {
+  const chart = await caller.readOne(book, (books) => books.chart());
+  return found(chart, "unknown_book", `the ledger has no book "${book}"; create it with PUT chart`);
+}
+
+async function booksOf(caller: Caller) {
+  try {
+    const names = await caller.withClient((client) => listOwnBooks(senderOf(client)!));
+    return { items: names.map((name) => ({ name })), complete: true };
+  } catch (error) {
+    if (failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL)) return { items: [], complete: true };
+    if (!failedWith(error, ErrorCodes.ERR_FORBIDDEN)) throw error;
+  }
+  // Replicas of release 0.2.0 list books only for a caller that may read them all.
+  const main = await caller
+    .read("main", (books) => books.chart())
+    .catch((error: unknown) => {
+      if (!failedWith(error, ErrorCodes.ERR_FORBIDDEN)) throw error;
+    });
+  return { items: main === undefined ? [] : [{ name: "main" }], complete: false };
+}
+
+const keyMismatch = (key: string): Problem =>
+  new Problem(
+    400,
+    "key_mismatch",
+    `the path has the key ${JSON.stringify(key)}, and the body another; percent-encode it, and let no proxy decode it`,
+  );
+
+type Posting = ReturnType<Books["post"]>;
+
+/**
+ * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
+ * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now.
+ */
+function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: boolean }): Posting {
+  const { settles, action, lines, expect, force } = entry;
+  const fillsLists =
+    force?.length === 0 || (expect?.length === 0 && Object.values(entry).includes(undefined));
+  if (settles !== undefined && action === undefined && lines?.length === 0 && fillsLists) {
+    const detail =
+      'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
+    return Promise.reject(new Refused("malformed", detail));
+  }
+  return books.post(key, entry, options);
+}
+
+async function onlyIfNew(posting: Posting): Posting {
+  const posted = await posting.catch((error: unknown) => {
+    throw hasCode(error, "key_reused") ? preconditionFailed : error;
+  });
+  if (posted.replayed) throw preconditionFailed;
+  return posted;
+}
+
+/** Null unless the error concerns this entry alone, and nothing was booked for it. */
+function ownProblem(error: unknown, { force = [] }: NewEntry): Problem | null {
+  const isOwn =
+    error instanceof Refused ||
+    failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL) ||
+    (force.length > 0 && failedWith(error, ErrorCodes.ERR_FORBIDDEN));
+  const problem = isOwn ? problemOf(error, true) : null;
+  return problem !== null && problem.status < 500 ? problem : null;
+}
+
+/** If the cluster leaves one entry unanswered, the whole call fails, so that no caller overlooks it in a 200. */
+async function postAll(books: Books, entries: readonly (NewEntry & { key: string })[]) {
+  const failures: unknown[] = [];
+  const results = await Promise.all(
+    entries.map(({ key, ...entry }) =>
+      post(books, key, entry).then(
+        (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
+        (error: unknown) => {
+          const problem = ownProblem(error, entry);
+          if (problem === null) return void failures.push(error);
+          return { status: problem.status, problem };
+        },
+      ),
+    ),
+  );
+  const booked = results.some((result) => result !== undefined && "entry" in result);
+  if (failures.length > 0) {
+    const unsent = failures.every((one) => one instanceof RequestError && one.outcome === "none");
+    throw withOutcome(failures[0], unsent && !booked ? "none" : "unknown");
+  }
+  // The cluster may not have seen this caller at all.
+  if (!booked) await books.chart();
+  return { results };
+}
+
+const chartRoutes = [
+  route(
+    {
+      id: "listBooks",
+      method: "GET",
+      path: "/v1/books",
+      tag: "Books",
+      summary: "List the books that the caller may read",
+      result: schemas.BookList,
+    },
+    ({ caller }) => booksOf(caller),
+  ),
+  route(
+    {
+      id: "getChart",
+      method: "GET",
+      path: "/v1/books/{book}/chart",
+      tag: "Books",
+      summary: "Read the chart",
+      params: { book },
+      result: schemas.Chart,
+      conditional: true,
+    },
+    ({ caller, params }) => chartOf(caller, params.book),
+  ),
+  route(
+    {
+      id: "defineChart",
+      method: "PUT",
+      path: "/v1/books/{book}/chart",
+      tag: "Books",
+      summary: "Create a book, or add to its chart",
+      description:
+        "An omitted field keeps its value, and `null` removes a limit. No type or decimals can change.",
+      params: { book },
+      query: { dryRun: optional(schemas.flag("Only shows what would change.")) },
+      body: schemas.ChartPart,
+      result: schemas.Defined,
+      conditional: true,
+      statuses: { 204: "Done.", 200: "A dry run, or the chart had a `revision`." },
+    },
+    async ({ caller, params, query, body, reply }) => {
+      const defined = await caller.write(params.book, (books) =>
+        defineChart(books, reply.request, body, query),
+      );
+      return query.dryRun || body.revision !== undefined ? defined : undefined;
+    },
+  ),
+  route(
+    {
+      id: "getLock",
+      method: "GET",
+      path: "/v1/books/{book}/lock",
+      tag: "Books",
+      summary: "Read the last locked day",
+      params: { book },
+      result: schemas.Lock,
+    },
+    async ({ caller, params }) => ({ through: (await chartOf(caller, params.book)).lockedThrough }),
+  ),
+  route(
+    {
+      id: "lockPeriod",
+      method: "PUT",
+      path: "/v1/books/{book}/lock",
+      tag: "Books",
+      summary: "Refuse entries up to a day",
+      params: { book },
+      body: schemas.NewLock,
+    },
+    ({ caller, params, body }) => caller.write(params.book, (books) => books.lock(body)),
+  ),
+];
+
+const entryRoutes = [
+  route(
+    {
+      id: "postEntry",
+      method: "PUT",
+      path: "/v1/books/{book}/entries/{key}",
+      tag: "Entries",
+      summary: "Post an entry",
+      description: "Books all lines or none. After a 503 or no answer, repeat it unchanged.",
+      params: { book, key },
+      query: { dryRun: optional(schemas.flag("Only checks the entry.")) },
+      body: schemas.NewEntry,
+      result: schemas.Posted,
+      conditional: true,
+      statuses: { 201: "Booked now.", 200: "Booked before, or a dry run." },
+    },
+    async ({ caller, params: { book, key }, query, body, reply }) => {
+      const { key: stated, ...fields } = body;
+      // A key alone must not pass for `{}`, which books an empty entry.
+      const entry = stated === undefined ? fields : { ...fields, lines: fields.lines };
+      if (stated !== undefined && stated.normalize() !== key.normalize()) throw keyMismatch(key);
+      const { request } = reply;
+      // An entry never goes away, so If-Match can be judged first. Only posting shows that a key is still free.
+      const exists =
+        "if-match" in request.headers && (await caller.readOne(book, (books) => books.entry(key)));
+      checkConditions(request, exists ? untagged : null);
+      const mustBeNew = request.headers["if-none-match"] === "*";
+      const posted = await caller.write(book, (books) => {
+        const posting = post(books, key, entry, query);
+        return mustBeNew ? onlyIfNew(posting) : posting;
+      });
+      reply.code(posted.replayed || query.dryRun ? 200 : 201);
+      return posted;
+    },
+  ),
+  route(
+    {
+      id: "postEntries",
+      method: "POST",
+      path: "/v1/books/{book}/entries",
+      tag: "Entries",
+      summary: "Post many entries",
+      description:
+        "Each is booked or refused on its own, in order. Check every result. " +
+        "If the body does not fit its schema, none is booked.",
+      params: { book },
+      body: schemas.Bulk,
+      result: schemas.BulkResults,
+      weight: 4 * limits.listBytes,
+    },
+    ({ caller, params, body }) =>
+      caller.write(params.book, (books) => postAll(books, body.entries)),
+  ),
+  route(
+    {
+      id: "getEntry",
+      method: "GET",
+      path: "/v1/books/{book}/entries/{key}",
+      tag: "Entries",
+      summary: "Read an entry",
+      params: { book, key },
+      query: { knownAt },
+      result: schemas.Entry,
+    },
+    async ({ caller, params: { book, key }, query }) => {
+      const entry = await caller.readOne(book, (books) => books.entry(key, query));
+      return found(entry, "entry_not_found", `there is no entry ${JSON.stringify(key)}`);
+    },
+  ),
+  route(
+    {
+      id: "listEntries",
+      method: "GET",
+      path: "/v1/books/{book}/entries",
+      tag: "Entries",
+      summary: "Search entries",
+      params: { book },
+      query: {
+        ...period,
+        account: under,
+        tag,
+        tags,
+        state: optional(schemas.oneOf(["held"], "Only open holds.")),
+        key: optional(schemas.text("Only this entry. No path can name the keys `.` and `..`.")),
+        order,
+        ...paging,
+        format,
+      },
+      result: schemas.pageOf(schemas.Entry, "EntryPage"),
+      streams: csvType,
+      weight: limits.listBytes,
+    },
+    async ({ caller, params: { book }, query, reply }) => {
+      const { after, limit, format, key, tag, tags, ...filter } = query;
+      let list = listIn(caller, book, (books) =>
+        books.entries({ ...filter, tags: tagsOf(tag, tags) }),
+      );
+      if (key !== undefined) {
+        const { knownAt, order: _, ...others } = filter;
+        if (Object.keys(others).length > 0 || (tag ?? tags ?? after) !== undefined) {
+          throw malformed("key takes no other filter than knownAt");
+        }
+        const entry = await caller.readOne(book, (books) => books.entry(key, { knownAt }));
+        list = listOf(async () => ({ items: entry === undefined ? [] : [entry] }));
+      }
+      if (!wantsCsv(reply, query)) return list.page({ after, limit });
+      return sendCsv(reply, "entries", entrySheet, list);
+    },
+  ),
+];
+
+const accountRoutes = [
+  route(
+    {
+      id: "listAccounts",
+      method: "GET",
+      path: "/v1/books/{book}/accounts",
+      tag: "Accounts",
+      summary: "List the names that were used or updated",
+      params: { book },
+      query: { under, tag, tags, ...paging },
+      result: schemas.pageOf(schemas.NamedAccount, "NamedAccountPage"),
+      weight: limits.listBytes,
+    },
+    ({ caller, params, query: { under, tag, tags, ...page } }) =>
+      listIn(caller, params.book, (books) =>
+        books.accounts({ under, tags: tagsOf(tag, tags) }),
+      ).page(page),
+  ),
+  route(
+    {
+      id: "getAccount",
+      method: "GET",
+      path: "/v1/books/{book}/accounts/{name}",
+      tag: "Accounts",
+      summary: "Read an account's type and settings",
+      params: { book, name },
+      result: schemas.NamedAccount,
+      conditional: true,
+    },
+    async ({ caller, params: { book, name } }) => {
+      const account = await caller.readOne(book, (books) => books.account(name));
+      return found(account, "unknown_account", `the chart has no account ${name}`);
+    },
+  ),
+  route(
+    {
+      id: "updateAccount",
+      method: "PATCH",
+      path: "/v1/books/{book}/accounts/{name}",
+      tag: "Accounts",
+      summary: "Replace the given settings",
+      description:
+        "`null` removes a title, and returns a limit to the chart's. " +
+        "As application/merge-patch+json, tags and limits by currency are merged, not replaced.",
+      params: { book, name },
+      body: schemas.Settings,
+      conditional: true,
+    },
+    ({ caller, params, body, reply }) =>
+      caller.write(params.book, (books) => updateAccount(books, reply.request, params.name, body)),
+  ),
+  route(
+    {
+      id: "getBalance",
+      method: "GET",
+      path: "/v1/books/{book}/accounts/{name}/balance",
+      tag: "Accounts",
+      summary: "Read the balance of a name and all below it",
+      params: { book, name },
+      query: { currency, through, knownAt, exact: optional(schemas.exact) },
+      result: schemas.Balance,
+    },
+    ({ caller, params, query: { currency, ...at } }) =>
+      caller.read(params.book, (books) => books.balance(params.name, currency, at)),
+  ),
+];
+
+export const bookRoutes: readonly Route[] = [...chartRoutes, ...entryRoutes, ...accountRoutes];

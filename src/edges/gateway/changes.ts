@@ -1,0 +1,100 @@
+/**
+ * Changes of charts and settings.
+ *
+ * Invariant: a condition is judged, and a patch is merged, on the very version that the ledger then replaces. If another
+ * caller was faster, both happen again.
+ */
+import type { FastifyRequest } from "fastify";
+import { channelOf, shownChart } from "../../books/book.ts";
+import { updateWith } from "../../books/change.ts";
+import { define } from "../../books/define.ts";
+import { namedAccount } from "../../books/lists.ts";
+import type { Books, ChartPart, Defined } from "../../books/types.ts";
+import { isObject, type Settings } from "../../protocol/books/chart.ts";
+import { checkState } from "./conditions.ts";
+import { isMergePatch, mergePatchType } from "./json-body.ts";
+import { malformed } from "./problem.ts";
+import { withoutSpareZeros } from "./spellings.ts";
+
+type Decimals = Readonly<Record<string, number>>;
+const sides = ["min", "max"] as const;
+
+/** Limits are stored as they were written, so only the zeros that the library would refuse are dropped. */
+function fitLimits(limits: { min?: unknown; max?: unknown }, decimals: Decimals): void {
+  for (const limit of [limits.min, limits.max]) {
+    if (!isObject(limit)) continue;
+    for (const [code, amount] of Object.entries(limit)) {
+      if (typeof amount === "string" && Object.hasOwn(decimals, code))
+        limit[code] = withoutSpareZeros(amount, decimals[code]!);
+    }
+  }
+}
+
+export async function defineChart(
+  books: Books,
+  request: FastifyRequest,
+  part: ChartPart,
+  options: { dryRun?: boolean },
+): Promise<Defined> {
+  const decimals = { ...(await books.chart())?.currencies, ...part.currencies };
+  for (const rule of Object.values(part.accounts ?? {})) fitLimits(rule, decimals);
+  return define(channelOf(books), part, options, (known) => checkState(request, shownChart(known)));
+}
+
+function mergedMap(known: object | undefined, patch: object): Record<string, string> {
+  const changes = Object.entries(patch).map(([name, value]) => [name.normalize(), value]);
+  const merged = Object.entries<string | null>({ ...known, ...Object.fromEntries(changes) });
+  return Object.fromEntries(merged.filter((pair): pair is [string, string] => pair[1] !== null));
+}
+
+/** RFC 7396, as the settings to replace. @param patch - As it was sent. `checked` lacks some of its nulls. */
+function merged(
+  own: Settings,
+  patch: Record<string, unknown>,
+  checked: Settings,
+  decimals: Decimals,
+): Settings {
+  const settings = { ...checked };
+  if (isObject(patch["tags"])) settings.tags = mergedMap(own.tags, patch["tags"]);
+  for (const side of sides) {
+    const [known, part] = [own[side] ?? {}, patch[side]];
+    if (!isObject(part)) continue;
+    // A limit for all currencies stays for those that the patch does not name.
+    const spread = () => Object.fromEntries(Object.keys(decimals).map((code) => [code, known]));
+    settings[side] = mergedMap(typeof known === "string" ? spread() : known, part);
+  }
+  // These cannot be removed, so this encoder writes `null` for what is unset.
+  if (patch["name"] === null || patch["type"] === null) return settings;
+  if (patch["tags"] === null && own.tags) settings.tags = {};
+  for (const field of ["title", ...sides] as const)
+    if (patch[field] === null) settings[field] = null;
+  for (const field of ["frozen", "frozenBelow"] as const)
+    if (patch[field] === null && own[field]) settings[field] = false;
+  return settings;
+}
+
+/** Plain JSON replaces a whole setting, so a patch that only names parts to remove would remove the others too. */
+function refuseRemovalOfParts(patch: Record<string, unknown>): void {
+  for (const [field, setting] of Object.entries(patch)) {
+    const parts = isObject(setting) ? Object.values(setting) : [];
+    if (parts.length > 0 && parts.every((part) => part === null))
+      throw malformed(`to remove a part of ${field}, send 'Content-Type: ${mergePatchType}'`);
+  }
+}
+
+export async function updateAccount(
+  books: Books,
+  request: FastifyRequest,
+  account: string,
+  given: Settings,
+): Promise<void> {
+  const patch = request.body as Record<string, unknown>;
+  if (!isMergePatch(request)) refuseRemovalOfParts(patch);
+  return updateWith(channelOf(books), account, (name, own, rules) => {
+    checkState(request, namedAccount(name, own, rules) ?? undefined);
+    const { currencies } = rules.chart;
+    const settings = isMergePatch(request) ? merged(own, patch, given, currencies) : given;
+    fitLimits(settings, currencies);
+    return settings;
+  });
+}

@@ -1,0 +1,300 @@
+/**
+ * The HTTP API and the console. The gateway is a client of the cluster and stores nothing, so any number can run.
+ *
+ *     request ─▶ guards ─▶ admission ─▶ body ─▶ schemas ─▶ route ─▶ the caller's own session ─▶ cluster
+ */
+import { setMaxListeners } from "node:events";
+import type { Server as HttpsServer } from "node:https";
+import type { AddressInfo, Socket } from "node:net";
+import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
+import { assert } from "../../core/assert.ts";
+import type { Log, LogCode } from "../../core/log.ts";
+import { RequestError } from "../../core/request-error.ts";
+import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
+import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import type { Credentials } from "../../wire/credentials.ts";
+import { Admission, type Visit } from "./admission.ts";
+import type { ClusterOptions } from "./bearer.ts";
+import { Caller } from "./caller.ts";
+import { checkConditions, etagOf, isRead, untagged } from "./conditions.ts";
+import { Connections } from "./connections.ts";
+import { sendConsoleFile } from "./console-files.ts";
+import { apiHeaders, checkLocal, isLoopback, tokenOf } from "./guards.ts";
+import {
+  bodyTooLarge,
+  createHttpServer,
+  problemOfReading,
+  secureOptionsOf,
+  sendProblem,
+} from "./http-server.ts";
+import { limits } from "./limits.ts";
+import { openApiOf } from "./openapi.ts";
+import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
+import type { Route } from "./route.ts";
+import { routes } from "./routes.ts";
+import { object } from "./schemas.ts";
+import { respell, type Shape } from "./spellings.ts";
+import { badUrl, checker, readQuery } from "./validation.ts";
+
+declare module "fastify" {
+  interface FastifyRequest {
+    visit: Visit | null;
+  }
+}
+
+export interface GatewayOptions extends ClusterOptions {
+  readonly listen: SocketAddress;
+  readonly https?: Credentials | undefined;
+  readonly sessionsMax: number;
+  readonly log: Log;
+  /** Another reason not to be ready, or null. */
+  readonly fault?: () => string | null;
+  /** For tests. Default: `limits.requestMs`. */
+  readonly requestMs?: number;
+  /** For tests. Default: `limits.connections`. */
+  readonly connectionsMax?: number;
+}
+
+/** The answers of one operation. */
+export class Tally {
+  readonly byStatus = new Map<number, number>();
+  readonly latency = new LatencyHistogram();
+
+  record(status: number, durationMs: number): void {
+    this.byStatus.set(status, (this.byStatus.get(status) ?? 0) + 1);
+    this.latency.record(durationMs * 1e6);
+  }
+}
+
+/** Between two log lines with the same code. */
+const logGapMs = 10_000;
+const jsonType = "application/json; charset=utf-8";
+const methods: readonly HTTPMethods[] = ["GET", "HEAD", "PUT", "POST", "PATCH"];
+/** Node.js reads other bytes as Latin-1, and the router cuts a path at "#". Either would change a key. */
+const encodedUrl = /^[!"$-~]*$/;
+
+export class Gateway {
+  url = "";
+  readonly admission: Admission;
+  readonly tallies = new Map<string, Tally>();
+  private openApi: Buffer | undefined;
+  private readonly app: FastifyInstance;
+  private readonly scheme: string;
+  private readonly connections: Connections;
+  private readonly stopping = new AbortController();
+  private readonly loggedAtMs = new Map<LogCode, number>();
+
+  /** @throws The system's error if the address cannot be used. */
+  static async start(options: GatewayOptions): Promise<Gateway> {
+    const { host, port } = options.listen;
+    const isLocal = isLoopback(formatAddress(host, port));
+    assert(isLocal || options.tls !== undefined, "only loopback goes without tokens");
+    const gateway = new Gateway(options);
+    try {
+      await gateway.app.listen({ host: /^localhost$/i.test(host) ? "127.0.0.1" : host, port });
+    } catch (error) {
+      gateway.admission.close();
+      throw error;
+    }
+    gateway.app.server.on("error", ({ message }) =>
+      gateway.logRarely("warn", `cannot accept an HTTP connection: ${message}`, "accept_failed"),
+    );
+    const bound = gateway.app.server.address() as AddressInfo;
+    gateway.url = `${gateway.scheme}://${formatAddress(host, bound.port)}`;
+    return gateway;
+  }
+
+  private constructor(private readonly options: GatewayOptions) {
+    setMaxListeners(0, this.stopping.signal);
+    this.scheme = options.https === undefined ? "http" : "https";
+    this.admission = new Admission(options);
+    const app = createHttpServer(options.https, options.requestMs ?? limits.requestMs);
+    this.app = app;
+    this.connections = new Connections(options.connectionsMax ?? limits.connections, () =>
+      [...this.admission.visits].map(({ response }) => response.req.socket),
+    );
+    app.server.on("connection", (socket: Socket) => this.connections.add(socket));
+    app.decorateRequest("visit", null);
+    app.setErrorHandler((error, _request, reply) => this.fail(error, reply));
+    // Not a handler, because Fastify would first read a body that nothing has admitted.
+    app.addHook("onRequest", (request, reply, next) => {
+      reply.headers(apiHeaders);
+      if (request.is404) this.serveOther(request, reply);
+      else next();
+    });
+    for (const route of routes) this.add(route);
+  }
+
+  /** Null if it is ready. The cluster does not count: without it, callers should still get their 503. */
+  unready(): string | null {
+    return this.stopping.signal.aborted ? "stopping" : (this.options.fault?.() ?? null);
+  }
+
+  /** For new connections. */
+  useCertificate(https: Credentials): void {
+    (this.app.server as HttpsServer).setSecureContext(secureOptionsOf(https));
+  }
+
+  /** Takes no new request, and gives those in progress this long. */
+  async stop(graceMs: number): Promise<void> {
+    this.stopping.abort();
+    const untilMs = performance.now() + graceMs;
+    // Browsers open connections in advance, which Node.js does not count as idle.
+    const timer = setInterval(() => {
+      if (this.admission.workBytes > 0 && performance.now() < untilMs) return;
+      this.connections.closeAll();
+    }, 20);
+    await this.app.close();
+    clearInterval(timer);
+    this.admission.close();
+  }
+
+  private add(route: Route): void {
+    const { params = {}, query = {} } = route;
+    const checkParams = checker("the path", object(params));
+    const checkQuery = checker("the query", object(query));
+    const checkBody = route.body && checker("the body", route.body);
+    const { signal: stopping } = this.stopping;
+    const tally = new Tally();
+    this.tallies.set(route.id, tally);
+    this.app.route({
+      method: route.method === "GET" ? ["GET", "HEAD"] : route.method,
+      url: route.path.replace(/\{(\w+)\}/g, ":$1"),
+      onRequest: (request, { raw }, next) => {
+        const startMs = performance.now();
+        raw.on("finish", () => tally.record(raw.statusCode, performance.now() - startMs));
+        const begin = (visit: Visit): void => {
+          request.visit = visit;
+          const { book } = checkParams(request.params) as { book?: string };
+          if (visit.bearer.known || book === undefined) return void next();
+          // The cluster judges a new token first, so that a stranger cannot hold room with a slow body.
+          visit
+            .during(() => visit.bearer.read(book, (books) => books.chart()))
+            .then(() => next(), next);
+        };
+        const admitted = this.admit(route, request, raw);
+        if (admitted instanceof Promise) admitted.then(begin).catch(next);
+        else begin(admitted);
+      },
+      handler: (request, reply) => {
+        const visit = request.visit!;
+        // The handler of a patch needs its nulls too.
+        const body = route.method === "PATCH" ? structuredClone(request.body) : request.body;
+        const call = {
+          params: request.params,
+          query: checkQuery(readQuery(request.url, query)),
+          body: checkBody?.(respell(route.body as Shape, body)),
+          caller: new Caller(visit),
+          visit,
+          reply,
+          stopping,
+        };
+        if (!isRead(request) && !route.conditional) checkConditions(request, untagged);
+        visit
+          .during(() => route.handle(call))
+          .then((result) => this.answer(route, result, reply))
+          .catch((error: unknown) => this.fail(error, reply));
+      },
+    });
+  }
+
+  /** @throws {Problem} */
+  private answer(route: Route, result: unknown, reply: FastifyReply): void {
+    const { request } = reply;
+    const text = result === undefined ? "" : JSON.stringify(result);
+    if (!request.visit!.holdAnswer(text.length))
+      throw route.body ? outcomeUnknown : overloaded("unread answers");
+    if (reply.sent) return;
+    if (result === undefined) return void reply.code(204).send();
+    if (isRead(request)) {
+      const etag = route.conditional ? etagOf(text) : untagged;
+      if (route.conditional) reply.header("etag", etag);
+      checkConditions(request, etag);
+    }
+    reply.type(jsonType).send(text);
+  }
+
+  private fail(error: unknown, reply: FastifyReply): void {
+    const { visit } = reply.request;
+    const problem = this.explain(error, reply.request);
+    if (reply.sent) reply.raw.destroy();
+    else sendProblem(reply, problem);
+    // A stranger must not keep its place by leaving its refusal unread.
+    if (visit?.bearer.known) visit.pace.sending(0);
+    else visit?.end();
+  }
+
+  /** @throws {Problem} */
+  private admit(
+    route: Route,
+    { headers, url }: FastifyRequest,
+    response: FastifyReply["raw"],
+  ): Visit | Promise<Visit> {
+    const needsToken = this.options.tls !== undefined;
+    if (!needsToken) checkLocal(headers, this.scheme, false);
+    const token = tokenOf(headers, needsToken);
+    if (!encodedUrl.test(url)) throw badUrl;
+    if (this.stopping.signal.aborted) {
+      throw new Problem(503, "unavailable", "the gateway is stopping; repeat the request");
+    }
+    const bodyBytes = route.body ? Number(headers["content-length"] ?? limits.bodyBytes) : 0;
+    if (bodyBytes > limits.bodyBytes) throw bodyTooLarge;
+    return this.admission.enterInTurn(
+      token,
+      (route.weight ?? limits.callBytes) + bodyBytes,
+      response,
+    );
+  }
+
+  /** All that is no operation of the API. @throws {Problem} */
+  private serveOther(request: FastifyRequest, reply: FastifyReply): void {
+    if (this.options.tls === undefined) checkLocal(request.headers, this.scheme, true);
+    const [url = ""] = request.url.split("?");
+    if (isRead(request) && !url.startsWith("/v1/")) {
+      const fault = url === "/readyz" ? this.unready() : null;
+      if (fault !== null) throw new Problem(503, "unavailable", fault);
+      if (url === "/livez" || url === "/readyz") return void reply.send("ok\n");
+      if (url === "/openapi.json") {
+        this.openApi ??= Buffer.from(JSON.stringify(openApiOf(routes)));
+        return void reply.type(jsonType).send(this.openApi);
+      }
+      if (sendConsoleFile(request, reply)) return;
+    }
+    const allowed = methods.filter((method) => this.app.findRoute({ method, url })).join(", ");
+    if (allowed === "") {
+      const detail =
+        "there is no such route; see /openapi.json, and write a / in a key as %2F, which a proxy must not decode";
+      throw new Problem(404, "unknown_route", detail);
+    }
+    reply.header("allow", allowed);
+    throw new Problem(405, "unknown_route", `this route takes ${allowed}`);
+  }
+
+  private explain(error: unknown, request: FastifyRequest): Problem {
+    const problem = problemOf(error, !isRead(request)) ?? problemOfReading(error);
+    if (problem === null) {
+      this.logRarely(
+        "error",
+        `a request failed: ${JSON.stringify((error as Error).stack)}`,
+        "gateway_failed",
+      );
+      return new Problem(
+        500,
+        "internal",
+        "the gateway failed, and the outcome is unknown; see its log",
+      );
+    }
+    if (error instanceof RequestError && (problem.status === 503 || problem.status === 401)) {
+      const code = problem.status === 401 ? "access_denied" : "gateway_upstream";
+      this.logRarely("warn", `answering ${problem.status}: ${error.message}`, code);
+    }
+    return problem;
+  }
+
+  private logRarely(level: "warn" | "error", text: string, code: LogCode): void {
+    const nowMs = performance.now();
+    if (nowMs - (this.loggedAtMs.get(code) ?? -logGapMs) < logGapMs) return;
+    this.loggedAtMs.set(code, nowMs);
+    this.options.log(level, text, code);
+  }
+}

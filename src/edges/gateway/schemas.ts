@@ -1,0 +1,341 @@
+/**
+ * The bodies of the API, which are the types of books. They check requests and make the OpenAPI document, in which
+ * a schema with a `title` becomes a named type. They check form only: the library judges names, days and amounts.
+ */
+import type { Static, TProperties, TSchema } from "typebox";
+import * as Type from "typebox/type";
+import { actionNames } from "../../protocol/books/extensions.ts";
+import { accountTypes } from "../../protocol/books/format.ts";
+import { limits } from "./limits.ts";
+
+export const { Optional: optional, Array: listOf } = Type;
+
+export const object = <Fields extends TProperties>(fields: Fields, title?: string) =>
+  Type.Object(fields, { additionalProperties: false, ...(title && { title }) });
+
+export const text = (description?: string, example?: string) =>
+  Type.String({ ...(description && { description }), ...(example && { examples: [example] }) });
+
+export const flag = (description: string) => Type.Boolean({ description });
+
+export const integer = (minimum: number, maximum: number, description?: string) =>
+  Type.Integer({ minimum, maximum, ...(description && { description }) });
+
+export const oneOf = <const Word extends string>(words: readonly Word[], description?: string) =>
+  Type.Unsafe<Word>({ type: "string", enum: words, ...(description && { description }) });
+
+/** Generators of clients understand this form, and not the `patternProperties` of `Type.Record`. */
+const mapOf = <Value extends TSchema>(value: Value, description: string) =>
+  Type.Unsafe<Record<string, Static<Value>>>({
+    type: "object",
+    additionalProperties: value,
+    description,
+  });
+
+const orNull = <Value extends TSchema>(value: Value) => Type.Union([value, Type.Null()]);
+
+export const pageOf = <Item extends TSchema>(item: Item, title: string) =>
+  object({ items: listOf(item), next: optional(text("Absent on the last page.")) }, title);
+
+export const paging = {
+  after: optional(text("The `next` of the page before. Keep the other parameters.")),
+  limit: optional(integer(1, limits.pageItems, "The most items of a page. Default 100.")),
+};
+
+export const order = optional(oneOf(["oldest", "newest"], "Which come first. Default: oldest."));
+
+export const key = text("Up to 256 bytes. Derive it from the business event.", "order-1");
+export const name = text("Colons divide an account's name into parts.", "wallets:ada");
+export const currency = text("A currency of the chart.", "USD");
+export const day = (description: string) => text(description, "2026-11-30");
+export const moment = (description: string) =>
+  Type.String({ description, examples: ["2026-11-30T12:00:00.000000001Z"], "x-kind": "moment" });
+export const exact = flag("Only this account, without those below it.");
+export const money = (description = "An exact amount and its currency.") =>
+  Type.String({ description, examples: ["12.50 USD"], "x-kind": "money" });
+export const tags = mapOf(text(), "Up to 32 searchable names with their values.");
+export const type = oneOf(accountTypes);
+
+export const Problem = object(
+  {
+    status: integer(400, 599),
+    title: text(),
+    code: text("Stable. Compare this, not the detail.", "below_minimum"),
+    detail: text(),
+    line: optional(Type.Integer({ description: "The position in the entry's lines, from 0." })),
+    account: optional(name),
+    resume: optional(
+      text("With history_changed: a cursor that continues without a gap, if there is one."),
+    ),
+  },
+  "Problem",
+);
+
+const limit = (description: string) =>
+  optional(
+    Type.Union([text("For all currencies.", "0"), mapOf(text(), "By currency."), Type.Null()], {
+      description,
+    }),
+  );
+const least = "The least available balance.";
+const greatest = "The greatest balance, counting what holds may add.";
+const bounds = { min: limit(least), max: limit(greatest) };
+
+const zone = text("It decides which day today is.", "Europe/Berlin");
+const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
+const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
+const accounts = mapOf(object({ type, ...bounds }, "Rule"), "By name, or by a pattern with `*`.");
+const lockedThrough = day("Entries up to this day are refused.");
+
+const limitPart = (description: string) =>
+  optional(
+    Type.Union(
+      [
+        text("For all currencies.", "0"),
+        mapOf(orNull(text()), "By currency. Other currencies keep theirs."),
+        Type.Null(),
+      ],
+      { description: `${description} \`null\` removes it.` },
+    ),
+  );
+const RulePart = object(
+  { type: optional(type), min: limitPart(least), max: limitPart(greatest) },
+  "RulePart",
+);
+const revision = Type.Integer({
+  minimum: 1,
+  description: "Once the book has it, a chart with a lower one is ignored.",
+});
+
+export const ChartPart = object(
+  {
+    zone: optional(zone),
+    currencies: optional(currencies),
+    accounts: optional(
+      mapOf(RulePart, "By name, or by a pattern with `*`. A new one needs its type."),
+    ),
+    revision: optional(revision),
+    fiscalYearStart,
+    lockedThrough: optional(day("As it was read. It locks nothing.")),
+  },
+  "ChartPart",
+);
+export const Chart = object(
+  {
+    zone,
+    currencies,
+    accounts,
+    revision: optional(revision),
+    fiscalYearStart,
+    lockedThrough: optional(lockedThrough),
+  },
+  "Chart",
+);
+
+const ChartChange = object(
+  {
+    field: oneOf(["revision", "zone", "fiscalYearStart", "decimals", "type", "min", "max"]),
+    of: optional(text("The currency, name or pattern.")),
+    from: Type.Unknown({ description: "`null`: none." }),
+    to: Type.Unknown(),
+  },
+  "ChartChange",
+);
+const Unlimited = object(
+  {
+    pattern: text("Its names lack a limit that the wider pattern has."),
+    field: oneOf(["min", "max"]),
+    wider: text(),
+    names: optional(listOf(name, { description: "In a dry run: up to 100 that are in use." })),
+  },
+  "Unlimited",
+);
+export const Defined = object(
+  {
+    changes: listOf(ChartChange),
+    unlimited: listOf(Unlimited),
+    newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
+  },
+  "Defined",
+);
+export const Lock = object({ through: optional(lockedThrough) }, "Lock");
+export const NewLock = object(
+  { through: lockedThrough, reopen: optional(flag("Lets the lock move back.")) },
+  "NewLock",
+);
+
+const settings = {
+  title: optional(orNull(text())),
+  tags: optional(tags),
+  frozen: optional(flag("No new line may name the account.")),
+  frozenBelow: optional(flag("Freezes this name and all below it, also those that open later.")),
+  ...bounds,
+};
+export const Settings = object(
+  {
+    name: optional(text("As it was read.")),
+    type: optional(oneOf(accountTypes, "As it was read.")),
+    ...settings,
+  },
+  "Settings",
+);
+export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
+
+const balance = {
+  posted: money(),
+  held: money("What open holds may still take."),
+  available: money(),
+  version: moment("When an entry or an expiry last touched the account."),
+};
+const incoming = money("What open holds may still add. Only now, and from format level 5 on.");
+export const Balance = object({ ...balance, incoming: optional(incoming) }, "Balance");
+
+const Expectation = object(
+  {
+    account: name,
+    min: optional(money("The least available balance after the entry.")),
+    max: optional(money("The greatest available balance after the entry.")),
+    version: optional(moment("The version of its balance before the entry.")),
+    currency: optional(currency),
+    exact: optional(exact),
+  },
+  "Expectation",
+);
+
+/** One type for requests and answers, so that a typed client can send the lines that it has read. */
+const Line = object(
+  {
+    debit: name,
+    credit: name,
+    amount: money(
+      "An exact amount and its currency. A request may also say `rest`, which is what the line before asked for " +
+        "and did not get, or `all USD` with `upTo`. Answers have what was booked, which may be zero.",
+    ),
+    upTo: optional({
+      ...name,
+      description:
+        "Only in requests: the debit or credit account. The line lowers its available balance to `floor` at most.",
+    }),
+    floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
+    memo: optional(text()),
+  },
+  "Line",
+);
+const Force = object(
+  { account: name, past: listOf(oneOf(["limits", "frozen"]), { minItems: 1 }) },
+  "Force",
+);
+
+const lines = listOf(Line);
+export const date = day("When the entry takes effect. Default: today.");
+const seconds = Type.Integer({ minimum: 1, description: "Without it, the hold never expires." });
+const newEntry = {
+  lines: optional(lines),
+  date: optional(date),
+  memo: optional(text()),
+  tags: optional(tags),
+  data: optional(Type.Unknown({ description: "Any JSON value. It cannot be searched." })),
+  hold: optional(object({ seconds: optional(seconds) }, "Hold")),
+  settles: optional(
+    text(
+      "The key of a hold. Give `action` too. Without it, absent lines capture all of it, and `[]` releases it.",
+    ),
+  ),
+  action: optional(
+    oneOf(
+      actionNames,
+      "What happens to the hold in `settles`; absent and empty lines then mean the same. `capture` and `release` " +
+        "end it. The others leave it open, and their lines are differences.",
+    ),
+  ),
+  reverses: optional(text("Takes back lines of this entry. Without lines: all that is left.")),
+  expect: optional(listOf(Expectation)),
+  force: optional(
+    listOf(Force, {
+      description: "Settings that do not refuse this entry. Needs the right `force`.",
+    }),
+  ),
+};
+export const NewEntry = object(
+  {
+    key: optional(
+      text("The key in the path. State it, so that a path that a proxy has changed is refused."),
+    ),
+    ...newEntry,
+  },
+  "NewEntry",
+);
+
+const entry = {
+  key,
+  ...newEntry,
+  date,
+  lines,
+  state: oneOf(
+    ["posted", "held", "settled", "released", "expired", "partly_reversed", "reversed", "adjusted"],
+    "`adjusted`: it only increased a hold or released a part of it, so its lines moved no money.",
+  ),
+  remaining: optional(listOf(Line, { description: "Of an open hold: what it still holds." })),
+  followers: listOf(text("The key of an entry that settles or reverses it.")),
+  recorded: moment("When the ledger learned of it."),
+  by: text("The poster."),
+  verified: flag("The cluster has checked `by` against a token or certificate."),
+};
+export const Entry = object(entry, "Entry");
+export const Posted = object(
+  {
+    ...entry,
+    replayed: flag("The key had this entry already."),
+    balances: listOf(object({ account: name, ...balance }, "MovedBalance")),
+  },
+  "Posted",
+);
+
+export const Bulk = object(
+  { entries: listOf(object({ key, ...newEntry }, "KeyedEntry"), { maxItems: limits.bulkEntries }) },
+  "Bulk",
+);
+const BulkResult = object(
+  {
+    status: integer(200, 499, "What a PUT of this entry would have answered."),
+    entry: optional(Posted),
+    problem: optional(Problem),
+  },
+  "BulkResult",
+);
+export const BulkResults = object({ results: listOf(BulkResult) }, "BulkResults");
+
+export const BookList = object(
+  {
+    items: listOf(object({ name: text() }, "Book")),
+    complete: flag(
+      "These are all books that the caller may read. False only with replicas of release 0.2.0.",
+    ),
+  },
+  "BookList",
+);
+
+const count = orNull(Type.Integer());
+export const Replica = object(
+  {
+    address: text(),
+    replica: count,
+    role: orNull(text(undefined, "primary")),
+    view: count,
+    commit: count,
+    lag: count,
+    level: count,
+    version: orNull(text()),
+    health: text(undefined, "ready"),
+    reason: text("Why it is not ready."),
+  },
+  "Replica",
+);
+export const Status = object(
+  {
+    healthy: flag("The cluster serves requests."),
+    version: text("Of the gateway."),
+    replicas: listOf(Replica),
+  },
+  "Status",
+);

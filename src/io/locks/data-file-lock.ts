@@ -1,0 +1,327 @@
+/**
+ * Ensures that only one process has a data file open for writing, and only once. Two locks enforce this:
+ *
+ * - the kernel's lock (kernel-lock.ts), which belongs to the file under any name and ends with its process;
+ * - a lock file next to the data file (lock-file.ts), which every process can create and other machines can see.
+ *
+ * The lock file is next to the real file, after resolving symbolic links. Each link on the way gets one too, because
+ * earlier versions look only next to the path that they were given.
+ *
+ * Covered: symbolic links; hard links, wherever the kernel has locks; containers; machines that share a volume, if they
+ * see each other's lock files. Without the kernel's lock (no addon and no `flock` command, or a file system without
+ * locks), a file with several hard links is refused, and a file that is renamed while in use is not protected.
+ *
+ * Not covered: a block device that several machines reach; an earlier version without the addon that opens the file
+ * through another link, unless it is a server that is already running (earlier-holder.ts).
+ *
+ * A machine that was suspended for longer than the others wait checks its lock first (`dataFileGuard`). This does not
+ * cover writes that its system had already queued for the volume. Nor does it cover a virtual machine whose clocks also
+ * stopped, until its next renewal.
+ */
+import { closeSync, fstatSync, readlinkSync, realpathSync, utimesSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
+import { codeOf, fileError, fileInUse } from "../../native/file-errors.ts";
+import { findEarlierHolder, leadsTo } from "./earlier-holder.ts";
+import { claimDevice, lockByKernel, unlockByKernel } from "./kernel-lock.ts";
+import {
+  acquireLockFile,
+  type Refusal,
+  readLockFile,
+  releaseLockFile,
+  type Watch,
+} from "./lock-file.ts";
+import {
+  holdsHere,
+  isThisProcess,
+  judge,
+  type LockHolder,
+  locksOfThread,
+  type OwnHolder,
+  ownHolder,
+  reliesOnKernel,
+  whereabouts,
+} from "./lock-holder.ts";
+import { type LockPatience, LockWait } from "./lock-patience.ts";
+import { LockRenewal } from "./lock-renewal.ts";
+import { isSameLock } from "./lock-text.ts";
+import { sleep } from "./sleep.ts";
+
+interface Held {
+  readonly own: OwnHolder;
+  /** See `claimDevice`. */
+  readonly claim: number | null;
+  /** The lock file of the data file itself, then those of the links to it. */
+  readonly lockPaths: readonly string[];
+  /** Set if other machines may use the file: this process then holds it only as long as the lock file says so. */
+  readonly renewal: LockRenewal | null;
+}
+
+/** Keyed by descriptor, because a path may lead elsewhere by the time the file is closed. */
+const heldLocks = new Map<number, Held>();
+
+/** The longest chain of symbolic links that the system follows. */
+const linksMax = 40;
+
+const draftMs = 500;
+const draftPauseMs = 50;
+
+/**
+ * Takes both locks, or neither. Blocks for up to 2 s while a killed process exits.
+ * @param patience - Used if another machine has left a lock on a shared volume. Without it, the call blocks for 20 s in
+ *   that case.
+ * @throws {DataFileError} `ERR_FILE_LOCKED` when the file is open already.
+ * @throws {LockWait} with `patience`.
+ */
+export function lockDataFile(path: string, fd: number, patience?: LockPatience): void {
+  const lockPaths = lockPathsOf(path, fd);
+  const lockPath = lockPaths[0]!;
+  const kernel = lockByKernel(fd, () => {
+    const holder = readLockFile(lockPath);
+    return holder !== null && holdsHere(holder, ownHolder(lockPath, fd, null));
+  });
+  if ("error" in kernel) {
+    if (kernel.error !== "EAGAIN") throw fileError(path, kernel.error);
+    const holder = readLockFile(lockPath);
+    throw inUse(path, holder, ownHolder(lockPath, fd, null));
+  }
+  const { lockedBy } = kernel;
+  let claimed: number | null = null;
+  try {
+    claimed = claim(path, fd);
+    if (lockedBy === null) refuseHardLinks(path, fd);
+    const own = ownHolder(lockPath, fd, lockedBy);
+    const earlier = findEarlierHolder(own);
+    if (earlier !== null) throw inUse(path, earlier, own);
+    // On a local disk the kernel's lock is enough, even if the disk is full or the folder is read-only.
+    const enough = reliesOnKernel(own.details);
+    const watch = patience?.seen.bind(patience);
+    const written = lockByFile(path, lockPath, own, enough, watch);
+    const taken = written ? [lockPath] : [];
+    try {
+      for (const beside of lockPaths.slice(1)) {
+        if (lockBesideLink(path, beside, own, watch)) taken.push(beside);
+      }
+    } catch (error) {
+      for (const each of taken) releaseLockFile(each, own);
+      throw error;
+    }
+    const renewal = enough ? null : new LockRenewal(lockPath, own);
+    heldLocks.set(fd, { own, claim: claimed, lockPaths: taken, renewal });
+    locksOfThread.add(own.details.id);
+  } catch (error) {
+    if (claimed !== null) closeSync(claimed);
+    unlockByKernel(fd);
+    throw error;
+  }
+}
+
+/**
+ * Checks the lock again after calls that may have hung for a long time, because renewals may have hung too.
+ * @throws {DataFileError} `ERR_FILE_LOCKED` when another machine has taken the file over.
+ */
+export function confirmDataFileLock(path: string, fd: number): void {
+  const held = heldLocks.get(fd);
+  const [lockPath] = held?.lockPaths ?? [];
+  if (held === undefined || held.renewal === null || lockPath === undefined) return;
+  try {
+    const now = new Date();
+    utimesSync(lockPath, now, now); // A process waiting for the lock sees this and keeps waiting.
+  } catch {
+    // The lock file's content decides.
+  }
+  const holder = readLockFile(lockPath);
+  if (holder === null || !isSameLock(holder, held.own)) throw inUse(path, holder, held.own);
+}
+
+/** No I/O on the file may be in flight. Call it before the file is closed. */
+export function unlockDataFile(_path: string, fd: number): void {
+  const held = heldLocks.get(fd);
+  heldLocks.delete(fd);
+  if (held !== undefined) {
+    held.renewal?.stop();
+    locksOfThread.delete(held.own.details.id);
+    for (const lockPath of held.lockPaths) releaseLockFile(lockPath, held.own);
+    if (held.claim !== null) closeSync(held.claim);
+  }
+  unlockByKernel(fd);
+}
+
+/**
+ * For a process that may only read the file, and so cannot lock it.
+ * @returns An error naming the process that has the file open, or null if there is none.
+ */
+export function dataFileUser(path: string, fd: number): DataFileError | null {
+  for (const lockPath of lockPathsOf(path, fd)) {
+    const holder = readLockFile(lockPath);
+    const own = ownHolder(lockPath, fd, null);
+    if (holder !== null && judge(holder, own) !== "ended") return inUse(path, holder, own);
+  }
+  return null;
+}
+
+/**
+ * The lock of an open data file is renewed automatically. If another process may have taken it, `onLost` is called once
+ * with a message. No write after that may be acknowledged.
+ */
+export function whenDataFileLockLost(fd: number, onLost: (text: string) => void): void {
+  heldLocks.get(fd)?.renewal?.whenLost(onLost);
+}
+
+/**
+ * Returns a check that an open data file is still ours, to call before each write and each message. The check returns
+ * false forever once the `whenDataFileLockLost` callback has run. After the machine was suspended, it blocks until the
+ * lock is verified. Null: no other machine can take over the file.
+ */
+export function dataFileGuard(fd: number): (() => boolean) | null {
+  const renewal = heldLocks.get(fd)?.renewal ?? null;
+  return renewal === null ? null : () => renewal.holds();
+}
+
+function claim(path: string, fd: number): number | null {
+  try {
+    return claimDevice(path, fd);
+  } catch (error) {
+    const code = codeOf(error);
+    if (code !== "EBUSY") throw fileError(path, code);
+    throw new DataFileError(
+      DataFileErrorCode.locked,
+      `'${path}' is in use by another process, or mounted; stop that process, or unmount the device.`,
+    );
+  }
+}
+
+/** False: there is no lock file, and `enough` says that none is needed. */
+function lockByFile(
+  path: string,
+  lockPath: string,
+  own: OwnHolder,
+  enough: boolean,
+  watch: Watch | undefined,
+): boolean {
+  let refusal: Refusal | null;
+  try {
+    refusal = acquireLockFile(lockPath, own, watch);
+  } catch (error) {
+    if (error instanceof LockWait) throw error;
+    const code = codeOf(error);
+    if (!enough || !dispensable.has(code)) throw fileError(lockPath, code);
+    const holder = readLockFile(lockPath);
+    if (holder === null || judge(holder, own) === "ended") return false;
+    throw inUse(path, holder, own);
+  }
+  if (refusal === null) return true;
+  const { holder, certain } = refusal;
+  throw certain ? inUse(path, holder, own) : lockedByFile(path, lockPath, holder, own);
+}
+
+/** Errors in writing the lock file that are ignored if the kernel's lock is enough. */
+const dispensable = new Set(["ENOSPC", "EDQUOT", "EACCES", "EPERM", "EROFS"]);
+
+/**
+ * Creates a lock file next to a symbolic link. This is only for earlier versions, which look nowhere else when they
+ * open the file through this link. A lock file of this version there adds nothing to the one next to the data file.
+ * @returns False if it cannot be created. An earlier version stops without its lock file, so none can run here.
+ */
+function lockBesideLink(
+  path: string,
+  lockPath: string,
+  own: OwnHolder,
+  watch: Watch | undefined,
+): boolean {
+  let refusal: Refusal | null;
+  try {
+    const left = readLockFile(lockPath);
+    if (left !== null && left.details !== null) releaseLockFile(lockPath, left);
+    refusal = acquireLockFile(lockPath, own, watch);
+  } catch (error) {
+    if (error instanceof LockWait) throw error;
+    return false;
+  }
+  if (refusal === null) return true;
+  const { holder, certain } = refusal;
+  throw certain ? inUse(path, holder, own) : lockedByFile(path, lockPath, holder, own);
+}
+
+/** The lock paths of the file itself, then of the symbolic links that led to it. */
+function lockPathsOf(path: string, fd: number): string[] {
+  const places: string[] = [];
+  let name = resolve(path);
+  for (let links = 0; links <= linksMax; links += 1) {
+    const folder = realFolder(dirname(name));
+    const place = join(folder, basename(name));
+    places.unshift(`${place}.lock`);
+    const target = linkTarget(place);
+    if (target === null) {
+      if (links > 0 && !leadsTo(place, fd)) break;
+      return places;
+    }
+    name = resolve(folder, target);
+  }
+  throw new DataFileError(
+    DataFileErrorCode.locked,
+    `'${path}' was replaced while it was being opened; open it again.`,
+  );
+}
+
+function realFolder(folder: string): string {
+  try {
+    return realpathSync(folder);
+  } catch {
+    return folder; // Node's permission model may hide the folders above it.
+  }
+}
+
+function linkTarget(path: string): string | null {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return null;
+  }
+}
+
+/** Hard links do not share a lock file, so the lock file alone cannot protect them. */
+function refuseHardLinks(path: string, fd: number): void {
+  let status = fstatSync(fd);
+  // A new data file has two names for a moment (server/draft-file.ts).
+  for (let waitedMs = 0; status.nlink > 1 && waitedMs < draftMs; waitedMs += draftPauseMs) {
+    sleep(draftPauseMs);
+    status = fstatSync(fd);
+  }
+  if (!status.isFile() || status.nlink <= 1) return;
+  throw new DataFileError(
+    DataFileErrorCode.locked,
+    `'${path}' has ${status.nlink} names (hard links), and without the addon or the 'flock' ` +
+      "command Pacioli cannot tell whether it is in use under another name; remove the other " +
+      "names, or build the addon.",
+  );
+}
+
+function inUse(path: string, holder: LockHolder | null, own: OwnHolder): DataFileError {
+  if (holder === null) return fileInUse(path, null);
+  const where = whereabouts(holder, own);
+  if (!isThisProcess(holder, own) && where === "") return fileInUse(path, holder.pid);
+  return new DataFileError(
+    DataFileErrorCode.locked,
+    where === ""
+      ? `'${path}' is in use by this process itself; close it and wait for the ` +
+          "close to finish before you open it again."
+      : `'${path}' is in use by process ${holder.pid}${where}; stop that process first.`,
+  );
+}
+
+/** The holder could not be checked and may have exited: only the operator can tell. */
+function lockedByFile(
+  path: string,
+  lockPath: string,
+  holder: LockHolder,
+  own: OwnHolder,
+): DataFileError {
+  const who = holder.pid === 0 ? "an unknown process" : `process ${holder.pid}`;
+  const where = holder.pid === 0 ? "" : whereabouts(holder, own);
+  return new DataFileError(
+    DataFileErrorCode.locked,
+    `'${path}' is in use by ${who}${where}; stop that process first or, if you are sure it has exited, ` +
+      `remove '${lockPath}'.`,
+  );
+}

@@ -1,0 +1,11 @@
+import { constants } from "node:os";
+import { expect, test, vi } from "vitest";
+import { lockByKernel } from "./kernel-lock.ts";
+
+const fileLock = vi.hoisted(() => vi.fn());
+vi.mock("../../native/addon.ts", () => ({ loadAddon: () => ({ fileLock }) }));
+
+test.each(["ENOLCK", "ENOTSUP", "ENOSYS"] as const)("%s means that there are no locks", (name) => {
+  fileLock.mockReturnValue(-constants.errno[name]);
+  expect(lockByKernel(0, () => false)).toEqual({ lockedBy: null });
+});

@@ -1,0 +1,35 @@
+/**
+ * Exports plain rows or books, so that the timestamp of either file serves for the other.
+ *
+ * Invariant: a snapshot of accounts or transfers ends no earlier than the newest record of any book, even if that has no
+ * plain row. An import can thus tell that a file of books lacks a later freeze or lock.
+ */
+import { listBooks } from "../../../books/list-books.ts";
+import { senderOf } from "../../../client/raw-requests.ts";
+import { ErrorCodes, RequestError } from "../../../core/request-error.ts";
+import type { Source } from "../history/snapshot.ts";
+import { exportBooks } from "./export-books.ts";
+import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
+
+export interface AnyExport extends Omit<ExportOptions, "what" | "booksLatest"> {
+  readonly what: ExportOptions["what"] | "books";
+}
+
+/** @throws {UserError | RequestError} */
+export async function exportAny(
+  source: Source,
+  { what, ...options }: AnyExport,
+): Promise<Exported> {
+  if (what === "books") return exportBooks(source, options);
+  const booksLatest = what === "balances" ? 0n : await latestOfBooks(source);
+  return exportFile(source, { ...options, what, booksLatest });
+}
+
+async function latestOfBooks(source: Source): Promise<bigint> {
+  try {
+    return (await listBooks(senderOf(source)!)).latest;
+  } catch (error) {
+    if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL) return 0n;
+    throw error;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * The export of books: JSON Lines with what `books.records()` returns, and the field `book`. Books follow each other.
+ * The last line is a summary (formats/tables/summary.ts), whose digest covers the lines without their ends.
+ * A file that lacks the earlier records also notes what each chart, lock or settings changed (../record-changes.ts).
+ */
+import { createHash } from "node:crypto";
+import { momentOf } from "../../../books/calendar.ts";
+import { Channel } from "../../../books/channel.ts";
+import { listBooks } from "../../../books/list-books.ts";
+import { pagesOf, recordSource } from "../../../books/lists.ts";
+import { senderOf } from "../../../client/raw-requests.ts";
+import { writeOutput } from "../../../formats/output-file.ts";
+import { formatSummary } from "../../../formats/tables/summary.ts";
+import { momentText } from "../../../protocol/books/texts.ts";
+import type { BookRecord } from "../../../protocol/books/values.ts";
+import { latestTimestamp, type Source } from "../history/snapshot.ts";
+import { changeNotes } from "../record-changes.ts";
+import type { Exported, ExportOptions } from "./export-file.ts";
+
+export type Written = Exclude<BookRecord, { type: "account" }>;
+
+const chunkSize = 2 ** 20;
+
+/** A book's records in a range of time, without those that only note the first use of a name. */
+export async function* recordsOf(
+  channel: Channel,
+  since = 0n,
+  until?: bigint,
+): AsyncGenerator<Written> {
+  const source = await recordSource(until === undefined ? {} : { knownAt: momentText(until) });
+  const from = (row: number) =>
+    pagesOf(channel, async () => ({ ...source, query: { ...source.query, row } }));
+  // Times rise with the rows.
+  let first = 0;
+  for (let end = since === 0n ? 0 : 2 ** 46; first < end; ) {
+    const middle = Math.floor((first + end) / 2);
+    const [record] = (await from(middle).page({ limit: 1 })).items;
+    if (record !== undefined && momentOf("recorded", record.recorded) < since) first = middle + 1;
+    else end = middle;
+  }
+  // First uses precede their entry, and have its time.
+  let held: Written | undefined;
+  for await (const record of from(first)) {
+    if (record.type === "account") continue;
+    if (held !== undefined && held.recorded !== record.recorded) yield held;
+    held = record;
+  }
+  if (held !== undefined) yield held;
+}
+
+/** Resolves when the file is durable. @throws {UserError | RequestError} and leaves no file. */
+export async function exportBooks(
+  source: Source,
+  options: Pick<ExportOptions, "path" | "since" | "until">,
+): Promise<Exported> {
+  const { path, since = 0n } = options;
+  const send = senderOf(source)!;
+  // In this order, no book that is older than the snapshot can be missing.
+  const plain = await latestTimestamp(source);
+  const { names, latest } = await listBooks(send);
+  let until = plain;
+  if (latest > until) until = latest;
+  if (options.until !== undefined && options.until < until) until = options.until;
+  return writeOutput(path, async (file) => {
+    const hash = createHash("sha256");
+    let rows = 0;
+    let text = "";
+    for (const book of names) {
+      const noteOf = since > 0n ? changeNotes(book) : null;
+      for await (const record of recordsOf(new Channel(send, book, ""), since, until)) {
+        const line = JSON.stringify({ book, ...record, ...noteOf?.(record) });
+        hash.update(line);
+        rows += 1;
+        text += `${line}\n`;
+        if (text.length < chunkSize) continue;
+        await file.append(Buffer.from(text));
+        text = "";
+      }
+    }
+    const digest = hash.digest("hex").slice(0, 32);
+    const summary = formatSummary({ rows, since, until, ledger: 0, noTransfers: false, digest });
+    await file.append(Buffer.from(`${text}${JSON.stringify({ summary })}\n`));
+    return { rows, until, hasBookRows: false };
+  });
+}

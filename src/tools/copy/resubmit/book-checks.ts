@@ -1,0 +1,72 @@
+/** Finds the lines of a file of books that would book money twice, or that have left it held for ever. */
+import { Channel } from "../../../books/channel.ts";
+import { findEntry } from "../../../books/entries.ts";
+import { keyOf } from "../../../books/input.ts";
+import type { SendRequest } from "../../../client/raw-requests.ts";
+import type { Entry } from "../../../protocol/books/values.ts";
+import type { CheckedBooks } from "../import/book-steps.ts";
+import { type FileRecord, readBooks } from "../import/books-file.ts";
+
+/** Entries that are looked up together. */
+export const lookupsMax = 1000;
+
+/** The reason for each line at fault. */
+type Faults = Map<number, string>;
+
+/** @param keyIn - The key to look up for an entry of the file, if any. */
+async function findFaults(
+  send: SendRequest,
+  { path, isPart, names }: CheckedBooks,
+  keyIn: (record: FileRecord & { type: "entry"; replaces?: unknown }) => unknown,
+  faultOf: (entry: Entry) => string | null,
+): Promise<Faults> {
+  const channels = new Map<string, Channel>();
+  for (const book of names) {
+    const channel = new Channel(send, book, "");
+    if ((await channel.findChart()) !== null) channels.set(book, channel);
+  }
+  const faults: Faults = new Map();
+  const wanted: { channel: Channel; key: string; line: number }[] = [];
+  const lookUp = async (): Promise<void> => {
+    const found = await Promise.all(wanted.map(({ channel, key }) => findEntry(channel, key)));
+    for (const [at, { line }] of wanted.splice(0).entries()) {
+      const fault = found[at] && faultOf(found[at]);
+      if (fault) faults.set(line, fault);
+    }
+  };
+  for await (const { record, line } of readBooks(path, isPart)) {
+    const channel = channels.get(record.book);
+    const key = record.type === "entry" ? keyIn(record) : undefined;
+    if (channel === undefined || key === undefined) continue;
+    if (wanted.push({ channel, key: keyOf(`the key in line ${line}`, key), line }) === lookupsMax)
+      await lookUp();
+  }
+  await lookUp();
+  return faults;
+}
+
+/** An undo's file gives the entries that it dropped new keys. In any other ledger, they may still be booked. */
+export function linesStillBooked(send: SendRequest, books: CheckedBooks): Promise<Faults> {
+  return findFaults(
+    send,
+    books,
+    ({ replaces }) => replaces,
+    ({ key, lines, settles }) =>
+      lines.length === 0 && settles === undefined
+        ? null
+        : `it replaces ${JSON.stringify(key)}, which is still booked`,
+  );
+}
+
+/** A hold that ends within the file is posted without its deadline. If that end was refused or deleted, nothing ends it. */
+export function holdsWithoutEnd(send: SendRequest, books: CheckedBooks): Promise<Faults> {
+  return findFaults(
+    send,
+    books,
+    ({ key, entry }) => (entry.hold?.seconds === undefined ? undefined : key),
+    ({ key, state, hold }) =>
+      state === "held" && hold?.seconds === undefined
+        ? `the hold ${JSON.stringify(key)} is open without its deadline, until a later line or you capture or release it`
+        : null,
+  );
+}

@@ -1,0 +1,409 @@
+/**
+ * Finds the vouchers that the book has already. Most are found by their key. A corrected voucher has a new key, so the
+ * others are compared with the imported entries that the file lacks. One that resembles such an entry is refused until
+ * that entry is reversed.
+ *
+ * Invariant: a voucher counts as booked only if an entry has its date, accounts and amounts. Resemblance only refuses.
+ */
+import type { Books } from "../../books/types.ts";
+import { shown } from "../../formats/tables/table.ts";
+import { dayMs } from "../../formats/zones.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import type { Day, Entry, Line } from "../../protocol/books/values.ts";
+import { type JournalFile, percentDecoded } from "./journal-file.ts";
+import { differences, type Facts, factsOf } from "./likeness.ts";
+import type { Journal } from "./read-journal.ts";
+import { type Standing, standingOf } from "./standing.ts";
+import {
+  batchesOf,
+  type EntryMaker,
+  isNumber,
+  labelOf,
+  postingsOf,
+  type Voucher,
+} from "./voucher.ts";
+
+type Keyed = Pick<Standing, "key" | "date" | "toReverse">;
+
+/** An imported entry that no voucher of the file has the key of. */
+interface Unmatched extends Facts {
+  readonly key: string;
+  readonly toReverse: string | undefined;
+  readonly isReversed: boolean;
+  /** Within the file's dates. */
+  readonly isInside: boolean;
+}
+
+type Fields = readonly (keyof Facts)[];
+
+/** Numbers begin again each year, so further apart than this, the same number proves little. */
+const nearDays = 92;
+/** A corrected date is looked for this far outside the file's dates. */
+const searchDays = 366;
+/** Of equal candidates, so many are tried for a voucher. It keeps the work linear. */
+const triesMax = 50;
+
+const sameMoney: Fields = ["date", "accounts", "amounts"];
+const allButDate: Fields = ["accounts", "amounts", "memo", "label"];
+/** What stays the same if one thing is corrected. */
+const afterOneChange: readonly Fields[] = [
+  ["date", "accounts", "memo"],
+  ["date", "figures", "memo"],
+  ["accounts", "amounts", "memo"],
+];
+const afterTwoChanges: readonly Fields[] = [
+  ["date", "accounts"],
+  ["date", "figures"],
+  ["date", "memo"],
+  ["accounts", "memo"],
+  ["accounts", "amounts"],
+];
+
+function shifted(day: Day, days: number): Day | undefined {
+  const result = new Date(Date.parse(day) + days * dayMs).toISOString().slice(0, 10);
+  // Beyond the ledger's calendar, the period is open.
+  return result < "1500" || result > "2200" ? undefined : result;
+}
+
+const textsOf = ({ tags = {}, lines }: Pick<Entry, "tags" | "lines">): string =>
+  [...Object.entries(tags).map(String), ...lines.flatMap(({ memo }) => memo ?? [])]
+    .sort()
+    .join("\n");
+
+const isImported = ({ key, reverses, lines }: Entry): boolean =>
+  key.startsWith("csv-") && reverses === undefined && lines.length > 0;
+
+export class EarlierImports {
+  /** Rows that are booked. */
+  existing = 0;
+  private readonly settled = new Set<Voucher>();
+  private readonly unmatched = new Set<Unmatched>();
+  private readonly facts = new Map<Voucher, Facts>();
+  /** How many vouchers of an export have been taken for an entry, or for its equal lines. */
+  private readonly claims = new Map<string, number>();
+  /** The date of the last voucher that is booked. */
+  private bookedThrough = "";
+  private readonly from: Day;
+  private readonly through: Day;
+
+  /** @param journal - It has vouchers, with keys, and gets the problems and notices. */
+  constructor(
+    private readonly books: Books,
+    private readonly file: JournalFile,
+    private readonly journal: Journal,
+    private readonly maker: EntryMaker,
+    private readonly bookSimilar: boolean,
+  ) {
+    this.from = journal.vouchers[0]!.date;
+    this.through = journal.vouchers.at(-1)!.date;
+  }
+
+  /** The vouchers that are neither booked nor refused. */
+  get fresh(): Voucher[] {
+    return this.journal.vouchers.filter((voucher) => !this.settled.has(voucher));
+  }
+
+  /** Returns the keys of unreversed entries of this source, within the file's dates, that the file lacks. */
+  async find(onShare: (share: number) => void): Promise<string[]> {
+    if ((await this.books.entries().page({ limit: 1 })).items.length === 0) return [];
+    const report = (): void => onShare(this.settled.size / this.journal.vouchers.length);
+    await this.matchKeys(report);
+    await this.matchExported(report);
+    await this.addOutside();
+    this.matchEqual();
+    const absent = [...this.unmatched]
+      .filter((old) => old.isInside && !old.isReversed)
+      .map(({ key }) => key);
+    if (this.bookSimilar) return absent;
+    this.refuseSimilar();
+    await this.refuseMovedEnds();
+    return absent;
+  }
+
+  private async *imported(
+    from: Day | undefined,
+    through: Day | undefined,
+    order?: "newest",
+  ): AsyncIterable<Standing> {
+    const tags = { import: this.maker.source };
+    for await (const entry of this.books.entries({ from, through, order, tags }))
+      yield standingOf(this.books, entry);
+  }
+
+  private addUnmatched(entry: Standing, isInside: boolean): void {
+    const { key, state, toReverse } = entry;
+    if (!isImported(entry)) return;
+    const isReversed = state === "reversed";
+    this.unmatched.add({ ...factsOf(entry), key, toReverse, isInside, isReversed });
+  }
+
+  /** Both lists go by date, so only one day's keys are indexed at a time. */
+  private async matchKeys(report: () => void): Promise<void> {
+    const { vouchers } = this.journal;
+    const ofDay = new Map<string, Voucher>();
+    let day = "";
+    let at = 0;
+    for await (const entry of this.imported(this.from, shifted(this.through, 0))) {
+      if (entry.date !== day) {
+        day = entry.date;
+        ofDay.clear();
+        for (; at < vouchers.length && vouchers[at]!.date <= day; at += 1)
+          ofDay.set(vouchers[at]!.key, vouchers[at]!);
+        report();
+      }
+      const voucher = ofDay.get(entry.key);
+      if (voucher === undefined) this.addUnmatched(entry, true);
+      else this.compareTexts(voucher, entry);
+    }
+  }
+
+  private compareTexts(voucher: Voucher, entry: Entry): void {
+    const { key, state, memo = "" } = entry;
+    this.accept(voucher, key, state);
+    const written = this.maker.entryOf(voucher);
+    if (memo === written.memo && textsOf(entry) === textsOf(written)) return;
+    const what = memo === written.memo ? "other tags or memos of lines" : `the memo ${shown(memo)}`;
+    const message = `it was imported as ${key} with ${what}; the entry stays as it is.`;
+    this.journal.notices.push({ line: voucher.line, code: "text_changed", message });
+  }
+
+  private accept(voucher: Voucher, key: string, state: Entry["state"]): void {
+    this.settled.add(voucher);
+    this.existing += voucher.rows;
+    if (voucher.date > this.bookedThrough) this.bookedThrough = voucher.date;
+    if (state === "posted") return;
+    const message = `its entry ${key} has been ${state.replace("_", " ")}, and is not booked again; if it was right after all, take back the reversal with 'pacioli books reverse'.`;
+    this.journal.notices.push({ line: voucher.line, code: "reversed", message });
+  }
+
+  private refuse(
+    voucher: Voucher,
+    message: string,
+    code: "changed" | "memo_changed" = "changed",
+  ): void {
+    this.settled.add(voucher);
+    this.journal.problems.push({ line: voucher.line, code, message });
+  }
+
+  /** An export of ours names the keys of its entries, whether they were imported or posted. */
+  private async matchExported(report: () => void): Promise<void> {
+    const named = this.fresh.filter(
+      ({ details: { ownKey } }) =>
+        ownKey !== "" && Buffer.byteLength(ownKey) <= bookLimits.keyBytes,
+    );
+    const found = new Set<string>();
+    for (const batch of batchesOf(named)) {
+      const keys = [...new Set(batch.map(({ details }) => details.ownKey))];
+      const entries = new Map(
+        await Promise.all(
+          keys.map(async (key) => {
+            const entry = await this.books.entry(key);
+            return [key, entry && (await standingOf(this.books, entry))] as const;
+          }),
+        ),
+      );
+      for (const voucher of batch) {
+        const entry = entries.get(voucher.details.ownKey);
+        if (entry === undefined) continue;
+        found.add(entry.key);
+        this.compareExported(voucher, entry);
+      }
+      report();
+    }
+    for (const old of this.unmatched) if (found.has(old.key)) this.unmatched.delete(old);
+    if (found.size === 0 || this.file.by.key === undefined || this.bookSimilar) return;
+    // A spreadsheet may have turned the key 007 into 7.
+    for (const voucher of named.filter((each) => !this.settled.has(each))) {
+      this.refuse(
+        voucher,
+        `the file is an export of this book, which has no entry ${shown(voucher.details.ownKey)}; restore the key, or add --book-similar if the entry is new.`,
+      );
+    }
+  }
+
+  private compareExported(voucher: Voucher, entry: Standing): void {
+    const written = this.maker.entryOf(voucher);
+    const nameOf = this.file.by.key === undefined ? percentDecoded : String;
+    const lines = written.lines.map((line) => ({
+      ...line,
+      debit: nameOf(line.debit),
+      credit: nameOf(line.credit),
+    }));
+    const [row] = lines;
+    const posted = entry.hold === undefined && entry.state !== "adjusted" ? entry.lines : [];
+    // A row with two accounts is only one of its entry's lines.
+    const isRow = ({ debit, credit, amount }: Line): boolean =>
+      this.file.isPaired &&
+      debit === row!.debit &&
+      credit === row!.credit &&
+      amount === row!.amount;
+    const equalLines = posted.filter(isRow).length;
+    const booked = factsOf({ ...entry, lines: equalLines > 0 ? lines : posted });
+    const what = differences(booked, factsOf({ ...written, lines }), [
+      "date",
+      "accounts",
+      "amounts",
+    ]);
+    if (what === "") this.claim(voucher, entry, posted.findIndex(isRow), equalLines || 1);
+    else if (entry.state !== "reversed" && !this.bookSimilar)
+      this.refuse(
+        voucher,
+        `the book has it as ${entry.key} with ${what}; ${correctionAdvice(entry)}`,
+      );
+  }
+
+  /** A row that was copied to write down a second payment still has the key of the first. */
+  private claim(voucher: Voucher, { key, state }: Entry, line: number, available: number): void {
+    const id = [line, key].join();
+    const count = (this.claims.get(id) ?? 0) + 1;
+    this.claims.set(id, count);
+    if (count <= available) this.accept(voucher, key, state);
+    else if (!this.bookSimilar)
+      this.refuse(
+        voucher,
+        `the file has it more often than the entry ${shown(key)} does; delete the copy, or add --book-similar if it is new.`,
+      );
+  }
+
+  /** A corrected date may have moved a voucher from another file into this one. */
+  private async addOutside(): Promise<void> {
+    let labels: Set<string> | undefined;
+    const numbered = this.fresh.filter(({ details }) => isNumber(details.number));
+    const periods = [
+      [shifted(this.from, -searchDays), shifted(this.from, -1)],
+      [shifted(this.through, 1), shifted(this.through, searchDays)],
+    ];
+    for (const [from, through] of periods) {
+      if (numbered.length === 0 || (from ?? through) === undefined) continue;
+      for await (const entry of this.imported(from, through)) {
+        labels ??= new Set(
+          numbered.map(({ details }) =>
+            labelOf({ journal: details.journal, voucher: details.number }),
+          ),
+        );
+        if (labels.has(labelOf(entry.tags!))) this.addUnmatched(entry, false);
+      }
+    }
+  }
+
+  /** Offers each fresh voucher the unmatched entries with the same fields, until `take` uses one up. */
+  private match(
+    fields: Fields,
+    take: (voucher: Voucher, written: Facts, old: Unmatched) => boolean,
+  ): void {
+    if (this.unmatched.size === 0) return;
+    const idOf = (facts: Facts): string => fields.map((field) => facts[field]).join("\n");
+    const index = new Map<string, Unmatched[]>();
+    for (const old of this.unmatched) {
+      if (fields.includes("number") ? old.number === "" : !old.isInside) continue;
+      const id = idOf(old);
+      if (index.has(id)) index.get(id)!.push(old);
+      else index.set(id, [old]);
+    }
+    for (const voucher of index.size === 0 ? [] : this.fresh) {
+      const written = this.facts.get(voucher) ?? factsOf(this.maker.entryOf(voucher));
+      this.facts.set(voucher, written);
+      const equal = index.get(idOf(written)) ?? [];
+      const old = equal.slice(-triesMax).findLast((each) => take(voucher, written, each));
+      if (old === undefined) continue;
+      equal.splice(equal.lastIndexOf(old), 1);
+      this.unmatched.delete(old);
+    }
+  }
+
+  /** The same voucher has another key in another layout, or if an earlier import has skipped one of its columns. */
+  private matchEqual(): void {
+    const take = (voucher: Voucher, written: Facts, old: Unmatched): boolean => {
+      const hasMemo =
+        [written.memo, voucher.memo].includes(old.memo) ||
+        (old.memo === "" && this.file.hasNewMemo);
+      if (!hasMemo || (old.label !== "" && old.label !== written.label)) return false;
+      this.accept(voucher, old.key, old.isReversed ? "reversed" : "posted");
+      return true;
+    };
+    this.match([...sameMoney, "memo", "label"], take);
+    this.match([...sameMoney, "memo"], take);
+    this.match(sameMoney, take);
+  }
+
+  private refuseSimilar(): void {
+    for (const old of this.unmatched) if (old.isReversed) this.unmatched.delete(old);
+    const refuseIf = (
+      fields: Fields,
+      isSimilar: (written: Facts, old: Unmatched) => boolean,
+    ): void =>
+      this.match(fields, (voucher, written, old) => {
+        if (!isSimilar(written, old)) return false;
+        const onlyText = sameMoney.every((field) => old[field] === written[field]);
+        this.refuse(
+          voucher,
+          resemblance(old, written),
+          onlyText && old.memo !== written.memo ? "memo_changed" : "changed",
+        );
+        return true;
+      });
+    refuseIf(["number"], (written, old) => {
+      const same = (["accounts", "amounts", "memo"] as const).filter(
+        (field) => old[field] === written[field],
+      );
+      const isNear = Math.abs(Date.parse(old.date) - Date.parse(written.date)) <= nearDays * dayMs;
+      // An invoice and its payment may share a number and an amount.
+      return (
+        old.isInside || same.length === 3 || (isNear && same.some((field) => field !== "amounts"))
+      );
+    });
+    // A file that repeats an earlier one should have all its entries. Any other may just cover the same days.
+    const isRepeat = this.existing > 0;
+    const mayBeSame = ({ label, word }: Facts, old: Facts): boolean =>
+      (word !== "" && word === old.word) || label === old.label || label === "" || old.label === "";
+    // All vouchers may have been renumbered.
+    refuseIf([...sameMoney, "memo"], () => true);
+    refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
+    const tests: Fields[] = [["date", "accounts", "figures"]];
+    if (isRepeat || !this.file.isPaired) tests.push(...afterOneChange);
+    if (isRepeat && !this.file.isPaired) tests.push(...afterTwoChanges);
+    for (const fields of tests) refuseIf(fields, mayBeSame);
+  }
+
+  /**
+   * A mistyped date often makes a voucher the first or last of its file. The corrected file then has fewer days, and
+   * the entry is the nearest one outside them, however far away.
+   */
+  private async refuseMovedEnds(): Promise<void> {
+    if (this.existing === 0 || this.settled.size === this.journal.vouchers.length) return;
+    const before = shifted(this.from, -1);
+    const after = shifted(this.through, 1);
+    if (before !== undefined) await this.refuseMoved(this.imported(undefined, before, "newest"));
+    if (after !== undefined) await this.refuseMoved(this.imported(after, undefined));
+  }
+
+  private async refuseMoved(nearestFirst: AsyncIterable<Standing>): Promise<void> {
+    for await (const entry of nearestFirst) {
+      if (!isImported(entry) || entry.state === "reversed") continue;
+      const old = { ...factsOf(entry), key: entry.key, toReverse: entry.toReverse };
+      const twins = this.journal.vouchers.filter((voucher) => this.differsOnlyInDate(voucher, old));
+      const fresh = twins.filter((voucher) => !this.settled.has(voucher));
+      // A recurring payment goes on after the booked ones, in an overlapping file or after an interruption.
+      const recurs = (old.date < this.from ? twins : fresh).length > 1;
+      const moved = fresh.find(({ date }) => !recurs || date < this.bookedThrough);
+      if (moved !== undefined) this.refuse(moved, resemblance(old, { ...old, date: moved.date }));
+      return;
+    }
+  }
+
+  private differsOnlyInDate(voucher: Voucher, old: Facts): boolean {
+    // These two tests spare most vouchers the cost of an entry.
+    if (!old.memo.startsWith(voucher.memo)) return false;
+    if (!postingsOf(voucher).some(({ account }) => old.accounts.startsWith(account.name)))
+      return false;
+    const written = factsOf(this.maker.entryOf(voucher));
+    return allButDate.every((field) => old[field] === written[field]);
+  }
+}
+
+const resemblance = (old: Facts & Keyed, written: Facts): string =>
+  `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
+
+/** A key that a shell would interpret is left out of the command. */
+const correctionAdvice = ({ key, date, toReverse = key }: Keyed): string =>
+  `restore it, or to book the correction run 'pacioli books reverse ${/^\w[\w:.-]*$/.test(toReverse) ? toReverse : "KEY"} --date=${date}' first. If they are two vouchers, add --book-similar.`;

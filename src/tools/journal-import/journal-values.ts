@@ -1,0 +1,286 @@
+/**
+ * Reads the dates and amounts of a bookkeeper's file. Nothing is rounded or guessed. `1,234` and `01/02/2026` are read
+ * as an option says, or as other rows of the file prove. Otherwise they are errors.
+ */
+
+import { CellError, shown } from "../../formats/tables/table.ts";
+import { readDay, TimeError, type TimeRules } from "../../formats/timestamps.ts";
+import { readZone } from "../../formats/zones.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
+import type { Day } from "../../protocol/books/values.ts";
+
+export interface ValueRules {
+  readonly dateOrder?: TimeRules["dateOrder"];
+  readonly decimalMark?: "point" | "comma" | undefined;
+  /** For amounts that name none. */
+  readonly currency?: string | undefined;
+  /** Which of `5.00 DR` and `5.00 CR` is positive. Without it, both are errors. */
+  readonly positive?: "debit" | "credit" | undefined;
+}
+
+/** The styles that are the only way to read one of the texts. */
+function provenStyles<Style>(
+  styles: readonly Style[],
+  texts: Iterable<string>,
+  fits: (text: string, style: Style) => boolean,
+): Style[] {
+  const proven = new Set<Style>();
+  for (const text of texts) {
+    const fitting = styles.filter((style) => fits(text, style));
+    if (fitting.length === 1) proven.add(fitting[0]!);
+  }
+  return [...proven];
+}
+
+/** The written dates settle the order of day and month. The reader throws `CellError`. */
+export function dateReader(
+  written: Iterable<string>,
+  chart: Pick<Chart, "zone">,
+  rules: ValueRules,
+): (date: string) => Day {
+  const zone = readZone(chart.zone);
+  const read = (text: string, dateOrder?: TimeRules["dateOrder"]): Day | { fault: string } => {
+    try {
+      return readDay(text, { zone, dateOrder });
+    } catch (error) {
+      if (error instanceof TimeError) return { fault: error.message };
+      throw error;
+    }
+  };
+  const texts = [...new Set(written)];
+  // A date that needs an order proves none: in 26/01/02, the year may come first.
+  const orders = provenStyles(
+    ["dmy", "mdy"] as const,
+    texts,
+    (text, order) => typeof read(text) === "string" && typeof read(text, order) === "string",
+  );
+  const order = rules.dateOrder ?? orders[0];
+  const days = new Map<string, ReturnType<typeof read>>();
+  return (date) => {
+    let day = days.get(date);
+    if (day === undefined) {
+      day = read(date, order);
+      days.set(date, day);
+    }
+    if (typeof day === "string") return day;
+    const fault =
+      typeof read(date) === "string"
+        ? `does not have the order ${order} of ${rules.dateOrder ? "--date-order" : "other rows"}; write all dates alike`
+        : day.fault;
+    throw new CellError("date", `${shown(date)} ${fault}.`);
+  };
+}
+
+/** Characters. It bounds the work of the patterns. */
+const amountMax = 100;
+const unitLast = /^\+?(?<digits>[\d.,'’ ]+?) ?(?<unit>[\p{L}\p{Sc}][\p{L}\p{Sc}\w.-]*)?$/u;
+const unitFirst = /^\+?(?<unit>[\p{L}\p{Sc}]\S* |[\p{L}\p{Sc}]+)(?<digits>[\d.,'’ ]+)$/u;
+/** Groups have three digits. In India, all but the last have two. */
+const numbers = {
+  point: /^(\d*|[1-9]\d{0,2}(?:[,'’ ]\d{3})+|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.(\d+))?$/,
+  comma: /^(\d*|[1-9]\d{0,2}(?:[.'’ ]\d{3})+)(?:,(\d+))?$/,
+};
+const marks = ["point", "comma"] as const;
+
+/** What programs write. It has one reading, so it needs none of the patterns above. */
+const simple = /^-?\d{1,30}(?:[.,]\d\d?)?$/;
+/** `-$5`, `$-5`, `5-`, `5- €`, `($5)` and `$(5)`. The groups are the text without its sign. */
+const negatives = [
+  /^([\p{L}\p{Sc} ]*)[-−–] ?([^+]*)$/u,
+  /^([^+]*[\d\p{Sc}]) ?[-−–]( \D+)?$/u,
+  /^([^\d+]*)\( ?([^+]*?) ?\)(\D*)$/,
+];
+/** How a spreadsheet's accounting format shows zero. */
+const dash = /^\p{Sc}? ?[-−–—] ?\p{Sc}?$/u;
+
+interface Parts {
+  readonly digits: string;
+  readonly unit: string;
+  readonly isNegative: boolean;
+}
+
+function unsignedParts(amount: string, isNegative: boolean): Parts | null {
+  // In `$1 000`, the unit does not reach to the space.
+  const spaced = amount.replace(/(?<=\p{Sc})(?=\d)/u, " ");
+  const parts = (unitLast.exec(spaced) ?? unitFirst.exec(spaced))?.groups;
+  if (parts === undefined) return null;
+  return { digits: parts["digits"]!, unit: parts["unit"]?.trim() ?? "", isNegative };
+}
+
+function partsOf(amount: string, positive: ValueRules["positive"]): Parts | null {
+  if (amount.length > amountMax) return null;
+  if (dash.test(amount)) return { digits: "0", unit: "", isNegative: false };
+  const side = positive && /(?: |(?<=\d))([dc])r\.?$/i.exec(amount);
+  if (side)
+    return unsignedParts(amount.slice(0, side.index), side[1]!.toLowerCase() !== positive[0]);
+  for (const pattern of /[-−–(]/.test(amount) ? negatives : []) {
+    const match = pattern.exec(amount);
+    // The hyphen in `GIFT-CARD 5` belongs to the currency.
+    if (match === null || /^\p{L}+-\S* \d/u.test(amount)) continue;
+    return unsignedParts(match.slice(1).join(""), true);
+  }
+  return unsignedParts(amount, false);
+}
+
+function symbolOf(code: string): string | undefined {
+  if (!/^[A-Z]{3}$/.test(code)) return undefined;
+  return new Intl.NumberFormat("en", {
+    style: "currency",
+    currency: code,
+    currencyDisplay: "narrowSymbol",
+  })
+    .formatToParts(0)
+    .find(({ type }) => type === "currency")?.value;
+}
+
+/** The reader takes the codes and symbols that a row states. */
+function currencyReader(
+  chart: Pick<Chart, "currencies">,
+  preferred: string | undefined,
+): (units: string[]) => string {
+  const all = Object.keys(chart.currencies);
+  const meanings = new Map(all.map((code) => [code, [code]]));
+  for (const code of all) {
+    for (const unit of new Set([symbolOf(code), code.toLowerCase()])) {
+      if (unit !== undefined && !all.includes(unit))
+        meanings.set(unit, [...(meanings.get(unit) ?? []), code]);
+    }
+  }
+  return (units) => {
+    const unknown = units.find((unit) => !meanings.has(unit));
+    if (unknown !== undefined) {
+      throw new CellError(
+        "amount",
+        `the chart has no currency ${shown(unknown)}; correct it, or add it with 'pacioli books define'.`,
+      );
+    }
+    const [first = all, second] = units.map((unit) => meanings.get(unit)!);
+    const codes = second?.filter((code) => first.includes(code)) ?? first;
+    if (codes.length === 1) return codes[0]!;
+    if (preferred !== undefined && codes.includes(preferred)) return preferred;
+    throw new CellError(
+      "amount",
+      codes.length === 0
+        ? "the row names two currencies; correct one."
+        : `the currency could be ${codes[0]} or ${codes[1]}; add a currency column, or --currency.`,
+    );
+  };
+}
+
+export interface Amount {
+  /** In the currency's smallest unit. It may be negative. */
+  readonly units: bigint;
+  readonly code: string;
+}
+
+/**
+ * Show it all amounts of a file with `observe`, then `read` them. Both take the currency that the row or the header
+ * states, or "".
+ */
+export class AmountReader {
+  /** By the currency as it is written: `3,50 €` proves nothing about `$1,200`. */
+  private readonly proven = { point: new Set<string>(), comma: new Set<string>() };
+  private readonly codes = new Map<string, string>();
+  private readonly currencyOf: (units: string[]) => string;
+
+  constructor(
+    private readonly chart: Pick<Chart, "currencies">,
+    private readonly rules: ValueRules,
+  ) {
+    this.currencyOf = currencyReader(chart, rules.currency);
+  }
+
+  /** If so, an amount that was read before all were observed may be ambiguous after all. */
+  get hasBothMarks(): boolean {
+    return [...this.proven.point].some((group) => this.proven.comma.has(group));
+  }
+
+  observe(amount: string, currency: string): void {
+    if (simple.test(amount)) {
+      if (amount.includes(".")) this.proven.point.add(currency);
+      else if (amount.includes(",")) this.proven.comma.add(currency);
+      return;
+    }
+    const parts = this.partsOf(amount);
+    if (parts === null) return;
+    const fitting = marks.filter((mark) => numbers[mark].test(parts.digits));
+    if (fitting.length === 1) this.proven[fitting[0]!].add(groupOf(parts.unit, currency));
+  }
+
+  /** @throws {CellError} */
+  read(amount: string, currency: string): Amount {
+    const { whole, fraction, unit } = this.digitsOf(amount, currency);
+    const code = this.codeOf(unit, currency);
+    const decimals = this.chart.currencies[code]!;
+    if (fraction.length > decimals && /[1-9]/.test(fraction.slice(decimals)))
+      throw faultOf(amount, `has more decimals than ${code}, which has ${decimals}; round it`);
+    const digits = whole + fraction.slice(0, decimals).padEnd(decimals, "0");
+    // A number holds 15 digits exactly, and is parsed faster.
+    return { units: BigInt(digits.length <= 15 ? Number(digits) : digits), code };
+  }
+
+  /** `whole` has the sign, and `unit` is the currency within the amount. @throws {CellError} */
+  digitsOf(amount: string, currency: string): { whole: string; fraction: string; unit: string } {
+    const { decimalMark } = this.rules;
+    if (simple.test(amount)) {
+      const at = Math.max(amount.indexOf("."), amount.indexOf(","));
+      if (at < 0) return { whole: amount, fraction: "", unit: "" };
+      if (decimalMark !== (amount[at] === "." ? "comma" : "point"))
+        return { whole: amount.slice(0, at), fraction: amount.slice(at + 1), unit: "" };
+    }
+    const parts = this.partsOf(amount);
+    const group = groupOf(parts?.unit ?? "", currency);
+    const proven = decimalMark
+      ? [decimalMark]
+      : marks.filter((mark) => this.proven[mark].has(group));
+    const possible = proven.length === 1 ? proven : marks;
+    const [reading, other] = possible
+      .map((each) => parts && numbers[each].exec(parts.digits))
+      .filter((match) => match !== null);
+    if (parts === null || reading === undefined) {
+      const example = possible[0] === "point" ? "1234.50" : "1234,50";
+      throw faultOf(amount, `is no amount; write it like ${example}`);
+    }
+    if (other !== undefined && other[2] !== reading[2]) {
+      throw faultOf(
+        amount,
+        "could have decimals or thousands; add --decimal-mark=point or --decimal-mark=comma",
+      );
+    }
+    const whole = (parts.isNegative ? "-" : "") + (reading[1]!.replace(/\D/g, "") || "0");
+    return { whole, fraction: reading[2] ?? "", unit: parts.unit };
+  }
+
+  /** The chart's currency that both texts mean. Either may be "". @throws {CellError} */
+  codeOf(unit: string, currency: string): string {
+    const group = groupOf(unit, currency);
+    let code = this.codes.get(group);
+    if (code === undefined) {
+      code = this.currencyOf([unit, currency].filter((each) => each !== ""));
+      this.codes.set(group, code);
+    }
+    return code;
+  }
+
+  private partsOf(amount: string): Parts | null {
+    // A chart may have a currency `CR`.
+    const isCurrency = Object.hasOwn(this.chart.currencies, amount.slice(-2).toUpperCase());
+    return partsOf(amount, isCurrency ? undefined : this.rules.positive);
+  }
+}
+
+/** Undefined if a value cannot be read. */
+export function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof CellError) return undefined;
+    throw error;
+  }
+}
+
+const groupOf = (unit: string, currency: string): string =>
+  unit === "" ? currency : `${unit}\n${currency}`;
+
+const faultOf = (amount: string, text: string): CellError =>
+  new CellError("amount", `${shown(amount)} ${text}.`);

@@ -1,0 +1,132 @@
+/**
+ * Reads a journal's file into balanced vouchers, by date and then in the file's order. It does not ask the ledger.
+ *
+ * Most files are read once. Only if a date or an amount needs later rows to settle its meaning is there a second pass.
+ */
+
+import { shown } from "../../formats/tables/table.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { moneyText } from "../../protocol/books/texts.ts";
+import { Grouping, voucherRowsMax } from "./grouping.ts";
+import type { JournalFile } from "./journal-file.ts";
+import { AmountReader, dateReader, ifReadable, type ValueRules } from "./journal-values.ts";
+import { pairUp } from "./pairing.ts";
+import type { FileCurrency, Posting } from "./posting.ts";
+import { RowAmounts } from "./row-amounts.ts";
+import { type Notice, type Problem, postingsOf, type Voucher } from "./voucher.ts";
+
+export interface Journal {
+  /** Without totals and notes. */
+  readonly rows: number;
+  readonly vouchers: readonly Voucher[];
+  readonly currencies: readonly FileCurrency[];
+  readonly problems: Problem[];
+  readonly notices: Notice[];
+}
+
+export interface ReadRules extends ValueRules {
+  readonly skipUnknownColumns?: boolean | undefined;
+}
+
+const linesListedMax = 12;
+
+async function group(
+  file: JournalFile,
+  chart: Chart,
+  rules: ReadRules,
+  onShare: (share: number) => void,
+): Promise<Grouping> {
+  const amounts = new AmountReader(chart, { ...rules, positive: "debit" });
+  const observe = amounts.observe.bind(amounts);
+  const rowAmounts = new RowAmounts(file, amounts);
+  const dates = new Set<string>();
+  let grouping = new Grouping(file, chart, dateReader([], chart, rules), rowAmounts);
+  await file.read((row) => {
+    if (row.date !== "" && (row.account !== "" || row.debit !== "" || /^\d/.test(row.date)))
+      dates.add(row.date);
+    file.eachAmount(row, observe);
+    if (grouping.problems.length === 0) grouping.add(row);
+  }, onShare);
+  if (!rules.skipUnknownColumns) file.refuseUnknownColumns();
+  const dateOf = dateReader(dates, chart, rules);
+  const datesAgree = [...dates].every(
+    (date) => !/^\d/.test(date) || ifReadable(() => dateOf(date)),
+  );
+  if (grouping.problems.length === 0 && datesAgree && !amounts.hasBothMarks) return grouping;
+  grouping = new Grouping(file, chart, dateOf, rowAmounts);
+  await file.read((row) => grouping.add(row), onShare);
+  return grouping;
+}
+
+function placeOf({ details }: Voucher, postings: readonly Posting[]): string {
+  const lines = [...new Set(postings.map(({ line }) => line))];
+  const more = lines.length > linesListedMax ? ` and others up to ${lines.at(-1)}` : "";
+  const name = details.number === "" ? "the voucher" : `voucher ${shown(details.number)}`;
+  return `${name} in line${lines.length > 1 ? "s" : ""} ${lines.slice(0, linesListedMax).join(", ")}${more}`;
+}
+
+function imbalanceOf(postings: readonly Posting[]): string | null {
+  const { currency } = postings[0]!.account;
+  const isPlain = postings.every(({ account }) => account.currency === currency);
+  if (isPlain && postings.reduce((sum, { units }) => sum + units, 0n) === 0n) return null;
+  const sums = new Map<FileCurrency, bigint>();
+  for (const { account, units } of postings)
+    sums.set(account.currency, (sums.get(account.currency) ?? 0n) + units);
+  const open = [...sums]
+    .filter(([, units]) => units !== 0n)
+    .map(([each, units]) => moneyText(units, each));
+  if (open.length === 0) return null;
+  const advice =
+    open.length === 1
+      ? "correct it, or export it with all its accounts"
+      : "each currency must balance, so add rows for a conversion account, as 'hledger print --infer-equity' does";
+  return `its debits less its credits are ${open.join(" and ")}; ${advice}`;
+}
+
+function checkVoucher(voucher: Voucher, { problems, notices }: Grouping): void {
+  const { line } = voucher;
+  const postings = postingsOf(voucher);
+  if (postings.length === 0) return;
+  const imbalance = imbalanceOf(postings);
+  if (imbalance !== null) {
+    problems.push({
+      line,
+      code: "unbalanced",
+      message: `${placeOf(voucher, postings)} does not balance: ${imbalance}.`,
+    });
+    return;
+  }
+  const isDistinct = ({ account }: Posting, at: number): boolean =>
+    postings.findIndex((other) => other.account === account) === at;
+  if (postings.length <= bookLimits.lines && postings.every(isDistinct)) return;
+  const paired = postings.length > voucherRowsMax ? null : pairUp(postings);
+  if (paired === null || paired.pairs.length > bookLimits.lines) {
+    const message = `${placeOf(voucher, postings)} needs more than the ${bookLimits.lines} lines of an entry; divide it into vouchers that balance.`;
+    problems.push({ line, code: "too_large", message });
+    return;
+  }
+  for (const { debit, units } of paired.netted) {
+    const { name, currency } = debit.account;
+    const message = `${moneyText(units, currency)} go from ${name} to the same account; that changes no balance, and is left out.`;
+    notices.push({ line, code: "netted", message });
+  }
+}
+
+/** @throws {UserError} if the file as a whole cannot be read. */
+export async function readJournal(
+  file: JournalFile,
+  chart: Chart,
+  rules: ReadRules,
+  onShare: (share: number) => void,
+): Promise<Journal> {
+  const grouping = await group(file, chart, rules, onShare);
+  const { problems, notices } = grouping;
+  const vouchers = grouping.vouchers.filter(({ rows }) => rows > 0);
+  const rows = vouchers.reduce((sum, voucher) => sum + voucher.rows, problems.length);
+  // Without its unreadable rows, a voucher would seem not to balance.
+  if (!file.isPaired && problems.every(({ code }) => code === "wrong_total"))
+    for (const voucher of vouchers) checkVoucher(voucher, grouping);
+  vouchers.sort((a, b) => (a.date === b.date ? 0 : a.date < b.date ? -1 : 1));
+  return { rows, vouchers, currencies: [...grouping.currencies.values()], problems, notices };
+}

@@ -1,0 +1,180 @@
+/**
+ * Says which of a series of vouchers the ledger would refuse, and books none.
+ *
+ * The ledger judges them in dry runs, but a dry run does not see the entries before it. Only limits depend on those,
+ * and they come last among the rules. So they are judged here, on running balances, as in ledger/books/rules.ts.
+ *
+ * A dry run costs more than booking. So after the first vouchers, the ledger sees only those that are unusually large,
+ * or have a date or an account that it has not accepted yet. That misses only a key that an undo has used up.
+ */
+
+import { signOf } from "../../books/totals.ts";
+import type { Books } from "../../books/types.ts";
+import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
+import { limitIn } from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { moneyText } from "../../protocol/books/texts.ts";
+import type { Day } from "../../protocol/books/values.ts";
+import type { FileAccount } from "./posting.ts";
+import { type EntryMaker, postingsOf, type Voucher } from "./voucher.ts";
+
+/** So many vouchers are all shown to the ledger. */
+const thoroughCount = 4000;
+
+/** Within these, an entry is within `bookLimits`, even with three bytes for each character. */
+const usual = { rows: 12, memo: 1300, lineMemo: 100, tag: 100, tags: 16, units: 2n ** 100n };
+
+/** An account with a limit. */
+interface Bounded {
+  readonly account: FileAccount;
+  /** 1 if debits raise it. */
+  readonly sign: bigint;
+  readonly min: string | null;
+  readonly max: string | null;
+  available: bigint;
+  /** With what holds may still add. */
+  highest: bigint;
+}
+
+export function refusalOf(error: unknown): Refused {
+  if (error instanceof Refused) return error;
+  throw error;
+}
+
+/** Positive if the units exceed the limit, which may have more decimals than their currency. */
+function excess(units: bigint, decimals: number, limit: string): bigint {
+  const [whole, fraction = ""] = limit.split(".");
+  return (
+    units * 10n ** BigInt(bookLimits.decimals - decimals) -
+    BigInt(whole + fraction.padEnd(bookLimits.decimals, "0"))
+  );
+}
+
+function isUsual({ rows, memo, details, last }: Voucher): boolean {
+  const { comment, number, journal, tags } = details;
+  if (rows > usual.rows || memo.length + comment.length > usual.memo || tags.length > usual.tags)
+    return false;
+  if (number.length + journal.length > usual.tag || tags.some((tag) => tag.length > usual.tag))
+    return false;
+  for (let posting = last; posting !== null; posting = posting.before)
+    if (posting.memo.length > usual.lineMemo || posting.units > usual.units) return false;
+  return rows > 1 || last?.account !== last?.before?.account;
+}
+
+export class Rehearsal {
+  private readonly accepted = new Set<FileAccount | Day>();
+  private readonly bounded = new Map<FileAccount, Bounded>();
+  private judged = 0;
+
+  constructor(
+    private readonly books: Books,
+    private readonly maker: EntryMaker,
+  ) {}
+
+  /** The next vouchers of the series. Null for each that would be booked. */
+  async judge(batch: readonly Voucher[]): Promise<(Refused | null)[]> {
+    const answers = new Map<Voucher, Refused | "new" | "replayed">();
+    const askAll = (vouchers: readonly Voucher[]) =>
+      Promise.all(
+        vouchers.map(async (voucher) =>
+          answers.set(voucher, await this.ask(voucher).catch(refusalOf)),
+        ),
+      );
+    const asked = new Set<FileAccount | Day>();
+    const bringsNews = (voucher: Voucher): boolean => {
+      const { size } = asked;
+      for (const each of this.untried(voucher)) asked.add(each);
+      return asked.size > size || !isUsual(voucher);
+    };
+    await askAll(this.judged < thoroughCount ? batch : batch.filter(bringsNews));
+    await askAll(
+      batch.filter((voucher) => this.untried(voucher).length > 0 && !answers.has(voucher)),
+    );
+    this.judged += batch.length;
+    return batch.map((voucher) => {
+      const answer = answers.get(voucher) ?? "new";
+      return answer === "new" ? this.move(voucher) : answer === "replayed" ? null : answer;
+    });
+  }
+
+  private untried({ date, last }: Voucher): (FileAccount | Day)[] {
+    const untried: (FileAccount | Day)[] = this.accepted.has(date) ? [] : [date];
+    for (let posting = last; posting !== null; posting = posting.before)
+      if (!this.accepted.has(posting.account)) untried.push(posting.account);
+    return untried;
+  }
+
+  /** @throws {Refused} for anything but a limit. */
+  private async ask(voucher: Voucher): Promise<"new" | "replayed"> {
+    const entry = this.maker.entryOf(voucher);
+    try {
+      // Another import of the same file may be ahead of this one.
+      if ((await this.books.post(voucher.key, entry, { dryRun: true })).replayed) return "replayed";
+    } catch (error) {
+      if (!["below_minimum", "above_maximum"].includes(refusalOf(error).code)) throw error;
+    }
+    // The ledger has not seen an account whose postings cancel out.
+    const names = new Set(entry.lines.flatMap(({ debit, credit }) => [debit, credit]));
+    if (names.size > 0) this.accepted.add(voucher.date);
+    for (const { account } of postingsOf(voucher)) {
+      if (this.accepted.has(account) || !names.has(account.name)) continue;
+      this.accepted.add(account);
+      const bounded = await this.load(account);
+      if (bounded !== null) this.bounded.set(account, bounded);
+    }
+    return "new";
+  }
+
+  private async load(fileAccount: FileAccount): Promise<Bounded | null> {
+    const { books } = this;
+    const { name } = fileAccount;
+    const { code } = fileAccount.currency;
+    const account = (await books.account(name))!;
+    const min = limitIn(account.min, code);
+    const max = limitIn(account.max, code);
+    if (min === null && max === null) return null;
+    const { posted, available } = await books.balance(name, code, { exact: true });
+    const sign = signOf(account.type);
+    let highest = unitsOf(posted);
+    for await (const hold of max === null ? [] : books.entries({ account: name, state: "held" })) {
+      for (const { debit, credit, amount } of hold.remaining!) {
+        if ((sign > 0n ? debit : credit) === name && currencyOf(amount) === code)
+          highest += unitsOf(amount);
+      }
+    }
+    return { account: fileAccount, sign, min, max, available: unitsOf(available), highest };
+  }
+
+  private move(voucher: Voucher): Refused | null {
+    if (this.bounded.size === 0) return null;
+    const changes = new Map<Bounded, bigint>();
+    for (const { account, units } of postingsOf(voucher)) {
+      const bounded = this.bounded.get(account);
+      if (bounded !== undefined)
+        changes.set(bounded, (changes.get(bounded) ?? 0n) + bounded.sign * units);
+    }
+    for (const [{ account, min, max, available, highest }, change] of changes) {
+      const { name, currency } = account;
+      const { code, decimals } = currency;
+      const after = (units: bigint): string => moneyText(units + change, currency);
+      if (change < 0n && min !== null && excess(available + change, decimals, min) < 0n) {
+        return new Refused(
+          "below_minimum",
+          `${name} would have ${after(available)} available, but its minimum is ${min} ${code}`,
+        );
+      }
+      if (change > 0n && max !== null && excess(highest + change, decimals, max) > 0n) {
+        return new Refused(
+          "above_maximum",
+          `${name} would reach ${after(highest)}, but its maximum is ${max} ${code}`,
+        );
+      }
+    }
+    for (const [account, change] of changes) {
+      account.available += change;
+      account.highest += change;
+    }
+    return null;
+  }
+}

@@ -1,0 +1,82 @@
+/** Reads what a row debits and credits. Where a row says a thing twice, both must agree. */
+import { CellError, shown } from "../../formats/tables/table.ts";
+import { nameKey } from "./column-file.ts";
+import type { JournalFile, WrittenRow } from "./journal-file.ts";
+import type { Amount, AmountReader } from "./journal-values.ts";
+
+/** Either side may be negative. A signed amount is in `debit`. */
+export interface Sides {
+  readonly code: string;
+  readonly debit: bigint;
+  readonly credit: bigint;
+}
+
+const debitWords = ["d", "dr", "debit", "s", "soll"];
+const creditWords = ["c", "cr", "credit", "h", "haben"];
+
+export class RowAmounts {
+  constructor(
+    private readonly file: JournalFile,
+    private readonly amounts: AmountReader,
+  ) {}
+
+  /** Of a row with one account. Null for zero, which needs no currency. @throws {CellError} */
+  sidesOf(row: WrittenRow): Sides | null {
+    const debit = this.unlessZero(row, row.debit, "debit");
+    const credit = this.unlessZero(row, row.credit, "credit");
+    const amount = this.unlessZero(row, row.amount, "amount");
+    const code = (debit ?? credit ?? amount)?.code;
+    if (code === undefined) return null;
+    if ((credit && credit.code !== code) || (amount && amount.code !== code))
+      throw new CellError("amount", "the row names two currencies; correct one.");
+    if (row.debit === "" && row.credit === "") {
+      const { units } = amount!;
+      return this.isCredit(row, units)
+        ? { code, debit: 0n, credit: units }
+        : { code, debit: units, credit: 0n };
+    }
+    const sides = { code, debit: debit?.units ?? 0n, credit: credit?.units ?? 0n };
+    const net = sides.debit - sides.credit;
+    const stated = amount?.units ?? 0n;
+    // Some programs sign the amount by the account's type.
+    if (row.amount === "" || stated === net || stated === -net) return sides;
+    throw new CellError(
+      "amount",
+      `the amount ${shown(row.amount)} differs from the row's debit and credit; correct it, or leave a column out with --columns=skip=NAME.`,
+    );
+  }
+
+  /** @throws {CellError} */
+  read({ currency, stray }: WrittenRow, text: string, role: "debit" | "credit" | "amount"): Amount {
+    const { unit } = this.file.by[role]!;
+    const amount = this.amounts.read(text, currency || unit);
+    if (unit !== "" && currency !== "") this.amounts.codeOf(unit, currency);
+    if (stray === undefined || stray.code === amount.code) return amount;
+    throw new CellError(
+      role,
+      `the amount would be booked in ${amount.code}, but the column ${shown(stray.column)} says ${stray.code}; add --columns=currency=NAME, or --columns=skip=NAME if that is not its currency.`,
+    );
+  }
+
+  private unlessZero(
+    row: WrittenRow,
+    text: string,
+    role: "debit" | "credit" | "amount",
+  ): Amount | null {
+    if (text === "" || text === "0" || text === "-") return null;
+    const amount = this.read(row, text, role);
+    return amount.units === 0n ? null : amount;
+  }
+
+  private isCredit({ side, account }: WrittenRow, units: bigint): boolean {
+    if (this.file.by.side === undefined || account === "") return false;
+    const word = nameKey(side);
+    if (!debitWords.includes(word) && !creditWords.includes(word))
+      throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
+    if (units >= 0n) return creditWords.includes(word);
+    throw new CellError(
+      "side",
+      "the row has both a sign and a side; remove the sign, or leave the side out with --columns=skip=NAME.",
+    );
+  }
+}

@@ -1,0 +1,317 @@
+/**
+ * Compares a statement with an account. It only reads, and sees the books at one moment.
+ *
+ * Invariant: the parts of the explanation add up to the difference, exactly.
+ */
+import type { Books, Period } from "../../books/types.ts";
+import { assert } from "../../core/assert.ts";
+import { UserError } from "../../core/user-error.ts";
+import { unitsOf } from "../../formats/sheets/sheets.ts";
+import { CellError } from "../../formats/tables/table.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
+import { moneyText } from "../../protocol/books/texts.ts";
+import type { Day, Moment, Money } from "../../protocol/books/values.ts";
+import { AmountReader } from "../journal-import/journal-values.ts";
+import {
+  dateOf,
+  dayNumber,
+  excessOf,
+  filtered,
+  type Group,
+  type Item,
+  isWithin,
+  type Span,
+  sumOf,
+} from "./items.ts";
+import { type Matching, match } from "./match.ts";
+import { type Account, findAccount, readEntries } from "./read-account.ts";
+import { readStatement, type Statement, type StatementRules } from "./read-statement.ts";
+
+export interface ReconcileOptions extends StatementRules, Period {
+  /** How far apart the dates of a match by amount may be. */
+  readonly days: number;
+  /** The statement's balance at the end of the period, with the account's sign. */
+  readonly closingBalance?: string | undefined;
+}
+
+/** `"other_period"` is a match with one side outside the period. */
+export type FindingKind =
+  | "only_in_statement"
+  | "only_in_books"
+  | "amount_differs"
+  | "ambiguous"
+  | "other_period";
+
+export interface Finding {
+  kind: FindingKind;
+  rows: { line: number; date: Day; amount: Money; reference: string; memo: string }[];
+  entries: { key: string; date: Day; amount: Money; memo: string }[];
+}
+
+export interface Reconciliation {
+  agrees: boolean;
+  account: string;
+  from: Day;
+  through: Day;
+  knownAt: Moment;
+  columns: { name: string; role: string | null }[];
+  /** Rows of the statement. `leftOut` are failed payments, and those of other periods and currencies. */
+  rows: Record<"compared" | "byReference" | "byAmount" | "leftOut", number>;
+  /** Reversals that were netted with their originals. */
+  reversals: number;
+  /** What `books` and `statement` are: closing balances, or without one of the statement, the period's changes. */
+  compared: "balances" | "changes";
+  books: Money;
+  statement: Money;
+  /** `statement` less `books`. */
+  difference: Money;
+  /** `"earlier"` is what the opening balances differ by, beyond the matches across the period's start. */
+  explanation: Record<FindingKind | "earlier", Money>;
+  /** More amounts of the statement occur in the books with the opposite sign. */
+  looksInverted: boolean;
+  findings: Finding[];
+}
+
+/** How long a cheque of an earlier period may have been on its way. */
+const outstandingDays = 180;
+
+function periodOf({ rows, firstDay, lastDay, leftOut }: Statement, options: Period): Span {
+  const from = options.from === undefined ? firstDay : dayNumber(options.from);
+  const through = options.through === undefined ? lastDay : dayNumber(options.through);
+  if (from === undefined || through === undefined)
+    throw new UserError(
+      "the statement has no payments to compare; check the file, or give --from and --through.",
+    );
+  if (from > through)
+    throw new UserError(
+      `the period from ${dateOf(from)} through ${dateOf(through)} is empty; check --from and --through.`,
+    );
+  // A quiet account would agree with the file of another month or currency.
+  if (rows.length === 0 ? leftOut > 0 : through < rows[0]!.day || from > rows.at(-1)!.day)
+    throw new UserError(
+      "all rows are of another period or currency, or have failed; check the file and the options.",
+    );
+  return { from, through };
+}
+
+function closingOf(
+  { opening, rows }: Statement,
+  period: Span,
+  chart: Chart,
+  code: string,
+  options: ReconcileOptions,
+): bigint | undefined {
+  const ofFile =
+    opening === undefined
+      ? undefined
+      : opening + sumOf(rows.filter(({ day }) => day <= period.through));
+  if (options.closingBalance === undefined) return ofFile;
+  try {
+    const { units } = new AmountReader(chart, options).read(options.closingBalance, code);
+    if (ofFile === undefined || units === ofFile) return units;
+    const money = moneyText(ofFile, { code, decimals: chart.currencies[code]! });
+    throw new UserError(
+      `--closing-balance differs from the file's own, ${money}; check that the file is complete.`,
+    );
+  } catch (error) {
+    throw error instanceof CellError ? new UserError(`--closing-balance: ${error.message}`) : error;
+  }
+}
+
+/** The matches with a side outside the period. */
+function crossing({ byReference, byAmount }: Matching, period: Span): Group[] {
+  const isOutside = (item: Item): boolean => !isWithin(item, period);
+  return [...byReference, ...byAmount].filter(
+    ({ rows, entries }) => rows.some(isOutside) || entries.some(isOutside),
+  );
+}
+
+const excessAmong = (groups: readonly Group[], counts: (item: Item) => boolean): bigint =>
+  groups.reduce((sum, group) => sum + excessOf(filtered(group, counts)), 0n);
+
+/**
+ * Matches leftover rows by reference with much older entries, such as cheques that were cashed late. Last month's rent
+ * has this month's reference too, so they count only if they bring the opening balances closer.
+ * @param gap - What those differ by.
+ */
+async function withOutstanding(
+  account: Account,
+  code: string,
+  matching: Matching,
+  period: Span,
+  days: number,
+  gap: bigint,
+): Promise<Matching> {
+  const { rows } = matching.left;
+  if (gap === 0n || rows.length === 0) return matching;
+  const span = { from: period.from - days - outstandingDays, through: period.from - days - 1 };
+  const entries = await readEntries(
+    account,
+    code,
+    span,
+    rows,
+    ({ references, mentions }) => references.length + mentions.length > 0,
+  );
+  const { byReference, left } = match({ rows, entries }, period, 0);
+  const rest = gap + sumOf(rows) - sumOf(left.rows);
+  if (rest * rest >= gap * gap) return matching;
+  return {
+    ...matching,
+    byReference: [...matching.byReference, ...byReference],
+    left: { rows: left.rows, entries: matching.left.entries },
+  };
+}
+
+function looksInverted({ rows, entries }: Group): boolean {
+  const amounts = new Set(entries.map(({ units }) => String(units)));
+  const count = (sign: bigint): number =>
+    rows.filter(({ units }) => amounts.has(String(sign * units))).length;
+  return count(-1n) > count(1n);
+}
+
+function findingsOf(matching: Matching, period: Span): Record<FindingKind, Group[]> {
+  return {
+    only_in_statement: matching.left.rows.map((row) => ({ rows: [row], entries: [] })),
+    only_in_books: matching.left.entries.map((entry) => ({ rows: [], entries: [entry] })),
+    amount_differs: matching.differing,
+    ambiguous: matching.ambiguous.toSorted((a, b) => a.rows[0]!.day - b.rows[0]!.day),
+    other_period: crossing(matching, period),
+  };
+}
+
+function findingOf(
+  kind: FindingKind,
+  { rows, entries }: Group,
+  money: (units: bigint) => Money,
+): Finding {
+  return {
+    kind,
+    rows: rows.map(({ line, day, units, reference, memo }) => ({
+      line,
+      date: dateOf(day),
+      amount: money(units),
+      reference,
+      memo,
+    })),
+    entries: entries.map(({ key, day, units, memo }) => ({
+      key,
+      date: dateOf(day),
+      amount: money(units),
+      memo,
+    })),
+  };
+}
+
+/** Reads both sides and matches them. `figures` are those of the books and of the statement. */
+async function compare(
+  account: Account,
+  statement: Statement,
+  code: string,
+  options: ReconcileOptions,
+) {
+  const { books, chart, name, knownAt } = account;
+  const { days } = options;
+  const period = periodOf(statement, options);
+  const { posted } = await books.balance(name, code, { through: dateOf(period.through), knownAt });
+  const closing = closingOf(statement, period, chart, code, options);
+  const span = { from: period.from - days, through: period.through + days };
+  const rows = statement.rows.filter((row) => isWithin(row, span));
+  const all = { rows, entries: await readEntries(account, code, span, rows) };
+  const inside = filtered(all, (item) => isWithin(item, period));
+  const first = match(all, period, days);
+  if (closing === undefined) {
+    const figures = [sumOf(inside.entries), sumOf(inside.rows)] as const;
+    return { period, inside, matching: first, figures, earlier: undefined };
+  }
+  const gapOf = (matching: Matching): bigint =>
+    closing -
+    unitsOf(posted) -
+    excessOf(inside) -
+    excessAmong(crossing(matching, period), ({ day }) => day < period.from);
+  const matching = await withOutstanding(account, code, first, period, days, gapOf(first));
+  return {
+    period,
+    inside,
+    matching,
+    figures: [unitsOf(posted), closing] as const,
+    earlier: gapOf(matching),
+  };
+}
+
+/** @throws {UserError} if the file or the options cannot be understood. */
+export async function reconcile(
+  books: Books,
+  chart: Chart,
+  name: string,
+  path: string,
+  options: ReconcileOptions,
+): Promise<Reconciliation> {
+  if (options.currency !== undefined && !Object.hasOwn(chart.currencies, options.currency))
+    throw new UserError(`the chart has no currency '${options.currency}'; check --currency.`);
+  const account = await findAccount(books, chart, name, options.knownAt);
+  const statement = await readStatement(path, account, options);
+  const code = statement.code ?? account.usual;
+  if (code === undefined) throw new UserError("the statement names no currency; give --currency.");
+  const money = (units: bigint): Money =>
+    moneyText(units, { code, decimals: chart.currencies[code]! });
+  const { period, inside, matching, figures, earlier } = await compare(
+    account,
+    statement,
+    code,
+    options,
+  );
+
+  const found = Object.entries(findingsOf(matching, period)) as [FindingKind, Group[]][];
+  const isInside = (item: Item): boolean => isWithin(item, period);
+  // A closing balance also contains what came before the period.
+  const isCounted = earlier === undefined ? isInside : ({ day }: Item) => day <= period.through;
+  const parts = found.map(
+    ([kind, groups]) =>
+      [kind, excessAmong(groups, kind === "other_period" ? isCounted : isInside)] as const,
+  );
+  const difference = figures[1] - figures[0];
+  assert(
+    parts.reduce((sum, [, units]) => sum + units, earlier ?? 0n) === difference,
+    "the findings explain the difference",
+  );
+  // Balances must be equal. Changes may differ at a file's accidental first and last days, but not at a chosen end.
+  const isBeyondChosenEnd = (item: Item): boolean =>
+    !isCounted(item) && (item.day < period.from ? options.from : options.through) !== undefined;
+  const agrees =
+    (earlier === undefined || (earlier === 0n && difference === 0n)) &&
+    found.every(([kind, groups]) =>
+      kind === "other_period" ? excessAmong(groups, isBeyondChosenEnd) === 0n : groups.length === 0,
+    );
+  const countRows = (groups: readonly Group[]): number =>
+    groups.reduce((count, { rows }) => count + rows.filter(isInside).length, 0);
+  return {
+    agrees,
+    account: account.name,
+    from: dateOf(period.from),
+    through: dateOf(period.through),
+    knownAt: account.knownAt,
+    columns: statement.columns.map(({ name, role = "skip" }) => ({
+      name,
+      role: role === "skip" ? null : role,
+    })),
+    rows: {
+      compared: inside.rows.length,
+      byReference: countRows(matching.byReference),
+      byAmount: countRows(matching.byAmount),
+      leftOut: statement.leftOut + statement.rows.length - inside.rows.length,
+    },
+    reversals: matching.reversals,
+    compared: earlier === undefined ? "changes" : "balances",
+    books: money(figures[0]),
+    statement: money(figures[1]),
+    difference: money(difference),
+    explanation: Object.fromEntries([
+      ["earlier", money(earlier ?? 0n)],
+      ...parts.map(([kind, units]) => [kind, money(units)]),
+    ]),
+    looksInverted: !agrees && looksInverted(inside),
+    findings: found.flatMap(([kind, groups]) =>
+      groups.map((group) => findingOf(kind, group, money)),
+    ),
+  };
+}

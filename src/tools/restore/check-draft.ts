@@ -1,0 +1,95 @@
+/**
+ * Decides whether a finished draft, as read back from its disk, may get its name. All files of a new cluster descend from
+ * one draft, so a single bad write would otherwise damage every copy of the same data.
+ *
+ * Invariant: damage that the source file has too is no reason to refuse. The operator has accepted it with `--damaged`,
+ * or the new file does not need that place.
+ */
+import type { OnProgress } from "../../backup/plan.ts";
+import { blockSize } from "../../core/limits.ts";
+import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
+import { checkGrid, readSessions } from "../../server/at-rest/grid.ts";
+import { isCopyOf } from "../../server/at-rest/read-back.ts";
+import { loadReplies } from "../../server/at-rest/replies.ts";
+import { DataFileLayout, sectorCeil } from "../../wal/data-file.ts";
+import { inspectJournal, inspectSuperblock, type SuperblockContent } from "../../wal/inspect.ts";
+
+/** Returns the first damaged place of a draft, or null. */
+export type DraftCheck = (draft: StoppedFile) => Promise<string | null>;
+
+interface Draft {
+  readonly file: StoppedFile;
+  readonly layout: DataFileLayout;
+  readonly superblock: SuperblockContent;
+}
+
+/** For the files of a restore. @param source - The data file that they were made of. Null for a backup. */
+export function restoredCheck(source: StoppedFile | null, onProgress: OnProgress): DraftCheck {
+  return withSuperblock(
+    async (draft) =>
+      journalDamage(draft) ??
+      (await gridDamage(draft, source, onProgress)) ??
+      (source && (await replyDamage(draft, source))),
+  );
+}
+
+/** For a copy that differs from its source only in the superblock. */
+export function copiedCheck(source: StoppedFile): DraftCheck {
+  return withSuperblock(async ({ file, layout }) =>
+    isCopyOf(source, file, layout.headerRingAt, source.sizeBytes)
+      ? null
+      : "it differs from its source",
+  );
+}
+
+function withSuperblock(checkRest: (draft: Draft) => Promise<string | null>): DraftCheck {
+  return async (file) => {
+    const { current, damaged } = inspectSuperblock(file);
+    if (current === null || damaged.length > 0) return "the superblock is damaged";
+    return checkRest({ file, layout: new DataFileLayout(current.format), superblock: current });
+  };
+}
+
+/** A restore has verified or written both copies of every op, and has cleared the slots after the last one. */
+function journalDamage({ file, layout, superblock }: Draft): string | null {
+  const { slots, fatal, doubt } = inspectJournal(file, layout, superblock);
+  for (let op = superblock.checkpointOp + 1; op <= superblock.restoredOp; op += 1) {
+    const { header, prepare } = slots[layout.slotOf(op)]!;
+    const isWhole = prepare?.op === op && header?.checksum === prepare.checksum;
+    if (!isWhole) return `op ${op} is damaged`;
+  }
+  return fatal === null && doubt === null ? null : "the journal is damaged";
+}
+
+async function gridDamage(
+  { file, layout, superblock }: Draft,
+  source: StoppedFile | null,
+  onProgress: OnProgress,
+): Promise<string | null> {
+  const { damaged, problems } = await checkGrid(file, layout, superblock, (done, all) =>
+    onProgress("verifying", done, all),
+  );
+  const own = damaged.find(({ address }) => {
+    const at = layout.blockAt(address);
+    return source === null || !isCopyOf(source, file, at, at + blockSize);
+  });
+  if (own !== undefined) return `${own.name} is damaged`;
+  // Contradictions between intact blocks come from the source, not from a bad write.
+  return source === null ? (problems[0] ?? null) : null;
+}
+
+/** Only a restore that replays nothing keeps the stored replies. */
+async function replyDamage(
+  { file, layout, superblock }: Draft,
+  source: StoppedFile,
+): Promise<string | null> {
+  if (inspectSuperblock(source).current?.checkpointOp !== superblock.checkpointOp) return null;
+  const sessions = await readSessions(file, layout, superblock);
+  if (sessions === null) return null;
+  const { missing } = await loadReplies(file, layout, sessions);
+  const own = missing.find((slot) => {
+    const at = layout.replyAt(slot);
+    return !isCopyOf(source, file, at, at + sectorCeil(sessions.replySize(slot)));
+  });
+  return own === undefined ? null : `client reply slot ${own} is damaged`;
+}

@@ -1,0 +1,336 @@
+/**
+ * Creates the data files of a restore:
+ *
+ *   one draft, from a backup or a file ▶ a copy for each other replica ▶ index and file ids ▶ read back ▶ their names
+ *
+ * Invariants:
+ * - No file gets its name before all are complete, durable and verified (check-draft.ts). None replaces a file. A
+ *   failure leaves nothing behind.
+ * - Files that are created together know each other's ids from the start, so they reject every other file, even at a
+ *   format level without histories.
+ */
+import {
+  constants,
+  existsSync,
+  fchmodSync,
+  fstatSync,
+  fsyncSync,
+  lchownSync,
+  lstatSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from "node:fs";
+import { copyFile, open } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { LastRows } from "../../backup/last-rows.ts";
+import { OfflineFile } from "../../backup/offline-file.ts";
+import type { OnProgress } from "../../backup/plan.ts";
+import { type ReplayPlan, rebuild } from "../../backup/rebuild.ts";
+import { resizeDraft } from "../../backup/resize-draft.ts";
+import { systemHost } from "../../backup/system-host.ts";
+import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
+import { sectorSize } from "../../core/limits.ts";
+import { UserError } from "../../core/user-error.ts";
+import {
+  closeDataFile,
+  codeOf,
+  type DataFile,
+  fileError,
+  openDataFile,
+  syncDirectory,
+} from "../../io/files.ts";
+import type { FileIo } from "../../io/io.ts";
+import { openIo } from "../../io/open-io.ts";
+import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
+import { ReadBack } from "../../server/at-rest/read-back.ts";
+import {
+  createDraft,
+  draftOf,
+  drawFileId,
+  isUnsupported,
+  publishDraft,
+  removeLeftDrafts,
+} from "../../server/draft-file.ts";
+import { superblockLayout } from "../../wal/superblock-layout.ts";
+import { copiedCheck, type DraftCheck, restoredCheck } from "./check-draft.ts";
+import type { FileSource } from "./file-source.ts";
+import { joinDraft, needsReplay } from "./join-draft.ts";
+import type { Prepare } from "./reach.ts";
+
+export interface Targets {
+  /** One for each replica in order, or a single one. */
+  readonly paths: readonly string[];
+  /** The replica of the first path. */
+  readonly replica: number;
+  readonly replicaCount: number;
+  /** The count is the operator's, not the source's. */
+  readonly resizes?: boolean;
+  /** Runs when all files are complete. If it fails, none gets its name. */
+  readonly beforeNaming?: () => Promise<void>;
+  readonly onProgress: OnProgress;
+  /** Receives a sentence about something that the operator must still do. */
+  readonly warn: (text: string) => void;
+}
+
+const progressMs = 200;
+
+/** @returns The ledger's last transfer and account. @throws {UserError | DataFileError | BackupError} */
+export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<LastRows> {
+  const { paths, replica, replicaCount, onProgress } = targets;
+  return new NewFiles(targets, restoredCheck(null, onProgress)).create(async (files) => {
+    const path = files.name(paths[0]!);
+    const rows = await rebuild({
+      plan,
+      path,
+      replica,
+      isForAll: paths.length === replicaCount,
+      resizeTo: targets.resizes ? replicaCount : undefined,
+      onProgress,
+    });
+    files.drafts.push(openDataFile(path, { directIo: false }));
+    return rows;
+  });
+}
+
+/**
+ * @param source - Checked and locked.
+ * @param log - The ops after its checkpoint.
+ * @throws {UserError | DataFileError | BackupError}
+ */
+export function restoreFromFile(
+  source: FileSource,
+  log: readonly Prepare<FileSource>[],
+  targets: Targets,
+): Promise<void> {
+  const { paths, replica, replicaCount, resizes, onProgress } = targets;
+  const op = source.checkpointOp + log.length;
+  const isForAll = paths.length === replicaCount;
+  const nonce = isForAll ? systemHost.randomWords(4) : undefined;
+  const adopt = async (file: OfflineFile, hasReplayed: boolean): Promise<void> => {
+    const endsSessions = hasReplayed || (await source.lacksReplies(log));
+    await file.adopt(op, { replica, fileId: drawFileId(), nonce, endsSessions });
+  };
+  const isLong = replicaCount > 1 && needsReplay(log.length, source.content.format.slotCount);
+  const joins = isLong || !source.hasAlone(log);
+  return new NewFiles(targets, restoredCheck(source.file, onProgress)).create(async (files) => {
+    if (!joins && !resizes) {
+      const { fd } = await files.copy(source.path, paths[0]!, (to) =>
+        source.copyTo((bytes, at) => writeAll(to, bytes, at), onProgress),
+      );
+      await withIo((io) => adopt(new OfflineFile(paths[0]!, io, fd), false));
+      return;
+    }
+    const path = files.name(paths[0]!);
+    await source.withCopy({ path, keeps: true }, onProgress, async (draft) => {
+      const hasReplayed = joins && (await joinDraft(systemHost, draft, path, log));
+      if (resizes)
+        await resizeDraft(systemHost, draft, { path, op, replica, replicaCount, isForAll });
+      else await adopt(new OfflineFile(path, draft.io, draft.file), hasReplayed);
+    });
+    files.drafts.push(openDataFile(path, { directIo: false }));
+  });
+}
+
+type Change = (superblock: Uint32Array) => void;
+
+/** Creates a copy of a locked file that differs in its superblock. */
+export function copyChanged(
+  from: string,
+  source: StoppedFile,
+  path: string,
+  change: Change,
+  warn: Targets["warn"],
+): Promise<void> {
+  const targets = { paths: [path], onProgress: () => {}, warn };
+  return new NewFiles(targets, copiedCheck(source)).create(async (files) => {
+    const { fd } = await files.copy(from, path);
+    await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
+  });
+}
+
+export async function rewriteInPlace(
+  path: string,
+  { writableFd }: StoppedFile,
+  change: Change,
+): Promise<void> {
+  if (writableFd === null) throw fileError(path, "EACCES");
+  await withIo((io) => new OfflineFile(path, io, writableFd).rewrite(change));
+}
+
+/** Makes a copy of a new file that of one replica. @param ids - Of all replicas' files. */
+export function writeMembers(
+  words: Uint32Array,
+  replica: number,
+  ids: readonly Uint32Array[],
+): void {
+  const { word } = superblockLayout;
+  words[word.replica] = replica;
+  for (const [peer, id] of ids.entries()) {
+    words.set(id, peer === replica ? word.fileId : word.peerFileIds + 2 * peer);
+  }
+}
+
+class NewFiles {
+  /** Locked, in the order of the paths. */
+  readonly drafts: DataFile[] = [];
+  /** The final name of each draft. */
+  private readonly names = new Map<string, string>();
+
+  constructor(
+    private readonly targets: Omit<Targets, "replica" | "replicaCount">,
+    private readonly check: DraftCheck,
+  ) {}
+
+  /** @param createFirst - Adds the first draft, as a durable data file. */
+  async create<T>(createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
+    const { drafts, names } = this;
+    const { paths, warn } = this.targets;
+    for (const path of paths) preparePlace(path);
+    try {
+      const result = await createFirst(this);
+      for (const path of paths.slice(1)) await this.copy(drafts[0]!.path, path);
+      if (paths.length > 1) await withIo((io) => this.introduce(io));
+      for (const draft of drafts) await this.verify(draft);
+      await this.targets.beforeNaming?.();
+      this.publish();
+      for (const path of paths) giveToFolderOwner(path, warn);
+      return result;
+    } catch (error) {
+      if (error instanceof Error) {
+        for (const [draft, path] of names) error.message = error.message.replaceAll(draft, path);
+      }
+      throw error;
+    } finally {
+      for (const draft of drafts) closeDataFile(draft);
+      for (const draft of names.keys()) rmSync(draft, { force: true });
+    }
+  }
+
+  name(path: string): string {
+    const draft = draftOf(path);
+    this.names.set(draft, path);
+    return draft;
+  }
+
+  /**
+   * Adds a durable draft of `path`. The system's copy may share blocks, but some shares refuse the calls it makes, and
+   * it stops at an unreadable sector.
+   * @param copyByHand - Fills the draft in those cases.
+   */
+  async copy(
+    from: string,
+    path: string,
+    copyByHand = (fd: number) => copyBytes(from, fd),
+    bySystem = true,
+  ): Promise<DataFile> {
+    const { size } = statSync(from);
+    // Locked while still empty, so that no other process mistakes it for a draft left by a crash.
+    const draft = createDraft(path, this.name(path), false, sectorSize);
+    this.drafts.push(draft);
+    const show = (): void => this.targets.onProgress("copying", fstatSync(draft.fd).size, size);
+    const timer = setInterval(show, progressMs);
+    try {
+      if (bySystem) {
+        await copyFile(from, draft.path, constants.COPYFILE_FICLONE);
+        // The copy has the permissions of its source.
+        fchmodSync(draft.fd, 0o600);
+      } else {
+        await copyByHand(draft.fd);
+      }
+      fsyncSync(draft.fd);
+      return draft;
+    } catch (error) {
+      if (error instanceof DataFileError) throw error;
+      const code = codeOf(error);
+      if (!bySystem || !(code === "EIO" || isUnsupported(code))) throw fileError(path, code);
+    } finally {
+      clearInterval(timer);
+    }
+    closeDataFile(this.drafts.pop()!);
+    rmSync(draft.path, { force: true });
+    return this.copy(from, path, copyByHand, false);
+  }
+
+  private async introduce(io: FileIo): Promise<void> {
+    const ids = this.drafts.map(drawFileId);
+    for (const [replica, { path, fd }] of this.drafts.entries()) {
+      await new OfflineFile(path, io, fd).rewrite((words) => writeMembers(words, replica, ids));
+    }
+  }
+
+  private async verify({ path, fd }: DataFile): Promise<void> {
+    const file = new ReadBack(path, fd);
+    const damage = await this.check(file).finally(() => file.close());
+    if (damage === null) return;
+    throw new DataFileError(
+      DataFileErrorCode.io,
+      `'${path}' does not hold what was written to it: ${damage}; check its disk, and try again.`,
+    );
+  }
+
+  private publish(): void {
+    const { paths } = this.targets;
+    for (const [index, path] of paths.entries()) {
+      const error = publishDraft(this.drafts[index]!.path, path);
+      if (error === null) continue;
+      for (const published of paths.slice(0, index)) rmSync(published, { force: true });
+      throw error;
+    }
+  }
+}
+
+/** Finds before a long replay what would fail after it. */
+function preparePlace(path: string): void {
+  if (existsSync(path)) throw fileError(path, "EEXIST");
+  try {
+    syncDirectory(dirname(path));
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === "EACCES" || !isUnsupported(code)) throw fileError(path, code);
+    throw new UserError(
+      `the file system of '${dirname(path)}' cannot sync a folder (${code}), so a power cut could lose the new ` +
+        "file; restore to a local disk.",
+    );
+  }
+  removeLeftDrafts(path);
+  const probe = createDraft(path, draftOf(path), false, sectorSize);
+  closeDataFile(probe);
+  rmSync(probe.path, { force: true });
+}
+
+async function copyBytes(from: string, fd: number): Promise<void> {
+  let fileAt = 0;
+  const stream = (await open(from, "r")).createReadStream({ highWaterMark: 2 ** 20 });
+  for await (const bytes of stream as AsyncIterable<Buffer>) {
+    writeAll(fd, bytes, fileAt);
+    fileAt += bytes.length;
+  }
+}
+
+function writeAll(fd: number, bytes: Uint8Array, fileAt: number): void {
+  for (let at = 0; at < bytes.length; ) {
+    at += writeSync(fd, bytes, at, bytes.length - at, fileAt + at);
+  }
+}
+
+function withIo<T>(use: (io: FileIo) => Promise<T>): Promise<T> {
+  const { io } = openIo({ backend: "portable", drive: "guest" });
+  io.start(() => {});
+  return use(io.files).finally(() => new Promise<void>((resolve) => io.stop(resolve)));
+}
+
+/** Only its owner can open a data file, so one that root leaves in the service user's folder would not start. */
+export function giveToFolderOwner(path: string, warn: Targets["warn"]): void {
+  if (process.geteuid?.() !== 0) return;
+  const { uid, gid } = statSync(dirname(path));
+  if (uid === 0 || lstatSync(path).uid === uid) return;
+  try {
+    lchownSync(path, uid, gid);
+  } catch (error) {
+    warn(
+      `'${path}' cannot be given to user ${uid}, who owns its folder (${codeOf(error)}); if that user runs the ` +
+        "replica, repeat the restore as that user.",
+    );
+  }
+}

@@ -1,0 +1,208 @@
+/**
+ * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
+ * that must have no effect only gets a kind that does not exist. That holds for every item that had changed nothing.
+ * A named entry becomes an empty one, padded to its size, and so does one that now fails. Its key thus stays used, and
+ * no retry books it again.
+ *
+ * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
+ * later settings must name another version. It has also set the versions of its accounts. An entry that expected a
+ * version becomes a copy, whose versions the ledger ignores: otherwise it would fail, and take the next one with it.
+ *
+ * An entry whose amounts the ledger has worked out becomes a copy too, with those amounts in its lines. A payout of "all"
+ * has left the bank with its amount, so it books that again or fails.
+ */
+
+import { BackupError } from "../../../backup/backup-error.ts";
+import { readU64 } from "../../../backup/prepares.ts";
+import { readSettings } from "../../../books/channel.ts";
+import { assert } from "../../../core/assert.ts";
+import { recordConstants } from "../../../ledger/record-constants.ts";
+import {
+  type EntryView,
+  entryDateWord,
+  entryKeyWord,
+  expectWords,
+  writeEmptyEntry,
+} from "../../../protocol/books/entry.ts";
+import {
+  entryAt,
+  isPadded,
+  itemEnd,
+  itemHeadWords,
+  paddingShift,
+  roomMax,
+} from "../../../protocol/books/envelope.ts";
+import { Ask, absent, upToFlags } from "../../../protocol/books/extensions.ts";
+import {
+  BookStatus,
+  bookLimits,
+  EntryFlag,
+  ExpectFlag,
+  expectLayout,
+  ItemKind,
+  linkFlags,
+} from "../../../protocol/books/format.ts";
+import { changeHead } from "../../../protocol/books/items.ts";
+import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
+import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
+import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
+import type { Item } from "./watched-books.ts";
+import type { Ledgers } from "./watched-ledger.ts";
+
+const { recordWords, userData64Word } = recordConstants;
+
+const noKind = 0;
+const empty = allocateWords(16 + bookLimits.keyBytes / 4);
+
+export const isEntry = (kind: number): boolean => kind === ItemKind.entry || isPadded(kind);
+
+/** Whether a rule has refused the entry. */
+export const isRefusal = ({ kind, status }: Item): boolean =>
+  isEntry(kind) && status >= BookStatus.keyReused;
+
+export const hadEffect = ({ kind, status }: Item): boolean =>
+  kind !== ItemKind.dryRun && status === BookStatus.ok;
+
+export const keyOf = (prepare: Words, { at }: Item): string =>
+  textAt(prepare, entryAt(prepare.words, at) + entryKeyWord);
+
+export const settingsNameOf = (prepare: Words, { at }: Item): string =>
+  textAt(prepare, at + itemHeadWords + changeHead.words);
+
+/** The positions of the accounts whose versions an entry expects. */
+function versionedAccounts({ memory, expectationsAt, expectationsEnd }: EntryView): number[] {
+  const { flags, account } = expectLayout.word;
+  const accounts: number[] = [];
+  for (let at = expectationsAt; at < expectationsEnd; at += expectWords) {
+    if ((memory.words[at + flags]! & ExpectFlag.version) !== 0)
+      accounts.push(memory.words[at + account]!);
+  }
+  return accounts;
+}
+
+/** The positions of the accounts from whose balances an entry's amounts may have been worked out. */
+export function consultedAccounts(entry: EntryView): number[] {
+  const { extensions, moves } = entry;
+  const accounts = versionedAccounts(entry);
+  for (let line = 0; line < moves.lines; line += 1) {
+    const upTo = extensions.askOf(line) & upToFlags;
+    if (upTo !== 0) accounts.push(upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line));
+  }
+  return accounts;
+}
+
+/** @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts. */
+function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number): void {
+  if (stored.extensions.asksAt === absent && versionedAccounts(stored).length === 0) return;
+  const first = entryAt(words, at);
+  assert(stored.end - stored.at === itemEnd(words, at) - first, "a record has its item's content");
+  words.set(stored.memory.words.subarray(stored.at, stored.end), first);
+  words[first]! |= EntryFlag.copied;
+  // A lock may have moved a release to a later day, and moves no copy.
+  if (stored.date !== 0) words[first + entryDateWord] = day;
+}
+
+/** Leaves only the date and the key of the entry in the item at words[at]. */
+function makeEmpty(words: Uint32Array, at: number): void {
+  const from = entryAt(words, at);
+  const writer = new WordWriter().open(empty);
+  writeEmptyEntry(writer, 0, words[from + entryDateWord]!, words, from + entryKeyWord, -1);
+  const first = at + itemHeadWords;
+  const end = itemEnd(words, at);
+  const padding = end - first - writer.at;
+  // Earlier padding stays, because it may have a poster.
+  if (!isPadded(words[at]!)) words[at] = ItemKind.paddedEntry;
+  // The item's span depends on these flags.
+  words[first] = (words[first]! & linkFlags) | (padding << paddingShift);
+  words
+    .fill(0, Math.max(from, first + 1), end)
+    .set(empty.words.subarray(0, writer.at), first + padding);
+}
+
+export class BookRewriter {
+  /** The `entryId`s so far. */
+  readonly removed = new Set<string>();
+  /** The times of those in the last op. */
+  readonly removedTimes = new Set<bigint>();
+
+  /** @param prepare - Holds a copy of the op that `before` has just executed. */
+  constructor(
+    private readonly ledgers: Ledgers,
+    private readonly ids: IdSet,
+    private readonly prepare: Words,
+  ) {}
+
+  /** Notes the named entries for `adjust`. Returns how many of the ids and keys the op has. */
+  async findNamed(): Promise<number> {
+    const { before } = this.ledgers;
+    const { items, records } = before.books;
+    this.removedTimes.clear();
+    if (records.size === 0) return 0;
+    const times = new Set<bigint>();
+    const lines = await before.created();
+    const named: { id: bigint; time: bigint }[] = [];
+    for (let at = 0; at < lines.length; at += recordWords) {
+      if (!isBookRowAt(lines, at) || !this.ids.has(lines, at)) continue;
+      named.push({ id: readU128(lines, at), time: readU64(lines, at + userData64Word) });
+    }
+    for (const { id, time } of named) {
+      if (items.length === 0) await this.checkExpiry(id, time);
+      times.add(time);
+    }
+    let found = named.length;
+    for (const item of items) {
+      if (!records.has(item.time)) continue;
+      const id = entryId(item.book, keyOf(this.prepare, item));
+      if (this.ids.entries.has(id)) found += 1;
+      else if (!times.has(item.time)) continue;
+      this.removed.add(id);
+      this.removedTimes.add(item.time);
+    }
+    return found;
+  }
+
+  private async checkExpiry(id: bigint, time: bigint): Promise<void> {
+    const hold = await this.ledgers.before.books.holdOf(time);
+    if (this.removed.has(entryId(hold.book, hold.key))) return;
+    throw new BackupError(
+      `transfer ${id} is the expiry of ${entryText(hold)}, and goes away only with it; name that hold too, or neither.`,
+    );
+  }
+
+  /** For every op from the first removal on. */
+  adjust(keepsRefusals: boolean, dropped: ReadonlyMap<bigint, string>): void {
+    const { books, batches } = this.ledgers.before;
+    const { words } = this.prepare;
+    for (const item of books.items) {
+      const { at, time } = item;
+      if (!hadEffect(item)) {
+        if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
+      } else if (this.removedTimes.has(time) || (keepsRefusals && dropped.has(time)))
+        makeEmpty(words, at);
+      else if (isEntry(item.kind)) makeCopy(words, at, books.open(time), books.dayOf(time));
+    }
+    let spare = roomMax;
+    for (const { count } of batches) spare -= count;
+    for (const at of books.rooms) spare -= words[at]!;
+    for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));
+  }
+
+  /** Before each part of an op, for the items that `after` has yet to execute. */
+  async renumberSettings(logged: Words): Promise<void> {
+    if (this.removed.size === 0) return;
+    const { before, after } = this.ledgers;
+    const { words } = this.prepare;
+    const next = new Map<string, number>();
+    for (const item of before.books.items.slice(after.books.items.length)) {
+      const versionAt = item.at + itemHeadWords + changeHead.version;
+      if (words[item.at] !== ItemKind.settings) continue;
+      const name = settingsNameOf(this.prepare, item);
+      const id = entryId(item.book, name);
+      // A name that had no record has none now.
+      if (logged.words[versionAt] !== 0)
+        words[versionAt] =
+          next.get(id) ?? (await readSettings(after.books.channel(item.book), name)).version;
+      next.set(id, words[versionAt]! + 1);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Divides an op into several, so that its writes to books get more room than one op has. Each request becomes an op of
+ * its own, and a write to a book one op for every few items.
+ *
+ * Invariant: every event and item keeps its order and its time. An item's time counts back from the end of its request,
+ * so a part that ends at the time of its last item gives each of them the old one.
+ */
+import { readU64 } from "../../../backup/prepares.ts";
+import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
+import { assert } from "../../../core/assert.ts";
+import { headerSize, headerWords } from "../../../core/limits.ts";
+import { u128Copy } from "../../../core/u128.ts";
+import { envelopeOf } from "../../../protocol/body.ts";
+import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
+import { cellWords } from "../../../protocol/books/format.ts";
+import { wordsOf } from "../../../protocol/books/integers.ts";
+import type { Memory } from "../../../wal/headers.ts";
+import { frame, prepareHeader } from "../../../wire/header.ts";
+import { writesBook } from "./watched-books.ts";
+
+const { word, at: byte } = prepareHeader;
+
+/** Writes one part after the other into `part`, and yields after each. The caller links and seals it. */
+export function* divideOp(
+  whole: Memory,
+  requests: PrepareRequests,
+  itemsMax: number,
+  part: Memory,
+): Generator<void> {
+  assert(requests.open(whole), "a committed prepare has a sound table");
+  while (requests.next()) {
+    if (writesBook(requests.operation)) {
+      yield* divideWrite(whole, requests, itemsMax, part);
+      continue;
+    }
+    const { bodyAt, bodySize, timestamp } = requests;
+    writeHeader(whole, requests, part, bodySize, readU64(timestamp, 0));
+    part.bytes.set(whole.bytes.subarray(bodyAt, bodyAt + bodySize), headerSize);
+    yield;
+  }
+}
+
+function* divideWrite(
+  whole: Memory,
+  requests: PrepareRequests,
+  itemsMax: number,
+  part: Memory,
+): Generator<void> {
+  const { words } = whole;
+  const { bodyAt, bodySize, timestamp } = requests;
+  const { items, itemsAt, span } = envelopeOf(whole.bytes, bodyAt, bodySize)!;
+  const head = words.subarray(bodyAt / 4, itemsAt);
+  let time = readU64(timestamp, 0) - BigInt(span);
+  let at = itemsAt;
+  let left = items;
+  do {
+    const first = at;
+    const count = Math.min(left, itemsMax);
+    for (let item = 0; item < count; item += 1, at = itemEnd(words, at))
+      time += BigInt(itemSpan(words, at));
+    left -= count;
+    const bodyWords = cellWords * Math.ceil((head.length + at - first) / cellWords);
+    const body = part.words.subarray(headerWords, headerWords + bodyWords).fill(0);
+    body.set(head);
+    body.set([roomMax, count]);
+    body.set(words.subarray(first, at), head.length);
+    writeHeader(whole, requests, part, 4 * bodyWords, time);
+    // A session executes each request once. The prepare's checksum is no client's id.
+    if (left > 0) u128Copy(part.words, word.client, words, frame.word.checksum);
+    yield;
+  } while (left > 0);
+}
+
+function writeHeader(
+  whole: Memory,
+  request: PrepareRequests,
+  { bytes, words }: Memory,
+  bodySize: number,
+  time: bigint,
+): void {
+  words.set(whole.words.subarray(0, headerWords));
+  words[frame.word.size] = headerSize + bodySize;
+  words[frame.word.release] = request.release;
+  u128Copy(words, word.client, whole.words, request.clientAt);
+  u128Copy(words, word.requestChecksum, whole.words, request.requestChecksumAt);
+  words[word.request] = request.request;
+  words.set(wordsOf(time).subarray(0, 2), word.timestamp);
+  bytes[byte.operation] = request.operation;
+  bytes[byte.requests] = 1;
+}

@@ -1,0 +1,84 @@
+/**
+ * The entries that an undo drops although nobody named them, as a part of an export of books. `pacioli resubmit` posts
+ * such a file.
+ *
+ * Their keys stay used, so each gets a new one. That depends only on the old entry: posting the file twice, or the files
+ * of two attempts, books it once.
+ */
+import { createHash } from "node:crypto";
+import { formatSummary } from "../../../formats/tables/summary.ts";
+import { bookLimits } from "../../../protocol/books/format.ts";
+import type { BookRecord, Expectation } from "../../../protocol/books/values.ts";
+import { entryId } from "./id-set.ts";
+import { Spool } from "./spool.ts";
+
+function newKey(key: string, recorded: string): string {
+  const suffix = `~${createHash("sha256").update(`${recorded} ${key}`).digest("hex").slice(0, 12)}`;
+  const room = new Uint8Array(bookLimits.keyBytes - suffix.length);
+  return key.slice(0, new TextEncoder().encodeInto(key, room).read) + suffix;
+}
+
+/** A version of the old ledger could never match again. A stored bound is that of one account. */
+function boundsOf(expect: readonly Expectation[]): Expectation[] {
+  return expect
+    .filter(({ min, max }) => min !== undefined || max !== undefined)
+    .map((each) => ({ ...each, version: undefined, exact: true }));
+}
+
+export class DroppedEntries {
+  /** By the `entryId` of the old one. */
+  private readonly newKeys = new Map<string, string>();
+  private readonly spool: Spool;
+  private readonly hash = createHash("sha256");
+  private rows = 0;
+
+  constructor(temporaryPath: string) {
+    this.spool = new Spool(temporaryPath);
+  }
+
+  get count(): number {
+    return this.newKeys.size;
+  }
+
+  get digest(): string {
+    return this.hash.copy().digest("hex").slice(0, 32);
+  }
+
+  addEntry(book: string, record: BookRecord & { type: "entry" }): void {
+    const entry = { ...record.entry, date: record.date };
+    // It has happened with these amounts. A program that posts it must not get others worked out.
+    if (entry.lines?.some(({ upTo }) => upTo !== undefined)) entry.lines = record.lines;
+    for (const link of ["settles", "reverses"] as const) {
+      const target = entry[link];
+      if (target !== undefined) entry[link] = this.newKeys.get(entryId(book, target)) ?? target;
+    }
+    const bounds = boundsOf(entry.expect ?? []);
+    entry.expect = bounds.length > 0 ? bounds : undefined;
+    const key = newKey(record.key, record.recorded);
+    this.newKeys.set(entryId(book, record.key), key);
+    this.write({ book, ...record, key, entry, replaces: record.key });
+  }
+
+  /** Of any hold of the old ledger. Without it, a dropped hold that had expired would be posted as an open one. */
+  addExpiry(book: string, hold: string, recorded: string): void {
+    const key = this.newKeys.get(entryId(book, hold));
+    if (key !== undefined)
+      this.write({ book, type: "expiry", recorded, by: "", verified: false, key });
+  }
+
+  private write(record: BookRecord & { book: string; replaces?: string }): void {
+    const line = JSON.stringify(record);
+    this.hash.update(line);
+    this.rows += 1;
+    this.spool.append(Buffer.from(`${line}\n`));
+  }
+
+  /** @param until - The last moment of the restored ledger. */
+  async *read(until: bigint): AsyncGenerator<Uint8Array> {
+    yield* this.spool.read();
+    const { rows, digest } = this;
+    const covered = { since: until + 1n, until, ledger: 0, noTransfers: false };
+    const summary = formatSummary({ rows, digest, ...covered });
+    yield Buffer.from(`${JSON.stringify({ summary })}\n`);
+  }
+}

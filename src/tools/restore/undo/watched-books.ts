@@ -1,0 +1,142 @@
+/** What the last op of a replay did to books: the status of each item, and the entries and expiries that it recorded. */
+import { readU64 } from "../../../backup/prepares.ts";
+import { Channel, hasCode } from "../../../books/channel.ts";
+import { listBooks } from "../../../books/list-books.ts";
+import type { SendRequest } from "../../../client/raw-requests.ts";
+import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
+import { assert } from "../../../core/assert.ts";
+import { headerWords } from "../../../core/limits.ts";
+import { cellsFor } from "../../../ledger/books/records.ts";
+import { envelopeOf } from "../../../protocol/body.ts";
+import { recordAt } from "../../../protocol/books/decode.ts";
+import { EntryView } from "../../../protocol/books/entry.ts";
+import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
+import { cellWords, ItemKind, RecordKind, recordLayout } from "../../../protocol/books/format.ts";
+import type { BookRecord } from "../../../protocol/books/values.ts";
+import { allocateWords, textAt } from "../../../protocol/books/words.ts";
+import { Operation } from "../../../protocol/operations.ts";
+import type { Memory } from "../../../wal/headers.ts";
+
+const head = recordLayout.word;
+
+/** In place of a status: the request ended before the item. */
+export const unexecuted = 0;
+
+export const writesBook = (operation: number): boolean =>
+  operation === Operation.postEntries || operation === Operation.changeBook;
+
+export interface Item {
+  readonly book: string;
+  /** The word of the prepare at which it begins, with its kind. */
+  readonly at: number;
+  readonly kind: number;
+  readonly time: bigint;
+  readonly status: number;
+}
+
+export class WatchedBooks {
+  /** For each write, the word of the prepare that has its room. */
+  readonly rooms: number[] = [];
+  readonly items: Item[] = [];
+  private cells = allocateWords(roomMax * cellWords);
+  private cellsEnd = 0;
+  /** By its time: where an entry or an expiry begins in `cells`. */
+  readonly records = new Map<bigint, number>();
+  private readonly channels = new Map<string, Channel>();
+  private readonly view = new EntryView();
+  private knownNames: readonly string[] = [];
+
+  constructor(private readonly send: SendRequest) {}
+
+  begin(): void {
+    this.rooms.length = 0;
+    this.items.length = 0;
+    this.records.clear();
+    this.cellsEnd = 0;
+  }
+
+  noteResults(prepare: Memory, request: PrepareRequests, reply: Memory): void {
+    const { operation, bodyAt, bodySize, timestamp } = request;
+    if (!writesBook(operation)) return;
+    const { bookAt, items, itemsAt, span } = envelopeOf(prepare.bytes, bodyAt, bodySize)!;
+    const { words } = prepare;
+    const book = textAt(prepare, bookAt);
+    let time = readU64(timestamp, 0) - BigInt(span);
+    let result = headerWords + 1;
+    this.rooms.push(bodyAt / 4);
+    for (let index = 0, at = itemsAt; index < items; index += 1, at = itemEnd(words, at)) {
+      const status = index < reply.words[headerWords]! ? reply.words[result]! : unexecuted;
+      if (status !== unexecuted) result = itemEnd(reply.words, result);
+      time += BigInt(itemSpan(words, at));
+      this.items.push({ book, at, kind: words[at]!, time, status });
+    }
+  }
+
+  /** The cells that an op has added. The parts of a divided op may add more than one op can. */
+  noteRecords(added: Uint32Array): void {
+    const first = this.cellsEnd;
+    const end = first + added.length;
+    if (end > this.cells.words.length) {
+      const larger = allocateWords(2 * end);
+      larger.words.set(this.cells.words);
+      this.cells = larger;
+    }
+    const { words } = this.cells;
+    words.set(added, first);
+    this.cellsEnd = end;
+    for (let at = first; at < end; at += cellWords * cellsFor(words[at + head.words]!)) {
+      const kind = words[at + head.kind];
+      if (kind === RecordKind.entry || kind === RecordKind.expiry)
+        this.records.set(readU64(words, at + head.time), at);
+    }
+  }
+
+  /** One of `records`. Valid until the next call. */
+  open(time: bigint): EntryView {
+    assert(this.view.openRecord(this.cells, this.records.get(time)!), "a stored entry was checked");
+    return this.view;
+  }
+
+  /** The effective date of one of `records`. */
+  dayOf(time: bigint): number {
+    return this.cells.words[this.records.get(time)! + head.day]!;
+  }
+
+  /** The hold that one of `records` has expired. */
+  async holdOf(time: bigint): Promise<{ book: string; key: string }> {
+    const number = this.cells.words[this.records.get(time)! + head.book]!;
+    if (number > this.knownNames.length) this.knownNames = await this.names();
+    return { book: this.knownNames[number - 1]!, key: textAt(this.cells, this.open(time).linkAt) };
+  }
+
+  /** The one of `records` that an item has made. */
+  async entryOf({ book, time }: Item): Promise<BookRecord & { type: "entry" }> {
+    const record = await this.channel(book).withChart((chart) =>
+      recordAt(this.cells, this.records.get(time)!, chart),
+    );
+    assert(record.type === "entry", "an item records no expiry");
+    return record;
+  }
+
+  async names(): Promise<readonly string[]> {
+    return (await listBooks(this.send)).names;
+  }
+
+  /** Null if the ledger has no such entry. */
+  async timeOf(book: string, key: string): Promise<bigint | null> {
+    try {
+      const page = await this.channel(book).read({ kind: ItemKind.readEntry, text: key });
+      const { memory, at } = page.items();
+      return page.count === 0 ? null : readU64(memory.words, at + head.time);
+    } catch (error) {
+      if (hasCode(error, "unknown_book")) return null;
+      throw error;
+    }
+  }
+
+  /** For reads between two ops, of one book at a time. */
+  channel(book: string): Channel {
+    if (!this.channels.has(book)) this.channels.set(book, new Channel(this.send, book, ""));
+    return this.channels.get(book)!;
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * What a client can learn about a cluster without a session. Each replica gets a ping, a `status` question and a second
+ * ping. The pong has its index, its latest log view and its format levels; the status answer has its health.
+ *
+ * A replica answers in order, so two pongs without a status answer show the first release, with no need to wait. The
+ * question is not first, because that release would log its sender as a replica if the cluster id is wrong. A standby,
+ * and a replica that is opening, send the status answer alone.
+ */
+import { randomFillSync } from "node:crypto";
+import { Connection } from "../../client/connection.ts";
+import { allocateMemory, type Memory } from "../../client/fields.ts";
+import type { Link, LinkOwner } from "../../client/link.ts";
+import { securityOf } from "../../client/security.ts";
+import { quorumsFor } from "../../consensus/membership/quorums.ts";
+import { headerSize, replicasMax } from "../../core/limits.ts";
+import { ownRelease } from "../../protocol/release.ts";
+import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import { writePingClient } from "../../wire/build.ts";
+import { clusterSizeQuestion, readPongLevels } from "../../wire/cluster-size.ts";
+import { Command, frame, pongClientHeader } from "../../wire/header.ts";
+import type { LevelRange } from "../../wire/levels-message.ts";
+import {
+  isStatusQuestion,
+  readStatusAnswer,
+  type StatusReport,
+  statusCommand,
+  writeStatusQuestion,
+} from "../../wire/status-message.ts";
+
+/** A replica that has not answered by then counts as not answering. Milliseconds. */
+export const patienceMs = 3000;
+
+/** The result of asking one address. */
+export interface ReplicaAnswer {
+  readonly address: string;
+  /** The pong, or null if none came. */
+  answer: {
+    /** The index that the replica reports. */
+    readonly replica: number;
+    readonly view: number;
+    readonly release: number;
+    /** Number of replicas in the cluster; 0 from an older server, which does not report it. */
+    readonly replicaCount?: number;
+    readonly levels: LevelRange;
+    /** Round-trip time of the ping. */
+    readonly latencyMs: number;
+  } | null;
+  /** Why there is no answer, as text for users. */
+  trouble: string;
+  /** The answer to the `status` question, if one came. */
+  report?: StatusReport;
+  /** The TLS settings or the identity were not accepted, by either side. */
+  refused?: boolean;
+  /** It was the identity. */
+  unidentified?: true;
+}
+
+/** Resolves when all have answered or failed, or after three seconds. @param addresses - By index. */
+export function askCluster(
+  addresses: readonly SocketAddress[],
+  cluster: bigint,
+  options: Parameters<typeof securityOf>[0] | null = null,
+): Promise<readonly ReplicaAnswer[]> {
+  const security = securityOf(options ?? {});
+  const clusterWords = new Uint32Array(BigUint64Array.of(cluster, cluster >> 64n).buffer);
+  const ping = allocateMemory(headerSize);
+  const client = randomFillSync(new Uint32Array(4));
+  client[0] = client[0]! | 1; // Never zero.
+  const session = clusterSizeQuestion;
+  writePingClient(ping.bytes, ping.words, 0, client, clusterWords, ownRelease, session, 0, 0);
+  const question = allocateMemory(headerSize);
+  writeStatusQuestion(question, clusterWords);
+  const answers = addresses.map(({ host, port }): ReplicaAnswer => {
+    return { address: formatAddress(host, port), answer: null, trouble: "" };
+  });
+  const askedAtMs = addresses.map(() => 0);
+  const pongs = addresses.map(() => 0);
+  return new Promise((resolve) => {
+    let links: readonly Link[] = [];
+    const finish = (): void => {
+      clearTimeout(timer);
+      for (const link of links) link.close();
+      for (const reply of answers) {
+        if (reply.answer !== null) reply.trouble = "";
+        else if (reply.report !== undefined) reply.trouble = "does not serve clients";
+        else reply.trouble ||= "does not answer, or is still opening";
+      }
+      resolve(answers);
+    };
+    const timer = setTimeout(finish, patienceMs);
+    const settle = (): void => {
+      if (answers.every((reply, index) => isComplete(reply, pongs[index]!))) finish();
+    };
+    const owner: LinkOwner = {
+      opened(link) {
+        askedAtMs[link.index] = performance.now();
+        for (const { bytes } of [ping, question, ping]) link.send(bytes);
+      },
+      arrived({ index }, memory: Memory) {
+        const { bytes, words } = memory;
+        if (bytes[frame.at.command] === statusCommand && !isStatusQuestion(memory)) {
+          answers[index]!.report = readStatusAnswer(memory);
+          settle();
+        }
+        if (bytes[frame.at.command] !== Command.pongClient) return;
+        pongs[index]! += 1;
+        answers[index]!.answer ??= {
+          replica: bytes[frame.at.replica]!,
+          view: words[frame.word.view]!,
+          release: words[frame.word.release]!,
+          replicaCount: words[pongClientHeader.word.pingTimestampMonotonic]!,
+          levels: readPongLevels(words),
+          latencyMs: performance.now() - askedAtMs[index]!,
+        };
+        settle();
+      },
+      lost({ index, trouble, attempts }) {
+        answers[index]!.trouble = trouble;
+        answers[index]!.refused = (attempts?.refusal ?? null) !== null;
+        if (attempts?.refusal === "ERR_UNAUTHENTICATED") answers[index]!.unidentified = true;
+        settle();
+      },
+    };
+    links = addresses.map(
+      (address, index) =>
+        new Connection(index, address, clusterWords, owner, undefined, undefined, security),
+    );
+    for (const link of links) {
+      link.hold(true);
+      link.connect();
+    }
+  });
+}
+
+function isComplete({ trouble, report }: ReplicaAnswer, pongs: number): boolean {
+  if (pongs >= 2 || trouble !== "") return true;
+  if (report === undefined) return false;
+  const { role, condition } = report;
+  const closed = condition === "opening" || condition === "syncing" || condition === "stopping";
+  return closed || role === "standby";
+}
+
+/** The number of replicas in the cluster as they report it; 0 if none does. */
+export function reportedSize(replies: readonly ReplicaAnswer[]): number {
+  const counts = replies.map(({ answer, report }) => report?.replicaCount ?? answer?.replicaCount);
+  return Math.max(0, ...counts.map((count) => count ?? 0));
+}
+
+/** The number of replicas in the cluster: as they report it, or else inferred from those that answer. */
+export function clusterSize(replies: readonly ReplicaAnswer[]): number {
+  const answers = replies.flatMap(({ answer }) => (answer === null ? [] : [answer]));
+  const told = reportedSize(replies);
+  if (told > 0) return told;
+  return Math.max(replies.length, ...answers.map(({ replica }) => replica + 1));
+}
+
+/** Index of the replica that was elected last, if it and enough others answer; otherwise null. */
+export function leaderOf(
+  replies: readonly ReplicaAnswer[],
+): { readonly replica: number; readonly view: number } | null {
+  const answers = replies.flatMap(({ answer }) => (answer === null ? [] : [answer]));
+  const size = clusterSize(replies);
+  const view = Math.max(-1, ...answers.map((answer) => answer.view));
+  // An address that is given twice is one replica.
+  const following = new Set(
+    answers.filter((answer) => answer.view === view).map(({ replica }) => replica),
+  );
+  if (size > replicasMax) return null; // No replica would say so.
+  if (following.size < quorumsFor(size).replication) return null;
+  const replica = view % size;
+  return following.has(replica) ? { replica, view } : null;
+}

@@ -1,0 +1,133 @@
+/**
+ * Turns the replicas' answers into the facts that `status` shows. The result is its JSON, so a field is never renamed
+ * or removed.
+ *
+ * Invariant: what no replica said is null, not a guess. The first release reports no health, and only its role is
+ * inferred, from the views.
+ */
+import { conditionText } from "../../consensus/health.ts";
+import type { Condition, Role } from "../../wire/status-message.ts";
+import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
+
+export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
+  /** The index that it reports. */
+  readonly replica: number | null;
+  readonly role: Role | null;
+  readonly view: number | null;
+  readonly op: number | null;
+  readonly commit: number | null;
+  /** Ops that any of the asked replicas knows to be committed, and that this one has not executed. */
+  readonly lag: number | null;
+  readonly level: number | null;
+  /** Of the program. Version 0.1.0 does not report it. */
+  readonly version: string | null;
+  /** The earliest of its chains and CAs, in ISO 8601. */
+  readonly certificateExpiry: string | null;
+  /** A move or an import has not finished. Versions before 0.3.0 do not report it. */
+  readonly copyUnfinished: boolean | null;
+  readonly health: Condition | "unknown" | "refused" | "unreachable";
+  /** Why it is not ready, as a clause about the replica; "" if it is. */
+  readonly reason: string;
+  readonly reaches: readonly number[] | null;
+}
+
+export interface ClusterStatus {
+  /** The exit code is 0. */
+  readonly healthy: boolean;
+  readonly leader: ReturnType<typeof leaderOf>;
+  readonly replicas: readonly ReplicaStatus[];
+}
+
+/** Whether fewer addresses were given than the cluster has voting replicas. */
+export function asksSome(replies: readonly ReplicaAnswer[]): boolean {
+  return votersOf(replies).length < clusterSize(replies);
+}
+
+export function votersOf(replies: readonly ReplicaAnswer[]): readonly ReplicaAnswer[] {
+  return replies.filter(({ report }) => report?.role !== "standby");
+}
+
+export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
+  const leader = leaderOf(replies);
+  const known = replies.map(({ report }) => (report ? report.commit + report.lag : 0));
+  const replicas = replies.map((reply) => judgeReplica(reply, leader, Math.max(...known)));
+  const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
+  // The first release has no report, and so no `op`. A condition of a later release is a reason not to be ready.
+  const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
+  const allReady = replicas.every(({ health }) => health === "ready");
+  return { healthy: led || (asksSome(replies) && allReady), leader, replicas };
+}
+
+function judgeReplica(
+  reply: ReplicaAnswer,
+  leader: ClusterStatus["leader"],
+  committed: number,
+): ReplicaStatus {
+  const { address, answer, trouble, report } = reply;
+  return {
+    address,
+    replica: report?.replica ?? answer?.replica ?? null,
+    role: report === undefined ? inferredRole(reply, leader) : report.role,
+    view: report?.view ?? answer?.view ?? null,
+    op: report?.op ?? null,
+    commit: report?.commit ?? null,
+    lag: report === undefined ? null : committed - report.commit,
+    level: report?.level ?? answer?.levels.level ?? null,
+    version: report?.version ?? null,
+    certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
+    copyUnfinished: report?.copyUnfinished ?? null,
+    ...healthOf(reply),
+    reaches: report?.reaches ?? null,
+    // `--level-max` does not take a level back.
+    answer: answer && {
+      ...answer,
+      levels: { ...answer.levels, max: Math.max(answer.levels.max, answer.levels.level) },
+    },
+    trouble,
+  };
+}
+
+function inferredRole({ answer }: ReplicaAnswer, leader: ClusterStatus["leader"]): Role | null {
+  if (answer === null || leader === null || answer.view !== leader.view) return null;
+  return answer.replica === leader.replica ? "primary" : "follower";
+}
+
+function healthOf(reply: ReplicaAnswer): Pick<ReplicaStatus, "health" | "reason"> {
+  const { answer, report, refused } = reply;
+  if (report === undefined) {
+    if (answer === null) {
+      return { health: refused ? "refused" : "unreachable", reason: explainTrouble(reply) };
+    }
+    return { health: "unknown", reason: "reports no health, as earlier releases do not" };
+  }
+  const { condition } = report;
+  if (condition === null) {
+    return { health: "unknown", reason: "reports a state that only a later release knows" };
+  }
+  return { health: condition, reason: condition === "ready" ? "" : conditionText[condition] };
+}
+
+/** The client's texts name no options, because programs read them too. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/^requires TLS.*/, "requires TLS; give --tls-ca, and --tls-cert with --tls-key or a token"],
+  [/^(requires a client certificate);.*/, "$1; give --tls-cert and --tls-key"],
+  [
+    /^has a certificate from an unknown CA;.*/,
+    "has a certificate from an unknown CA; give the CA that signed it as --tls-ca",
+  ],
+  [/^(has a certificate for the wrong name: .*) the server name$/, "$1 --tls-server-name"],
+  [/^does not use TLS;.*/, "does not use TLS; omit the --tls options, or check the address"],
+  [/^(closed the connection .* serves another cluster)$/, "$1 (see --cluster)"],
+];
+
+/** A connection's error without the address, which has its own column. */
+function explainTrouble({ address, trouble }: ReplicaAnswer): string {
+  if (!trouble.startsWith(`${address} `)) {
+    const code = /\bE[A-Z_]{3,}\b/.exec(trouble);
+    return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;
+  }
+  // What a replica did or said is kept whole. It may name a certificate that looks like an error code.
+  const text = trouble.slice(address.length + 1);
+  const remedy = remedies.find(([pattern]) => pattern.test(text));
+  return remedy === undefined ? text : text.replace(...remedy);
+}
