@@ -45,7 +45,7 @@ async function run(script: string, options: readonly string[] = []): Promise<[st
   const text = `
     import { existsSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
     import { closeDataFile, openDataFile } from ${JSON.stringify(built("io/files.js"))};
-    import { dataFileGuard, whenDataFileLockLost } from ${JSON.stringify(built("locks/data-file-lock.js"))};
+    import { dataFileGuard, whenDataFileLockLost } from ${JSON.stringify(built("io/locks/data-file-lock.js"))};
     const path = ${JSON.stringify(path)};
     const lock = path + ".lock";
     const file = openDataFile(path, { directIo: false });
