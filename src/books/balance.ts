@@ -11,7 +11,7 @@ import {
 } from "../protocol/books/items.ts";
 import { momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Balance } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import type { ReadChannel } from "./channel.ts";
 import { checkFields, flagOf, isUnder, nameOf } from "./input.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
 import { checkBranch, forEachAccount, netAt, periodOf, ruleOf, signOf } from "./totals.ts";
@@ -29,7 +29,7 @@ class Branch {
   /** The `TotalsFlag`s of any account. */
   flags = 0;
 
-  static async read(channel: Channel, query: Omit<Query, "kind">): Promise<Branch> {
+  static async read(channel: ReadChannel, query: Omit<Query, "kind">): Promise<Branch> {
     const branch = new Branch();
     const tags = [`${sumsTag}1`, ...(query.tags ?? [])];
     branch.knownAt = await forEachAccount(channel, { ...query, tags }, (_, type, words, at) => {
@@ -53,7 +53,7 @@ class Branch {
 }
 
 export async function balance(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   code: string,
   at: BalanceOptions = {},

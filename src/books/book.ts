@@ -9,9 +9,7 @@ import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
-import { lock, update } from "./change.ts";
-import { Channel, readSettings } from "./channel.ts";
-import { define } from "./define.ts";
+import { Channel, type ReadChannel, readSettings } from "./channel.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
@@ -28,14 +26,17 @@ import {
   readPage,
   recordSource,
 } from "./lists.ts";
-import { post } from "./post.ts";
-import { postMany } from "./post-many.ts";
 import { generalLedgerFields, generalLedgerSource } from "./reports/general-ledger.ts";
 import { type Question, questionOf } from "./reports/question.ts";
 import { report, streamReport } from "./reports/report.ts";
 import { statementFields, statementPage } from "./reports/statement.ts";
+import { StoppableChannel } from "./stoppable-channel.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
+import { lock, update } from "./writes/change.ts";
+import { define } from "./writes/define.ts";
+import { post } from "./writes/post.ts";
+import { postMany } from "./writes/post-many.ts";
 
 /** The options of a book, checked. */
 export function bookOf(options: BooksOptions): { book: string; by: string } {
@@ -59,7 +60,7 @@ export async function openBook(
     throw malformed("the place of the books", "a path, or a client or ledger of pacioli", client);
   const channel = new Channel(send, book, by);
   const books = booksOver(channel, client as ExtendedClient, release);
-  opened.set(books, { channel, client: client as ExtendedClient });
+  channels.set(books, channel);
   try {
     await channel.findChart();
   } catch (error) {
@@ -69,35 +70,49 @@ export async function openBook(
   return books;
 }
 
-const opened = new WeakMap<Books, { channel: Channel; client: ExtendedClient }>();
+const channels = new WeakMap<Books, Channel>();
 
 /** @param books - From `openBook`. */
-export const channelOf = (books: Books): Channel => opened.get(books)!.channel;
+export const channelOf = (books: Books): Channel => channels.get(books)!;
 
-/**
- * The same book for one of its many readers. `check` runs before each page, and ends this reader's call by throwing. The
- * channel's own reads, such as that of the chart, serve other readers too, so they are never stopped.
- */
+/** The same book for one of its many readers. `check` runs before each page, and ends this reader's call by throwing. */
 export function stoppable(books: Books, check: () => void): Books {
-  const { channel, client } = opened.get(books)!;
-  const read: Channel["read"] = async (...request) => {
-    check();
-    return channel.read(...request);
-  };
-  const view = new Proxy(channel, {
-    get(_, field: keyof Channel) {
-      if (field === "read") return read;
-      const value = channel[field];
-      const isMethod = typeof value === "function" && !Object.hasOwn(channel, field);
-      return isMethod ? value.bind(channel) : value;
-    },
-  });
-  return { ...booksOver(view, client, async () => {}), close: books.close };
+  return { ...books, ...readsOver(new StoppableChannel(channelOf(books), check)) };
 }
 
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
   const closing = new AbortController();
   let closed: Promise<void> | null = null;
+  const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
+  return {
+    ...readsOver(channel),
+    define: (chart, options) => call(() => define(channel, chart, options)),
+    post: (key, entry, options) => post(channel, key, entry, options),
+    postMany: (entries) => call(() => postMany(channel, entries)),
+    update: (account, settings, options) => call(() => update(channel, account, settings, options)),
+    lock: (period, options) => call(() => lock(channel, period, options)),
+    events: (options) =>
+      bookEvents(
+        client.readEvents,
+        channel.book,
+        closing.signal,
+        copyOf(options, ["after", "signal"]),
+      ),
+    backup: (path, options) => call(() => backUp(client as object, path, options)),
+    close() {
+      closing.abort();
+      closed ??= channel.calls.close().then(release);
+      return closed;
+    },
+  };
+}
+
+type Reads = Omit<
+  Books,
+  "define" | "post" | "postMany" | "update" | "lock" | "events" | "backup" | "close"
+>;
+
+function readsOver(channel: ReadChannel): Reads {
   const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
   // A read may be repeated, and a list reads much later, so both get a copy of their options.
   const read = <T, Given>(
@@ -123,12 +138,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
       return channel.inOneHistory(() => work(question));
     });
   return {
-    define: (chart, options) => call(() => define(channel, chart, options)),
     chart: () => call(() => channel.findChart().then(shownChart)),
-    post: (key, entry, options) => post(channel, key, entry, options),
-    postMany: (entries) => call(() => postMany(channel, entries)),
-    update: (account, settings, options) => call(() => update(channel, account, settings, options)),
-    lock: (period, options) => call(() => lock(channel, period, options)),
     entry: (key, at) => read(at, ["knownAt"], (copy) => entryOf(channel, key, copy)),
     entries: (filter) => list(filter, entryFilterFields, (copy) => entrySource(channel, copy)),
     findEntries: (search) => findEntries(channel, search),
@@ -146,20 +156,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     generalLedger: (filter) =>
       list(filter, generalLedgerFields, (copy) => generalLedgerSource(channel, copy)),
     records: (at) => list(at, ["knownAt"], recordSource),
-    events: (options) =>
-      bookEvents(
-        client.readEvents,
-        channel.book,
-        closing.signal,
-        copyOf(options, ["after", "signal"]),
-      ),
     locate: (account, currency) => read(account, [], () => locate(channel, account, currency)),
-    backup: (path, options) => call(() => backUp(client as object, path, options)),
-    close() {
-      closing.abort();
-      closed ??= channel.calls.close().then(release);
-      return closed;
-    },
   };
 }
 
@@ -170,21 +167,25 @@ export function shownChart(known: KnownChart | null): Awaited<ReturnType<Books["
   return lockedThrough === 0 ? chart : { ...chart, lockedThrough: dayText(lockedThrough) };
 }
 
-async function entryOf(channel: Channel, key: string, at: Period = {}): ReturnType<Books["entry"]> {
+async function entryOf(
+  channel: ReadChannel,
+  key: string,
+  at: Period = {},
+): ReturnType<Books["entry"]> {
   checkFields("the options", at, ["knownAt"]);
   const entry = await findEntry(channel, keyOf("the key", key), periodOf(at).knownAt);
   if (entry !== undefined) await correctStates(channel, [entry]);
   return entry;
 }
 
-async function accountOf(channel: Channel, given: string): ReturnType<Books["account"]> {
+async function accountOf(channel: ReadChannel, given: string): ReturnType<Books["account"]> {
   const name = nameOf("the account", given);
   const { settings } = await readSettings(channel, name);
   return namedAccount(name, settings, channel.chart!.rules) ?? undefined;
 }
 
 async function locate(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   code: string,
 ): ReturnType<Books["locate"]> {

@@ -1,5 +1,6 @@
 /**
- * The way to one book: a lane for writes, one for reads, and the chart by which amounts and days are understood.
+ * The way to one book. It owns all that the calls to this book share: the chart by which amounts and days are understood,
+ * the poster, the order of writes, and a lane each for writes and reads, which it drives.
  *
  * A client can stay connected through a restore, after which the same version may be another chart. Invariants:
  * - A read is understood with a chart of its own epoch or a later one. A call that spans two epochs starts again.
@@ -30,7 +31,16 @@ import type { WordReader } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
 import { KnownChart } from "./known-chart.ts";
-import { contentOf, type Item, Lane, type LaneOwner, withOutcome } from "./lane.ts";
+import {
+  contentOf,
+  type Item,
+  Lane,
+  PromiseWaiter,
+  type RequestHead,
+  type Result,
+  type Waiter,
+  withOutcome,
+} from "./lane.ts";
 import { OpenCalls } from "./open-calls.ts";
 
 export interface Page {
@@ -48,10 +58,28 @@ const readsMax = 256;
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
-export class Channel implements LaneOwner {
+const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
+
+/** All of a channel that a call needs if it only reads. */
+export type ReadChannel = Readonly<
+  Pick<
+    Channel,
+    | "book"
+    | "calls"
+    | "chart"
+    | "read"
+    | "readChart"
+    | "findChart"
+    | "withChart"
+    | "inOneHistory"
+    | "historyName"
+  >
+>;
+
+export class Channel {
   readonly calls = new OpenCalls();
-  readonly writes = new Lane(this);
-  private readonly reads = new Lane(this);
+  private readonly writes: Lane;
+  private readonly reads: Lane;
   /** Null until the book was found. */
   chart: KnownChart | null = null;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
@@ -59,44 +87,114 @@ export class Channel implements LaneOwner {
   /** The last of the writes that wait for a chart, or behind one that does. */
   private waiting: Promise<unknown> | null = null;
   private history: { readonly epoch: number; readonly name: Promise<string> } | null = null;
-  /** Of writes. */
-  poster: Poster = noPoster;
-  knowsPoster = false;
+  private lastPoster = noPoster;
+  /** The server was asked whether it verifies this client, and no request has failed since. */
+  private knowsPoster = false;
 
   /** @param by - The poster, unless the server verifies another. */
   constructor(
     readonly send: SendRequest,
     readonly book: string,
     private readonly by: string,
-  ) {}
-
-  isReadyFor(item: Item): boolean {
-    return this.knowsPoster && (item.chart === undefined || this.chart!.isLasting);
+  ) {
+    this.writes = new Lane(send);
+    this.reads = new Lane(send);
   }
 
-  async prepare(): Promise<void> {
-    if (this.knowsPoster) {
-      await postNothing(this.send, this.book, this.poster);
-      await this.readChart();
-      return;
-    }
+  /** Of writes. */
+  get poster(): Poster {
+    return this.lastPoster;
+  }
+
+  /** The first write does this by itself. */
+  async learnPoster(): Promise<void> {
     const name = await askVerifiedName(this.send, this.book);
-    this.poster = { by: name ?? this.by, verified: name !== null };
+    this.lastPoster = { by: name ?? this.by, verified: name !== null };
     this.knowsPoster = true;
   }
 
-  adapt(item: Item): void {
-    if (item.chart === undefined || item.chart === this.chart) return;
-    this.chart!.adopt(item.content, item.chart);
-    item.chart = this.chart!;
+  /** After `learnPoster`: the next writes have this poster, unless the server verifies another. */
+  postAs(by: string): void {
+    if (!this.lastPoster.verified) this.lastPoster = { by, verified: false };
   }
 
-  headFor(dated: boolean): ReturnType<LaneOwner["headFor"]> {
+  /** In the chart's zone. */
+  today(): number {
+    const { nowMs = Date.now } = this.send;
+    return Math.min(dayMax, this.chart!.zone.dayAt(nowMs()));
+  }
+
+  write(item: Item): Promise<Result> {
+    return this.resultOf(this.writes, item);
+  }
+
+  /** As `write`, without a promise. */
+  startWrite(waiter: Waiter): void {
+    this.enter(this.writes, waiter);
+  }
+
+  private resultOf(lane: Lane, item: Item): Promise<Result> {
+    return new Promise((resolve, reject) =>
+      this.enter(lane, new PromiseWaiter(item, resolve, reject)),
+    );
+  }
+
+  private enter(lane: Lane, waiter: Waiter): void {
+    // Calls of the same turn share the first request too.
+    if (lane.enter(waiter)) void Promise.resolve().then(() => this.drain(lane));
+  }
+
+  private async drain(lane: Lane): Promise<void> {
+    for (let open = lane.take(); open.length > 0; open = lane.take()) {
+      const { item } = open[0]!;
+      try {
+        while (lane === this.writes && open.some(isWanted) && !this.isReadyFor(item))
+          await (this.knowsPoster ? this.makeChartLasting() : this.learnPoster());
+        open = open.filter((waiter) => this.admits(waiter));
+        const results = open.length === 0 ? [] : await lane.exchange(open, this.headFor(item));
+        const unexecuted = open.length - results.length;
+        open = lane.settle(open, results);
+        // The others had an outdated chart.
+        if (open.length > unexecuted) await this.readChart();
+        lane.putBack(open);
+      } catch (error) {
+        // The client may have another identity by now.
+        this.knowsPoster = false;
+        lane.failAll(open, error);
+      }
+    }
+  }
+
+  /** Whether a request that begins with this write can be sent. */
+  private isReadyFor(item: Item): boolean {
+    return this.knowsPoster && (item.chart === undefined || this.chart!.isLasting);
+  }
+
+  private async makeChartLasting(): Promise<void> {
+    await postNothing(this.send, this.book, this.poster);
+    await this.readChart();
+  }
+
+  /** Fits the waiter's item to the chart that its request will name, or fails it. */
+  private admits(waiter: Waiter): boolean {
+    if (waiter.ended) return false;
+    const { item, series } = waiter;
+    try {
+      if (series?.stoppedBy) throw series.stoppedBy;
+      if (item.chart === undefined || item.chart === this.chart) return true;
+      this.chart!.adopt(item.content, item.chart);
+      item.chart = this.chart!;
+      return true;
+    } catch (error) {
+      waiter.abort(error);
+      return false;
+    }
+  }
+
+  private headFor({ dated }: Item): RequestHead {
     const { book, poster, chart } = this;
     if (!dated) return { book, poster };
-    const { nowMs = Date.now } = this.send;
-    const today = Math.min(dayMax, chart!.zone.dayAt(nowMs()));
-    return { book, poster, chartVersion: chart!.version, today };
+    return { book, poster, chartVersion: chart!.version, today: this.today() };
   }
 
   readChart(): Promise<KnownChart> {
@@ -194,7 +292,7 @@ export class Channel implements LaneOwner {
     const { kind, limit = 1 } = query;
     const content = contentOf(bookLimits.entryBytes, (writer) => writeQuery(writer, query))!;
     const operation = Operation.readBook;
-    const result = await this.reads.add({
+    const result = await this.resultOf(this.reads, {
       operation,
       kind,
       content,
@@ -229,7 +327,7 @@ export class Channel implements LaneOwner {
 
 /** The newest settings of a name. `version` is 0 if it was never used or updated. */
 export async function readSettings(
-  channel: Channel,
+  channel: ReadChannel,
   name: string,
 ): Promise<{ version: number; settings: Settings }> {
   const page = await channel.read({ kind: ItemKind.readSettings, text: name });

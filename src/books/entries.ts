@@ -4,11 +4,11 @@ import { readEntry, skipRecord } from "../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../protocol/books/entry.ts";
 import { EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import type { Entry } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import type { ReadChannel } from "./channel.ts";
 
 /** Its state is the ledger's. @param key - Checked. */
 export async function findEntry(
-  channel: Channel,
+  channel: ReadChannel,
   key: string,
   knownAt = 0n,
 ): Promise<Entry | undefined> {
@@ -21,7 +21,7 @@ export async function findEntry(
  * that are left of it. The copy of a release states the day to which a lock had moved its original.
  */
 export async function repeatsCopy(
-  channel: Channel,
+  channel: ReadChannel,
   key: string,
   { memory, at, end }: Content,
 ): Promise<boolean> {
@@ -45,7 +45,10 @@ export async function repeatsCopy(
 type Stated = Pick<Entry, "state" | "followers">;
 
 /** The ledger calls an entry partly reversed even if its reversals took back nothing. Such an entry is still posted. */
-export async function correctStates(channel: Channel, entries: readonly Stated[]): Promise<void> {
+export async function correctStates(
+  channel: ReadChannel,
+  entries: readonly Stated[],
+): Promise<void> {
   const takesBack = async (key: string): Promise<boolean> =>
     (await findEntry(channel, key))?.lines.some(({ amount }) => /^[0.]*[1-9]/.test(amount)) ?? true;
   const correct = async (entry: Stated): Promise<void> => {

@@ -8,7 +8,7 @@
 import type { Position } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import type { Entry } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import type { ReadChannel } from "./channel.ts";
 import { checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
 import { checkFields, copyOf, integerOf, malformed, textOf } from "./input.ts";
 import {
@@ -41,7 +41,7 @@ interface Search<T> {
   matches(item: T): boolean;
 }
 
-export function findEntries(channel: Channel, given: EntrySearch = {}): Scan<Entry> {
+export function findEntries(channel: ReadChannel, given: EntrySearch = {}): Scan<Entry> {
   const fields = [...entryFilterFields, "text", "amount", "signal"];
   return scanOf(channel, given, fields, async ({ text = "", amount, ...filter }) => {
     const hasWords = wordMatcher(textOf("text", text, textBytesMax));
@@ -56,7 +56,7 @@ export function findEntries(channel: Channel, given: EntrySearch = {}): Scan<Ent
   });
 }
 
-export function findAccounts(channel: Channel, given: AccountSearch = {}): Scan<NamedAccount> {
+export function findAccounts(channel: ReadChannel, given: AccountSearch = {}): Scan<NamedAccount> {
   const fields = [...accountFilterFields, "text", "signal"];
   return scanOf(channel, given, fields, async ({ text = "", ...filter }) => {
     const hasWords = wordMatcher(textOf("text", text, textBytesMax));
@@ -70,7 +70,7 @@ export function findAccounts(channel: Channel, given: AccountSearch = {}): Scan<
 
 const amountPattern = /^[-+]?(\d{1,40})(?:\.(\d{1,40}))?(?: ([A-Za-z][\w.-]{0,23}))?$/;
 
-async function checkedAmount(channel: Channel, amount: unknown) {
+async function checkedAmount(channel: ReadChannel, amount: unknown) {
   const [, whole, fraction = "", code] =
     (typeof amount === "string" && amountPattern.exec(amount)) || [];
   if (whole === undefined)
@@ -81,7 +81,7 @@ async function checkedAmount(channel: Channel, amount: unknown) {
 }
 
 function scanOf<T, Given extends { signal?: AbortSignal | undefined }>(
-  channel: Channel,
+  channel: ReadChannel,
   given: Given,
   fields: readonly string[],
   open: (conditions: Omit<Given, "signal">) => Promise<Search<T>>,
@@ -114,7 +114,7 @@ function scanOf<T, Given extends { signal?: AbortSignal | undefined }>(
 }
 
 async function scanPage<T>(
-  channel: Channel,
+  channel: ReadChannel,
   { source, terms, matches }: Search<T>,
   after: string | undefined,
   limit: number,

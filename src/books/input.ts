@@ -20,6 +20,14 @@ export function malformed(what: string, expected: string, got: unknown): Refused
   return new Refused("malformed", `${what} must be ${expected}, got ${shown(got)}`);
 }
 
+export function unknownAccount(account: string, line?: number): Refused {
+  return new Refused(
+    "unknown_account",
+    `the chart has no account ${account}; add it or a pattern with define()`,
+    { account, line },
+  );
+}
+
 export function tooLarge(what: string, limit: number, unit = "bytes"): Refused {
   return new Refused("too_large", `${what} may have at most ${limit} ${unit}`);
 }

@@ -1,14 +1,21 @@
 /**
- * Turns items into requests (protocol/books/envelope.ts). A lane has one request in flight, and the items that arrive
- * meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the order of their calls.
+ * A queue of items, which it packs into requests (protocol/books/envelope.ts). A lane has one request in flight, and the
+ * items that arrive meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the
+ * order of their calls.
+ *
+ * A lane knows nothing about a book. Its channel drives it:
+ *
+ *     enter … ─▶ take ─▶ exchange ─▶ settle ─▶ putBack, or after an error failAll ─▶ take …
  *
  * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
  * never changes the book.
  *
- * Thousands of calls wait here together, so a call is one object, and the lane makes no promise or function for it.
+ * Thousands of items wait here together, so each has one object, and the lane makes no promise or function for it.
  */
 
+import { Deadline } from "../client/deadline.ts";
 import type { Request } from "../client/forms.ts";
+import { nodePlatform } from "../client/platform.ts";
 import type { LastReply, SendRequest, Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
@@ -24,7 +31,6 @@ import { BookStatus, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { KnownChart } from "./known-chart.ts";
-import { SharedTimeout } from "./timeouts.ts";
 
 export interface Result extends Content {
   readonly status: number;
@@ -49,16 +55,19 @@ export interface Item {
   chart?: KnownChart;
 }
 
-/** Calls that must not execute after one of them has failed, because that would change their order. */
+/** Items that must not execute after one of them has failed, because that would change their order. */
 export interface Series {
-  /** What the calls fail with that are not sent yet. */
+  /** What the items fail with that are not sent yet. */
   readonly stoppedBy: Error | null;
 }
 
-/** An item, and what becomes of its result. The lane ends it once, with `answer` or `fail`. Neither may throw. */
-export abstract class Call {
+/** The start of a request, apart from what the lane counts itself. */
+export type RequestHead = Omit<EnvelopeHead, "rows" | "items">;
+
+/** Waits in a lane for the result of one item. It gets `answer` or `fail`, once. Neither may throw. */
+export abstract class Waiter {
   abstract readonly item: Item;
-  timeout: SharedTimeout<Call> | null = null;
+  timeout: SharedTimeout | null = null;
   ended = false;
   /** Of the last request that it was in. */
   ticket: Ticket | null = null;
@@ -67,9 +76,23 @@ export abstract class Call {
 
   abstract answer(result: Result): void;
   abstract fail(error: unknown): void;
+
+  /** Returns false if it had ended already. */
+  end(): boolean {
+    if (this.ended) return false;
+    this.ended = true;
+    this.timeout?.remove(this);
+    return true;
+  }
+
+  /** Fails it, unless it has ended. */
+  abort(error: unknown): void {
+    if (!this.end()) return;
+    this.fail(this.item.operation === Operation.readBook ? withOutcome(error, "none") : error);
+  }
 }
 
-class AwaitedCall extends Call {
+export class PromiseWaiter extends Waiter {
   constructor(
     readonly item: Item,
     readonly answer: (result: Result) => void,
@@ -77,31 +100,6 @@ class AwaitedCall extends Call {
   ) {
     super();
   }
-}
-
-/** The request that the client has. */
-interface Flight {
-  readonly ticket: Ticket;
-  readonly calls: readonly Call[];
-  abandoned: boolean;
-}
-
-const wordsOf = ({ padding, content }: Item): number =>
-  (padding?.length ?? 0) + content.end - content.at;
-const isOpen = ({ ended }: Call): boolean => !ended;
-const isWanted = ({ ended, series }: Call): boolean => !ended && !series?.stoppedBy;
-const writes = ({ item }: Call): boolean => item.operation !== Operation.readBook;
-
-/** Returns false if the call had ended already. */
-function end(call: Call): boolean {
-  if (call.ended) return false;
-  call.ended = true;
-  call.timeout?.remove(call);
-  return true;
-}
-
-function fail(call: Call, error: unknown): void {
-  if (end(call)) call.fail(writes(call) ? error : withOutcome(error, "none"));
 }
 
 /** A call may take several requests, and its outcome says whether any of them may have changed the book. */
@@ -112,18 +110,44 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
   return Object.assign(new RequestError(failed.code, outcome), { message: failed.message });
 }
 
-export interface LaneOwner {
-  readonly send: SendRequest;
-  /** @param dated - The request depends on today's date. */
-  headFor(dated: boolean): Omit<EnvelopeHead, "rows" | "items">;
-  readChart(): Promise<unknown>;
-  knowsPoster: boolean;
-  /** Whether a request that begins with this write can be sent. If not, `prepare` does what is missing. */
-  isReadyFor(item: Item): boolean;
-  prepare(): Promise<void>;
-  /** Fits an item to the chart that its request will name. @throws {Refused} */
-  adapt(item: Item): void;
+/** A waiter may get this much more time than the client's `timeoutMs`. Milliseconds. */
+const sharedMs = 10;
+
+/** Waiters of about the same moment end together, so that a request is not rebuilt once for each of them. */
+class SharedTimeout {
+  private readonly waiters = new Set<Waiter>();
+  private readonly closesAtMs = nodePlatform.nowMs() + sharedMs;
+  private readonly deadline: Deadline;
+
+  constructor(timeoutMs: number, onPassed: (waiters: Waiter[]) => void) {
+    const waitMs = Math.min(timeoutMs + sharedMs, 2 ** 31 - 1);
+    this.deadline = new Deadline(waitMs, () => onPassed([...this.waiters]), nodePlatform);
+  }
+
+  get takesMore(): boolean {
+    return this.waiters.size > 0 && nodePlatform.nowMs() < this.closesAtMs;
+  }
+
+  add(waiter: Waiter): void {
+    this.waiters.add(waiter);
+  }
+
+  remove(waiter: Waiter): void {
+    this.waiters.delete(waiter);
+    if (this.waiters.size === 0) this.deadline.cancel();
+  }
 }
+
+/** The request that the client has. */
+interface Flight {
+  readonly ticket: Ticket;
+  readonly waiters: readonly Waiter[];
+  abandoned: boolean;
+}
+
+const wordsOf = ({ padding, content }: Item): number =>
+  (padding?.length ?? 0) + content.end - content.at;
+const isOpen = ({ ended }: Waiter): boolean => !ended;
 
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
 const idleRequestsMax = 100;
@@ -131,95 +155,55 @@ const idleRequestsMax = 100;
 const answersAtOnce = 32;
 
 export class Lane {
-  private calls: Call[] = [];
-  /** The calls before it are done. Removing them at once would move a long queue for every request. */
+  private waiters: Waiter[] = [];
+  /** The waiters before it were taken. Removing them at once would move a long queue for every request. */
   private first = 0;
-  private running = false;
   private idleRequests = 0;
-  private timeout: SharedTimeout<Call> | null = null;
+  private timeout: SharedTimeout | null = null;
   private flight: Flight | null = null;
   private readonly head = allocateWords(envelopeHeadWordsMax);
 
-  constructor(private readonly owner: LaneOwner) {}
+  constructor(private readonly send: SendRequest) {}
 
-  add(item: Item): Promise<Result> {
-    return new Promise((resolve, reject) => this.enter(new AwaitedCall(item, resolve, reject)));
+  /** Returns true if the lane was idle. The caller must then `take` until it gets nothing. */
+  enter(waiter: Waiter): boolean {
+    this.limit(waiter);
+    return this.waiters.push(waiter) === 1;
   }
 
-  enter(call: Call): void {
-    this.calls.push(call);
-    this.limit(call);
-    // Calls of the same turn share the first request too.
-    if (!this.running) void Promise.resolve().then(() => this.run());
-    this.running = true;
-  }
-
-  private limit(call: Call): void {
-    const { timeoutMs = Number.POSITIVE_INFINITY } = this.owner.send;
+  private limit(waiter: Waiter): void {
+    const { timeoutMs = Number.POSITIVE_INFINITY } = this.send;
     if (timeoutMs === Number.POSITIVE_INFINITY) return;
     if (!this.timeout?.takesMore)
-      this.timeout = new SharedTimeout(timeoutMs, (calls) => this.expire(calls));
-    call.timeout = this.timeout;
-    this.timeout.add(call);
+      this.timeout = new SharedTimeout(timeoutMs, (waiters) => this.expire(waiters));
+    waiter.timeout = this.timeout;
+    this.timeout.add(waiter);
   }
 
-  /** A request that was not sent yet is taken back, and its other calls go into a new one. */
-  private expire(calls: readonly Call[]): void {
+  /** A request that was not sent yet is taken back, and its other items go into a new one. */
+  private expire(waiters: readonly Waiter[]): void {
     const { flight } = this;
     const isSent = flight?.ticket.isSent() === true;
-    const inFlight = (call: Call): boolean => call.ticket === flight?.ticket;
+    const inFlight = (waiter: Waiter): boolean => waiter.ticket === flight?.ticket;
     const unsent = new RequestError(ErrorCodes.ERR_TIMEOUT, "none");
     const sent = new RequestError(ErrorCodes.ERR_TIMEOUT, "unknown");
-    for (const call of calls) fail(call, isSent && inFlight(call) ? sent : unsent);
-    if (flight === null || (isSent ? flight.calls.some(isOpen) : !calls.some(inFlight))) return;
+    for (const waiter of waiters) waiter.abort(isSent && inFlight(waiter) ? sent : unsent);
+    if (flight === null || (isSent ? flight.waiters.some(isOpen) : !waiters.some(inFlight))) return;
     flight.abandoned = true;
     flight.ticket.abandon();
   }
 
-  private async run(): Promise<void> {
-    while (this.first < this.calls.length) {
-      let open = this.take();
-      try {
-        while (writes(open[0]!) && open.some(isWanted) && !this.owner.isReadyFor(open[0]!.item))
-          await this.owner.prepare();
-        open = open.filter((call) => this.admits(call));
-        const results = open.length === 0 ? [] : await this.exchange(open);
-        const unexecuted = open.length - results.length;
-        open = this.settle(open, results);
-        if (open.length > unexecuted) await this.owner.readChart();
-        this.first -= open.length;
-        for (const [index, call] of open.entries()) this.calls[this.first + index] = call;
-      } catch (error) {
-        this.idleRequests = 0;
-        // The client may have another identity by now.
-        this.owner.knowsPoster = false;
-        for (const call of open) fail(call, error);
-      }
-      if (2 * this.first >= this.calls.length)
-        [this.calls, this.first] = [this.calls.slice(this.first), 0];
-    }
-    this.running = false;
-  }
-
-  private admits(call: Call): boolean {
-    if (call.ended) return false;
-    try {
-      if (call.series?.stoppedBy) throw call.series.stoppedBy;
-      this.owner.adapt(call.item);
-      return true;
-    } catch (error) {
-      fail(call, error);
-      return false;
-    }
-  }
-
-  private take(): Call[] {
-    const { calls, first } = this;
-    const { operation, dated, forces } = calls[first]!.item;
+  /** The waiters of the next request. With none, the lane is idle again. */
+  take(): Waiter[] {
+    if (2 * this.first >= this.waiters.length)
+      [this.waiters, this.first] = [this.waiters.slice(this.first), 0];
+    const { waiters, first } = this;
+    if (waiters.length === 0) return [];
+    const { operation, dated, forces } = waiters[first]!.item;
     let words = envelopeHeadWordsMax;
     let rows = 0;
-    for (; this.first < Math.min(calls.length, first + itemsMax); this.first += 1) {
-      const { item } = calls[this.first]!;
+    for (; this.first < Math.min(waiters.length, first + itemsMax); this.first += 1) {
+      const { item } = waiters[this.first]!;
       words += itemHeadWords + wordsOf(item);
       rows += item.rows;
       const fits = words <= roomMax * cellWords && rows <= roomMax;
@@ -227,18 +211,29 @@ export class Lane {
         item.operation === operation && item.dated === dated && item.forces === forces;
       if (this.first > first && !(isAlike && fits)) break;
     }
-    return calls.slice(first, this.first);
+    return waiters.slice(first, this.first);
+  }
+
+  /** Returns some of the last `take` to the front of the queue. */
+  putBack(waiters: readonly Waiter[]): void {
+    this.first -= waiters.length;
+    for (const [index, waiter] of waiters.entries()) this.waiters[this.first + index] = waiter;
+  }
+
+  failAll(waiters: readonly Waiter[], error: unknown): void {
+    this.idleRequests = 0;
+    for (const waiter of waiters) waiter.abort(error);
   }
 
   /** Null if the request was abandoned. */
-  private async send(
-    calls: readonly Call[],
+  private async fly(
+    waiters: readonly Waiter[],
     request: Request<Uint32Array>,
   ): Promise<Uint32Array | null> {
     try {
-      return await this.owner.send(request, (ticket) => {
-        this.flight = { ticket, calls, abandoned: false };
-        for (const call of calls) call.ticket = ticket;
+      return await this.send(request, (ticket) => {
+        this.flight = { ticket, waiters, abandoned: false };
+        for (const waiter of waiters) waiter.ticket = ticket;
       });
     } catch (error) {
       if (this.flight?.abandoned) return null;
@@ -248,16 +243,17 @@ export class Lane {
     }
   }
 
-  private async exchange(calls: readonly Call[]): Promise<Result[]> {
-    const items = calls.map(({ item }) => item);
+  /** Sends one request. Returns the results of its first items, which the ledger has executed. */
+  async exchange(waiters: readonly Waiter[], given: RequestHead): Promise<Result[]> {
+    const items = waiters.map(({ item }) => item);
     const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
     const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
     const head = new WordWriter().open(this.head);
-    writeEnvelopeHead(head, { rows, items: items.length, ...this.owner.headFor(items[0]!.dated) });
+    writeEnvelopeHead(head, { rows, items: items.length, ...given });
     const words = items.reduce((sum, item) => sum + itemHeadWords + wordsOf(item), head.at);
     const cells = Math.ceil(words / cellWords);
     let lastReply: LastReply | undefined;
-    const reply = await this.send(calls, {
+    const reply = await this.fly(waiters, {
       operation: items[0]!.operation,
       events: cells,
       results: rows,
@@ -274,7 +270,7 @@ export class Lane {
         writer.zeros(cells * cellWords - words);
       },
       read: (memory, at, count) => {
-        lastReply = this.owner.send.lastReply?.();
+        lastReply = this.send.lastReply?.();
         return memory.words.slice(at, at + count * cellWords);
       },
     });
@@ -289,25 +285,25 @@ export class Lane {
     throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");
   }
 
-  /** Ends the calls that have their answer, and returns those that must be sent again. */
-  private settle(calls: readonly Call[], results: readonly Result[]): Call[] {
-    const again: Call[] = [];
+  /** Ends the waiters that have their answer, and returns those that must be sent again. */
+  settle(waiters: readonly Waiter[], results: readonly Result[]): Waiter[] {
+    const again: Waiter[] = [];
     const answered: number[] = [];
-    for (let index = 0; index < calls.length; index += 1) {
-      const call = calls[index]!;
+    for (let index = 0; index < waiters.length; index += 1) {
+      const waiter = waiters[index]!;
       if (
         index >= results.length ||
-        (results[index]!.status === BookStatus.outdated && call.item.dated)
+        (results[index]!.status === BookStatus.outdated && waiter.item.dated)
       )
-        again.push(call);
-      else if (end(call)) answered.push(index);
+        again.push(waiter);
+      else if (waiter.end()) answered.push(index);
     }
-    void this.answer(calls, results, answered);
+    void this.answer(waiters, results, answered);
     return again;
   }
 
   private async answer(
-    calls: readonly Call[],
+    waiters: readonly Waiter[],
     results: readonly Result[],
     indexes: readonly number[],
   ): Promise<void> {
@@ -316,7 +312,7 @@ export class Lane {
     for (let done = 0; done < indexes.length; done += 1) {
       // In an idle lane, the first callers' next calls would leave in a request of their own.
       if (done > 0 && done % answersAtOnce === 0 && this.flight !== null) await null;
-      calls[indexes[done]!]!.answer(results[indexes[done]!]!);
+      waiters[indexes[done]!]!.answer(results[indexes[done]!]!);
     }
   }
 }
@@ -333,7 +329,7 @@ function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Res
   return results;
 }
 
-/** A class, because it lives until the reply: see entry-call.ts. */
+/** A class, because it lives until the reply: see writes/entry-waiter.ts. */
 class Span implements Content {
   constructor(
     readonly memory: Words,

@@ -9,7 +9,7 @@ import type { Rules } from "../protocol/books/rules.ts";
 import { tagsFrom } from "../protocol/books/texts.ts";
 import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import type { WordReader } from "../protocol/books/words.ts";
-import type { Channel, Page } from "./channel.ts";
+import type { Page, ReadChannel } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
 import { correctStates } from "./entries.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
@@ -43,7 +43,7 @@ export interface Source<T> {
 export type OpenSource<T> = (cursor: Cursor | null) => Promise<Source<T>>;
 
 export async function readPage<T>(
-  channel: Channel,
+  channel: ReadChannel,
   open: OpenSource<T>,
   options: PageOptions = {},
 ): ReturnType<List<T>["page"]> {
@@ -75,7 +75,7 @@ export async function readPage<T>(
   });
 }
 
-export function pagesOf<T>(channel: Channel, open: OpenSource<T>): List<T> {
+export function pagesOf<T>(channel: ReadChannel, open: OpenSource<T>): List<T> {
   return listOf((options) => readPage(channel, open, options));
 }
 
@@ -119,7 +119,7 @@ export const entryFilterFields = [...periodFields, "account", "tags", "state", "
 export const accountFilterFields = ["under", "tags"];
 
 export async function entrySource(
-  channel: Channel,
+  channel: ReadChannel,
   filter: EntryFilter = {},
 ): Promise<Source<Entry>> {
   checkFields("the filter", filter, entryFilterFields);
@@ -174,7 +174,7 @@ export function namedAccount(name: string, settings: Settings, rules: Rules): Na
 }
 
 export async function accountSource(
-  channel: Channel,
+  channel: ReadChannel,
   filter: AccountFilter = {},
 ): Promise<Source<NamedAccount>> {
   checkFields("the filter", filter, accountFilterFields);

@@ -4,7 +4,7 @@
  */
 import { dayText, momentText } from "../protocol/books/texts.ts";
 import type { Entry, Line } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import type { ReadChannel } from "./channel.ts";
 import { findEntry } from "./entries.ts";
 import { entrySource, pagesOf } from "./lists.ts";
 import { amountOf } from "./money.ts";
@@ -19,7 +19,7 @@ export interface Reserved {
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
 
 async function* openHolds(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   at: bigint,
   changedThrough = 0,
@@ -37,7 +37,11 @@ async function* openHolds(
   } while (after !== undefined);
 }
 
-function reservedBy(channel: Channel, lines: readonly Line[], code: string): Map<string, Reserved> {
+function reservedBy(
+  channel: ReadChannel,
+  lines: readonly Line[],
+  code: string,
+): Map<string, Reserved> {
   const byPair = new Map<string, Reserved>();
   for (const { debit, credit, amount } of lines) {
     const { units, currency } = amountOf("amount", amount, channel.chart!);
@@ -50,7 +54,7 @@ function reservedBy(channel: Channel, lines: readonly Line[], code: string): Map
 
 /** What the holds that touch the name reserved at that moment. */
 export async function* reservedAt(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   code: string,
   at: bigint,
@@ -65,7 +69,7 @@ export async function* reservedAt(
  * @param ledgerFilters - The ledger can leave out the holds to which nothing like that has happened. Level 4 cannot.
  */
 export async function* endedSince(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   code: string,
   { then, day, knownAt }: { then: bigint; day: number; knownAt: bigint },

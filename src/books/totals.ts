@@ -17,9 +17,8 @@ import { Refused } from "../protocol/books/refused.ts";
 import { textAt } from "../protocol/books/words.ts";
 import type { Branch } from "./branches.ts";
 import { dayOf, momentOf } from "./calendar.ts";
-import type { Channel, Page } from "./channel.ts";
-import { isUnder } from "./input.ts";
-import { unknownAccount } from "./refusals.ts";
+import type { Page, ReadChannel } from "./channel.ts";
+import { isUnder, unknownAccount } from "./input.ts";
 import type { Period } from "./types.ts";
 
 const pageAccounts = 4096;
@@ -77,7 +76,7 @@ export type Visit = (name: string, type: AccountType, words: Uint32Array, at: nu
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(
-  channel: Pick<Channel, "read">,
+  channel: Pick<ReadChannel, "read">,
   given: Omit<Query, "kind">,
   visit: Visit,
   isEnough?: () => boolean,
@@ -98,7 +97,7 @@ export async function forEachAccount(
 
 /** @param snapshot - Gives all reads one moment. */
 export async function forEachIn(
-  snapshot: Pick<Channel, "read">,
+  snapshot: Pick<ReadChannel, "read">,
   branches: readonly Branch[],
   query: Omit<Query, "kind">,
   visit: Visit,
@@ -139,13 +138,13 @@ export function visitPage(page: Page, under: string, visit: Visit): void {
 }
 
 /** A misspelt name must not pass for an account without a balance. */
-export async function checkBranch(channel: Channel, name: string): Promise<void> {
+export async function checkBranch(channel: ReadChannel, name: string): Promise<void> {
   if (name === "" || channel.chart?.rules.hasBranch(name)) return;
   if (!(await channel.readChart()).rules.hasBranch(name)) throw unknownAccount(name);
 }
 
 /** For a call about one account. */
-export async function ruleOf(channel: Channel, name: string): Promise<Rule> {
+export async function ruleOf(channel: ReadChannel, name: string): Promise<Rule> {
   const rule = channel.chart?.rules.of(name) ?? (await channel.readChart()).rules.of(name);
   if (rule !== null) return rule;
   await checkBranch(channel, name);

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Channel } from "../../src/books/channel.ts";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
-import { post } from "../../src/books/post.ts";
+import { post } from "../../src/books/writes/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { paddingShift, writeEnvelopeHead } from "../../src/protocol/books/envelope.ts";

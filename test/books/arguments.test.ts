@@ -1,8 +1,8 @@
 /** What a caller gives is what is stored: arguments are read at the call, data is JSON, and names can be seen. */
 import { expect, test } from "vitest";
-import { send } from "../../src/books/change.ts";
 import { Channel } from "../../src/books/channel.ts";
 import { type AccountType, type NewEntry, openBooks, type Posted } from "../../src/books/index.ts";
+import { sendChange } from "../../src/books/writes/change.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { writeSettings } from "../../src/protocol/books/items.ts";
@@ -172,7 +172,7 @@ test("a name that an older release has stored stays usable", async () => {
   const { books, ledger } = await openShop();
   const name = `${ada}\u00a0`;
   const older = new Channel(senderOf(ledger)!, "main", "");
-  await send(older, ItemKind.settings, (writer) => writeSettings(writer, 0, name, "{}"));
+  await sendChange(older, ItemKind.settings, (writer) => writeSettings(writer, 0, name, "{}"));
   await books.post("in", { lines: [line("bank", name, 3)] });
   await books.post("below", { lines: [line(name, `${name}:tips`, 1)] });
   await books.update(name, { frozen: true });

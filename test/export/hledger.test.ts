@@ -11,7 +11,7 @@ import {
   type NewEntry,
   openBooks,
 } from "../../src/books/index.ts";
-import { post } from "../../src/books/post.ts";
+import { post } from "../../src/books/writes/post.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { openLedger } from "../../src/embedded/index.ts";

@@ -5,7 +5,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { logOf, rebuild } from "../../src/backup/rebuild.ts";
 import { Channel } from "../../src/books/channel.ts";
 import { openBooks } from "../../src/books/index.ts";
-import { post as postCopy } from "../../src/books/post.ts";
+import { post as postCopy } from "../../src/books/writes/post.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";

@@ -233,7 +233,7 @@ async function post(client: object, { argument }: BookWrite): Promise<Row[]> {
   return Promise.all(
     itemsOf(argument).map(async ({ kind, content }) => {
       const words = Uint32Array.from(content);
-      const { status, memory, at, end } = await channel.writes.add({
+      const { status, memory, at, end } = await channel.write({
         ...{ operation: BookOperation.post, kind, rows: 1, rowsMax: 100, dated: true },
         content: {
           memory: { words, bytes: new Uint8Array(words.buffer) },

@@ -1,5 +1,5 @@
 /** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
-import type { Channel } from "../channel.ts";
+import type { ReadChannel } from "../channel.ts";
 import { correctStates } from "../entries.ts";
 import { checkFields } from "../input.ts";
 import { entrySource, type Source } from "../lists.ts";
@@ -11,7 +11,7 @@ import { addTitles } from "./titles.ts";
 export const generalLedgerFields = [...periodFields, "account", "currency"];
 
 export async function generalLedgerSource(
-  channel: Channel,
+  channel: ReadChannel,
   filter: GeneralLedgerFilter = {},
 ): Promise<Source<GeneralLedgerEntry>> {
   checkFields("the filter", filter, generalLedgerFields);

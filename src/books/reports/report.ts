@@ -8,7 +8,7 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { momentText } from "../../protocol/books/texts.ts";
-import type { Channel } from "../channel.ts";
+import type { ReadChannel } from "../channel.ts";
 import { listChanged } from "../cursor.ts";
 import { isUnder } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
@@ -37,7 +37,7 @@ const earlyTitlesMax = 32;
 /** Runs a read that happens after the call has returned. */
 type Later = (read: () => Promise<void>) => Promise<void>;
 
-export async function report(channel: Channel, question: Question): Promise<Report> {
+export async function report(channel: ReadChannel, question: Question): Promise<Report> {
   const { pages, rest, ...summary } = await streamReport(channel, question, (read) => read());
   const rows: Row[] = [];
   for await (const page of pages) rows.push(...page);
@@ -45,7 +45,7 @@ export async function report(channel: Channel, question: Question): Promise<Repo
 }
 
 export async function streamReport(
-  channel: Channel,
+  channel: ReadChannel,
   question: Question,
   later: Later,
 ): Promise<ReportStream> {
@@ -112,7 +112,7 @@ function isSmall(tally: Tally): boolean {
 }
 
 interface Source {
-  readonly channel: Channel;
+  readonly channel: ReadChannel;
   readonly question: Question;
   readonly later: Later;
   /** Known if a cursor or another pass may need it. */

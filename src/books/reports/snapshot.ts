@@ -6,7 +6,7 @@ import { ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import type { Query } from "../../protocol/books/items.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
-import type { Channel, Page } from "../channel.ts";
+import type { Page, ReadChannel } from "../channel.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { momentOfFirst } from "../totals.ts";
 
@@ -16,7 +16,7 @@ export class Snapshot {
 
   /** @param knownAt - 0: now. */
   constructor(
-    readonly channel: Channel,
+    readonly channel: ReadChannel,
     private knownAt: bigint,
     private readonly signal: AbortSignal | undefined,
   ) {

@@ -23,7 +23,7 @@ import {
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import { textAt, type WordReader } from "../../protocol/books/words.ts";
-import type { Channel } from "../channel.ts";
+import type { ReadChannel } from "../channel.ts";
 import { belongsTo, type Cursor, otherList } from "../cursor.ts";
 import { findEntry } from "../entries.ts";
 import { checkFields, flagOf, isUnder, nameOf } from "../input.ts";
@@ -59,7 +59,7 @@ interface Form {
 }
 
 export async function statementPage(
-  channel: Channel,
+  channel: ReadChannel,
   account: string,
   code: string,
   options: StatementOptions = {},
@@ -89,7 +89,7 @@ class Statement {
   private readonly query: Query;
 
   constructor(
-    private readonly channel: Channel,
+    private readonly channel: ReadChannel,
     private readonly name: string,
     private readonly currency: Currency,
     private readonly options: StatementOptions,
@@ -223,7 +223,7 @@ const netOf = (postings: readonly Side[]): bigint =>
   );
 
 /** Debits less credits of one account before a position: the total of that day, less its postings from there on. */
-async function netBefore(channel: Channel, query: Query, position: Position): Promise<bigint> {
+async function netBefore(channel: ReadChannel, query: Query, position: Position): Promise<bigint> {
   const day = { ...query, knownAt: position.knownAt, through: position.from };
   let net = 0n;
   const exact = { ...day, from: 0, flags: QueryFlag.exact };

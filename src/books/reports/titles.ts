@@ -1,5 +1,5 @@
 /** Looks up the present titles of names. Lookups of the same turn share a request. */
-import { type Channel, readSettings } from "../channel.ts";
+import { type ReadChannel, readSettings } from "../channel.ts";
 
 /** Names that wait for their settings together. */
 const lookupsMax = 256;
@@ -7,7 +7,7 @@ const lookupsMax = 256;
 /** Undefined: the name has no title. */
 export type Titles = Map<string, string | undefined>;
 
-export async function readTitles(channel: Channel, names: readonly string[]): Promise<Titles> {
+export async function readTitles(channel: ReadChannel, names: readonly string[]): Promise<Titles> {
   const titles: Titles = new Map();
   const lookUp = async (name: string): Promise<void> => {
     titles.set(name, (await readSettings(channel, name)).settings.title || undefined);
@@ -21,7 +21,7 @@ export async function readTitles(channel: Channel, names: readonly string[]): Pr
 
 /** @param known - These need no lookup. */
 export async function addTitles(
-  channel: Channel,
+  channel: ReadChannel,
   rows: readonly { account: string; title?: string }[],
   known?: Titles,
 ): Promise<void> {

@@ -3,9 +3,9 @@
  * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
 import { channelOf } from "../../books/book.ts";
-import { updateWith } from "../../books/change.ts";
 import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/lists.ts";
+import { updateWith } from "../../books/writes/change.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";

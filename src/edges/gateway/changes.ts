@@ -6,10 +6,10 @@
  */
 import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
-import { updateWith } from "../../books/change.ts";
-import { define } from "../../books/define.ts";
 import { namedAccount } from "../../books/lists.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
+import { updateWith } from "../../books/writes/change.ts";
+import { define } from "../../books/writes/define.ts";
 import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";

@@ -6,11 +6,11 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { dayOf } from "../../../books/calendar.ts";
-import { send as sendChange } from "../../../books/change.ts";
 import { Channel, readSettings } from "../../../books/channel.ts";
 import { findEntry } from "../../../books/entries.ts";
 import { keyOf } from "../../../books/input.ts";
-import { post, takesPosters } from "../../../books/post.ts";
+import { sendChange } from "../../../books/writes/change.ts";
+import { post, takesPosters } from "../../../books/writes/post.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import { chartJson } from "../../../protocol/books/chart-notes.ts";
 import { BookStatus, ItemKind } from "../../../protocol/books/format.ts";
@@ -139,11 +139,10 @@ export class Writer {
       this.channel = new Channel(this.send, book, "");
       if ((await this.channel.findChart()) === null && type !== "chart")
         throw this.errorFor(new Map([[step, `there is no book ${book}`]]));
-      await this.channel.prepare();
+      await this.channel.learnPoster();
     }
-    const { channel } = this;
-    if (!channel.poster.verified) channel.poster = { by, verified: false };
-    return channel;
+    this.channel.postAs(by);
+    return this.channel;
   }
 
   private async write(

@@ -7,23 +7,23 @@
  * of its kind have survived a collection, and there the dead ones keep young objects alive. That costs a third more time.
  */
 
-import type { Content } from "../protocol/books/content.ts";
+import type { Content } from "../../protocol/books/content.ts";
 import {
   itemHeadWords,
   posterPadding,
   roomMax,
   writeReplyCellsMax,
-} from "../protocol/books/envelope.ts";
-import { BookStatus, cellWords, EntryFlag, ItemKind } from "../protocol/books/format.ts";
-import { bookedHead, movedAccount } from "../protocol/books/items.ts";
-import type { Line, NewEntry } from "../protocol/books/values.ts";
-import { Operation } from "../protocol/operations.ts";
-import { type Channel, hasCode } from "./channel.ts";
+} from "../../protocol/books/envelope.ts";
+import { BookStatus, cellWords, EntryFlag, ItemKind } from "../../protocol/books/format.ts";
+import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
+import type { Line, NewEntry } from "../../protocol/books/values.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { type Channel, hasCode } from "../channel.ts";
+import { repeatsCopy } from "../entries.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { type Item, type Result, type Series, Waiter } from "../lane.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { repeatsCopy } from "./entries.ts";
 import { checkEntry } from "./guards.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { Call, type Item, type Result, type Series } from "./lane.ts";
 import { withOlderData } from "./older-data.ts";
 import { levelTooLow, refusalOf } from "./refusals.ts";
 
@@ -78,7 +78,7 @@ const isReady = ({ flags, guards, oddNames }: EncodedEntry): boolean =>
   (flags & EntryFlag.copied) !== 0 || guards.length + oddNames.length === 0;
 
 /** Subclasses turn the result into what their caller gets. */
-export abstract class EntryCall extends Call {
+export abstract class EntryWaiter extends Waiter {
   /** Undefined until it enters the lane. */
   item!: EntryItem;
   /** The caller's object, for older-data.ts. */
@@ -150,7 +150,7 @@ export abstract class EntryCall extends Call {
 
   protected enter(encoded: EncodedEntry, dryRun: boolean, by: string | undefined): void {
     this.item = new EntryItem(encoded, dryRun, by);
-    this.channel.writes.enter(this);
+    this.channel.startWrite(this);
   }
 
   /** For any status but `ok`. @throws {Refused} unless the key has this entry already. */
@@ -171,7 +171,7 @@ export abstract class EntryCall extends Call {
     const { channel, item } = this;
     const content = await withOlderData(channel, item.key, item.content, this.data);
     if (content === null) return false;
-    const { status } = await channel.writes.add(new EntryItem({ ...item, content }, true));
+    const { status } = await channel.write(new EntryItem({ ...item, content }, true));
     return status === BookStatus.exists;
   }
 }

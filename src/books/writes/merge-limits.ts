@@ -4,10 +4,10 @@
  * Invariant: a currency is without a limit only where the caller said so. A limit for all currencies that becomes a list
  * therefore stays in it as `"*"`, and currencies that are added later get it (protocol/books/chart-notes.ts).
  */
-import { isObject, type Limit, limitPattern } from "../protocol/books/chart.ts";
-import { laterCurrencies } from "../protocol/books/chart-notes.ts";
-import { bookLimits } from "../protocol/books/format.ts";
-import { moneyText } from "../protocol/books/texts.ts";
+import { isObject, type Limit, limitPattern } from "../../protocol/books/chart.ts";
+import { laterCurrencies } from "../../protocol/books/chart-notes.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { moneyText } from "../../protocol/books/texts.ts";
 
 export interface Currencies {
   readonly decimals: Readonly<Record<string, number>>;

@@ -13,28 +13,28 @@ import {
   type Limits,
   limitIn,
   type Rule,
-} from "../protocol/books/chart.ts";
+} from "../../protocol/books/chart.ts";
 import {
   chartJson,
   laterCurrencies,
   notedChartFault,
   revisionFault,
-} from "../protocol/books/chart-notes.ts";
-import { checkReply } from "../protocol/books/content.ts";
-import { BookStatus, bookLimits, ItemKind } from "../protocol/books/format.ts";
-import { writeChart } from "../protocol/books/items.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import { Rules } from "../protocol/books/rules.ts";
-import { dayText } from "../protocol/books/texts.ts";
-import { dayOf, Zone } from "./calendar.ts";
-import { send } from "./change.ts";
-import type { Channel } from "./channel.ts";
-import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { namesSource, pagesOf } from "./lists.ts";
+} from "../../protocol/books/chart-notes.ts";
+import { checkReply } from "../../protocol/books/content.ts";
+import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
+import { writeChart } from "../../protocol/books/items.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { Rules } from "../../protocol/books/rules.ts";
+import { dayText } from "../../protocol/books/texts.ts";
+import { dayOf, Zone } from "../calendar.ts";
+import type { Channel } from "../channel.ts";
+import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { namesSource, pagesOf } from "../lists.ts";
+import type { ChartChange, ChartPart, Defined, Unlimited } from "../types.ts";
+import { sendChange } from "./change.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
-import type { ChartChange, ChartPart, Defined, Unlimited } from "./types.ts";
 
 const sides = ["min", "max"] as const;
 /** The names that a dry run shows for one pattern. */
@@ -89,7 +89,9 @@ export async function define(
 
 /** Returns false if the chart has changed since that version. */
 async function store(channel: Channel, version: number, json: string): Promise<boolean> {
-  const status = await send(channel, ItemKind.chart, (writer) => writeChart(writer, version, json));
+  const status = await sendChange(channel, ItemKind.chart, (writer) =>
+    writeChart(writer, version, json),
+  );
   if (status === BookStatus.outdated) return false;
   if (status === BookStatus.tooLarge)
     throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);

@@ -4,8 +4,8 @@
  *
  * The rule needs Unicode tables, so the ledger cannot judge it. Names that it has stored already stay usable.
  */
-import { Refused } from "../protocol/books/refused.ts";
-import { type Channel, readSettings } from "./channel.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { type ReadChannel, readSettings } from "../channel.ts";
 
 const unseen =
   /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800\u303f\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]/u;
@@ -30,7 +30,7 @@ export function unseenRefusal(name: string, line?: number): Refused {
 }
 
 /** Whether the name keeps the rule, or breaks it only within a stored name or with parts that the chart has. */
-export async function isUsable(channel: Channel, name: string): Promise<boolean> {
+export async function isUsable(channel: ReadChannel, name: string): Promise<boolean> {
   const parts = name.split(":");
   for (let depth = parts.length; depth > 0; depth -= 1) {
     const ancestor = parts.slice(0, depth).join(":");

@@ -13,23 +13,30 @@ import {
   type Rule,
   type Settings,
   settingsFault,
-} from "../protocol/books/chart.ts";
-import { checkReply } from "../protocol/books/content.ts";
-import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
-import { writeLock, writeSettings } from "../protocol/books/items.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Rules } from "../protocol/books/rules.ts";
-import { tagsFrom } from "../protocol/books/texts.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
-import { Operation } from "../protocol/operations.ts";
-import { dayOf } from "./calendar.ts";
-import type { Channel } from "./channel.ts";
-import { readSettings } from "./channel.ts";
-import { canonicalJson, checkFields, flagOf, nameOf, refuseFault, tagTexts } from "./input.ts";
-import { contentOf } from "./lane.ts";
+} from "../../protocol/books/chart.ts";
+import { checkReply } from "../../protocol/books/content.ts";
+import { BookStatus, bookLimits, cellWords, ItemKind } from "../../protocol/books/format.ts";
+import { writeLock, writeSettings } from "../../protocol/books/items.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
+import { tagsFrom } from "../../protocol/books/texts.ts";
+import type { WordWriter } from "../../protocol/books/words.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { dayOf } from "../calendar.ts";
+import { type Channel, readSettings } from "../channel.ts";
+import {
+  canonicalJson,
+  checkFields,
+  flagOf,
+  nameOf,
+  refuseFault,
+  tagTexts,
+  unknownAccount,
+} from "../input.ts";
+import { contentOf } from "../lane.ts";
+import type { Books, NamedAccount } from "../types.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
-import { futureDate, levelTooLow, unknownAccount } from "./refusals.ts";
-import type { Books, NamedAccount } from "./types.ts";
+import { futureDate, levelTooLow } from "./refusals.ts";
 
 /** No settings ever have this version, and no lock this day. */
 const noVersion = 0xffff_ffff;
@@ -43,7 +50,7 @@ function isDryRun(options: ChangeOptions = {}): boolean {
 }
 
 /** Returns the status. */
-export async function send(
+export async function sendChange(
   channel: Channel,
   kind: number,
   write: (writer: WordWriter) => void,
@@ -51,7 +58,7 @@ export async function send(
   const content = contentOf(bookLimits.chartBytes + 8, write)!;
   const rows = 1 + Math.ceil((content.end - content.at) / cellWords);
   const item = { operation: Operation.changeBook, kind, content, rows, rowsMax: 2 * rows + 4 };
-  const { status } = await channel.writes.add({ ...item, dated: kind === ItemKind.lock });
+  const { status } = await channel.write({ ...item, dated: kind === ItemKind.lock });
   if (status === BookStatus.unknownBook) throw channel.unknownBook();
   return status;
 }
@@ -130,7 +137,7 @@ export async function updateWith(
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);
     const json = jsonOf(Object.fromEntries(merged));
     if (version > 0 && json === jsonOf(known)) return;
-    const status = await send(channel, ItemKind.settings, (writer) =>
+    const status = await sendChange(channel, ItemKind.settings, (writer) =>
       writeSettings(writer, dryRun ? noVersion : version, name, json),
     );
     if (status === BookStatus.unknownAccount) throw unknownAccount(name);
@@ -152,14 +159,13 @@ export async function lock(
   const reopens = flagOf("reopen", period.reopen);
   const turn = channel.inTurn(channel.chart ?? channel.readChart());
   if (turn instanceof Promise) await turn;
-  const status = await send(channel, ItemKind.lock, (writer) =>
+  const status = await sendChange(channel, ItemKind.lock, (writer) =>
     writeLock(writer, dryRun ? noDay : day, reopens),
   );
   if (dryRun) {
     checkReply(status === BookStatus.malformed);
     const chart = await channel.readChart();
-    if (day > Math.max(chart.lockedThrough, channel.headFor(true).today!))
-      throw futureDate(day, chart);
+    if (day > Math.max(chart.lockedThrough, channel.today())) throw futureDate(day, chart);
     return;
   }
   if (status === BookStatus.futureDate) throw futureDate(day, channel.chart!);

@@ -10,16 +10,16 @@ import {
   Past,
   upToFlags,
   writeExtension,
-} from "../protocol/books/extensions.ts";
-import { bookLimits, EntryFlag } from "../protocol/books/format.ts";
-import { writeInteger } from "../protocol/books/integers.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Currency } from "../protocol/books/texts.ts";
-import type { Force, NewEntry, NewLine } from "../protocol/books/values.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
-import { checkFields, elementsOf, malformed, nameOf, none, textOf } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { amountOf, smallUnitsOf, writeUnits } from "./money.ts";
+} from "../../protocol/books/extensions.ts";
+import { bookLimits, EntryFlag } from "../../protocol/books/format.ts";
+import { writeInteger } from "../../protocol/books/integers.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Currency } from "../../protocol/books/texts.ts";
+import type { Force, NewEntry, NewLine } from "../../protocol/books/values.ts";
+import type { WordWriter } from "../../protocol/books/words.ts";
+import { checkFields, elementsOf, malformed, nameOf, none, textOf } from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
 
 export const forceFields = ["account", "past"];
 

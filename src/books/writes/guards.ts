@@ -8,26 +8,26 @@
  *
  * Invariant: a booked entry is never refused here, whatever has been opened since. Its retry reaches the ledger.
  */
-import { bookLimits } from "../protocol/books/format.ts";
-import { wideAt } from "../protocol/books/integers.ts";
-import { accountTotals } from "../protocol/books/items.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import { momentText } from "../protocol/books/texts.ts";
-import type { Expectation, NewEntry } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { wideAt } from "../../protocol/books/integers.ts";
+import { accountTotals } from "../../protocol/books/items.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { momentText } from "../../protocol/books/texts.ts";
+import type { Expectation, NewEntry } from "../../protocol/books/values.ts";
+import type { ReadChannel } from "../channel.ts";
+import { findEntry } from "../entries.ts";
+import { isUnder } from "../input.ts";
+import { forEachAccount } from "../totals.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
 import type { Guard } from "./encode-moves.ts";
-import { findEntry } from "./entries.ts";
-import { isUnder } from "./input.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
-import { forEachAccount } from "./totals.ts";
 
 /** One more than an entry can guard. */
 const branchAccountsMax = bookLimits.expectations + 1;
 
 /** Returns the entry to send. */
 export async function checkEntry(
-  channel: Channel,
+  channel: ReadChannel,
   entry: NewEntry,
   encoded: EncodedEntry,
 ): Promise<EncodedEntry> {
@@ -93,7 +93,7 @@ function accountsBelow({ name }: Guard, reason: string): Refused {
 
 /** Null if the name has no account below it. Otherwise the expectations that take the guard's place. */
 async function guardBranch(
-  channel: Channel,
+  channel: ReadChannel,
   guard: Guard,
 ): Promise<Expectation[] | Refused | null> {
   const { name, currency, version, named } = guard;

@@ -6,15 +6,13 @@
  * no default is filled in.
  */
 
-import type { Content } from "../protocol/books/content.ts";
-import { Echo } from "../protocol/books/echo.ts";
-import { Action } from "../protocol/books/extensions.ts";
-import { bookLimits, EntryFlag } from "../protocol/books/format.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Line, NewEntry } from "../protocol/books/values.ts";
-import { dayOf } from "./calendar.ts";
-import { EntryExtensions, forceFields } from "./encode-extensions.ts";
-import { expectFields, type Guard, lineFields, Moves, type OddName } from "./encode-moves.ts";
+import type { Content } from "../../protocol/books/content.ts";
+import { Echo } from "../../protocol/books/echo.ts";
+import { Action } from "../../protocol/books/extensions.ts";
+import { bookLimits, EntryFlag } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Line, NewEntry } from "../../protocol/books/values.ts";
+import { dayOf } from "../calendar.ts";
 import {
   canonicalJson,
   checkFields,
@@ -26,9 +24,11 @@ import {
   tagText,
   textOf,
   tooLarge,
-} from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { contentOf } from "./lane.ts";
+} from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { contentOf } from "../lane.ts";
+import { EntryExtensions, forceFields } from "./encode-extensions.ts";
+import { expectFields, type Guard, lineFields, Moves, type OddName } from "./encode-moves.ts";
 
 const entryFields = [
   "lines",

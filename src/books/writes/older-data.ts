@@ -4,15 +4,15 @@
  *
  * Invariant: the own fields are sent only if the ledger has them already, because `toJSON` may hide them on purpose.
  */
-import type { Content } from "../protocol/books/content.ts";
-import { EntryView } from "../protocol/books/entry.ts";
-import { bookLimits } from "../protocol/books/format.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import { textAt, textWords } from "../protocol/books/words.ts";
-import type { Channel } from "./channel.ts";
-import { findEntry } from "./entries.ts";
-import { canonicalJson } from "./input.ts";
-import { contentOf } from "./lane.ts";
+import type { Content } from "../../protocol/books/content.ts";
+import { EntryView } from "../../protocol/books/entry.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { textAt, textWords } from "../../protocol/books/words.ts";
+import type { ReadChannel } from "../channel.ts";
+import { findEntry } from "../entries.ts";
+import { canonicalJson } from "../input.ts";
+import { contentOf } from "../lane.ts";
 
 function jsonOf(data: unknown, callsToJson: boolean): string | null {
   try {
@@ -25,7 +25,7 @@ function jsonOf(data: unknown, callsToJson: boolean): string | null {
 
 /** For an entry whose key has other content: the content as 0.2.0 wrote it, if the stored one has that data. */
 export async function withOlderData(
-  channel: Channel,
+  channel: ReadChannel,
   key: string,
   { memory, at, end }: Content,
   data: unknown,

@@ -1,24 +1,17 @@
 /** Says in a sentence why the ledger refused an entry. */
-import { levelOfExtensions } from "../core/format-level.ts";
-import { ErrorCodes, RequestError } from "../core/request-error.ts";
-import { checkReply, readerOf } from "../protocol/books/content.ts";
-import { BookStatus, bookLimits, EntryFlag } from "../protocol/books/format.ts";
-import { unitsAt, wideAt } from "../protocol/books/integers.ts";
-import { refusalHead, refusedAccount } from "../protocol/books/items.ts";
-import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
-import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
-import { textAt } from "../protocol/books/words.ts";
+import { levelOfExtensions } from "../../core/format-level.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { checkReply, readerOf } from "../../protocol/books/content.ts";
+import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
+import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
+import { refusalHead, refusedAccount } from "../../protocol/books/items.ts";
+import { type RefusalCode, Refused } from "../../protocol/books/refused.ts";
+import { dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
+import { textAt } from "../../protocol/books/words.ts";
+import { unknownAccount } from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import type { Result } from "../lane.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
-import type { KnownChart } from "./known-chart.ts";
-import type { Result } from "./lane.ts";
-
-export function unknownAccount(account: string, line?: number): Refused {
-  return new Refused(
-    "unknown_account",
-    `the chart has no account ${account}; add it or a pattern with define()`,
-    { account, line },
-  );
-}
 
 export function futureDate(day: number, { rules }: KnownChart): Refused {
   return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);

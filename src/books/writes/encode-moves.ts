@@ -4,17 +4,17 @@
  * One instance serves many entries, so that its lists are not allocated for each. They hold older entries' elements
  * beyond their counts.
  */
-import { ExpectFlag } from "../protocol/books/format.ts";
-import { writeInteger } from "../protocol/books/integers.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Currency } from "../protocol/books/texts.ts";
-import type { Expectation, Line, NewLine } from "../protocol/books/values.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
-import { momentOf } from "./calendar.ts";
+import { ExpectFlag } from "../../protocol/books/format.ts";
+import { writeInteger } from "../../protocol/books/integers.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Currency } from "../../protocol/books/texts.ts";
+import type { Expectation, Line, NewLine } from "../../protocol/books/values.ts";
+import type { WordWriter } from "../../protocol/books/words.ts";
+import { momentOf } from "../calendar.ts";
+import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
+import type { KnownChart } from "../known-chart.ts";
+import { amountOf, writeUnits } from "../money.ts";
 import { type Asked, askedOf } from "./encode-extensions.ts";
-import { checkFields, flagOf, isPlainName, nameOf, none } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { amountOf, writeUnits } from "./money.ts";
 import { unseenIn } from "./names.ts";
 
 export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "memo"];

@@ -7,15 +7,15 @@
  *   overlooks it. No entry is sent after that, so repeating the call books the rest in order.
  * - The call ends only when all its entries have. Its outcome is "none" only if none of them can have been booked.
  */
-import { ErrorCodes, type RequestError } from "../core/request-error.ts";
-import { BookStatus, EntryFlag } from "../protocol/books/format.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Channel } from "./channel.ts";
-import { EntryCall, type EntryItem } from "./entry-call.ts";
-import { checkFields, elementsOf, malformed } from "./input.ts";
-import { type Result, type Series, withOutcome } from "./lane.ts";
-import { ListOrder } from "./list-order.ts";
-import type { KeyedEntry, PostRefusal, PostResult } from "./types.ts";
+import { ErrorCodes, type RequestError } from "../../core/request-error.ts";
+import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { NewEntry } from "../../protocol/books/values.ts";
+import type { Channel } from "../channel.ts";
+import { checkFields, elementsOf, malformed } from "../input.ts";
+import { type Result, type Series, withOutcome } from "../lane.ts";
+import type { KeyedEntry, PostRefusal, PostResult } from "../types.ts";
+import { type EntryItem, EntryWaiter } from "./entry-waiter.ts";
 
 /** All entries are encoded at the call, which blocks the event loop for some tens of milliseconds at this limit. */
 const entriesMax = 10_000;
@@ -25,7 +25,54 @@ const keyedFields = ["key", "entry"];
 const isRequestError = (error: unknown): error is RequestError =>
   (error as Error | undefined)?.name === "RequestError";
 
-class Batch implements Series {
+/** The entries are not checked yet. What these two leave out is refused later. */
+const listOf = <T>(list: readonly T[] | undefined, countMax: number): readonly T[] =>
+  Array.isArray(list) && list.length <= countMax ? list : [];
+const nameIn = (value: unknown): string =>
+  typeof value === "string" && value.length <= bookLimits.nameBytes ? value.normalize() : "";
+
+/**
+ * Keeps a guard in a list of entries from missing an account that an earlier entry of the list opens. Guards look at
+ * their branches before their entry is sent (guards.ts), so such a guard waits until all earlier entries have ended.
+ * Other guards do not wait, and their entries share requests.
+ *
+ * Invariant: an entry waits only for entries before it.
+ */
+class ListOrder {
+  /** The names above the accounts of the entries so far. */
+  private readonly branches = new Set<string>();
+  private readonly ended: boolean[] = [];
+  private firstOpen = 0;
+  private readonly waiting = new Map<number, () => void>();
+
+  /** Adds the next entry, before any has ended. Returns what its guards must wait for, if anything. */
+  add(entry: NewEntry | undefined): Promise<void> | null {
+    const index = this.ended.push(false) - 1;
+    const mustWait = listOf(entry?.expect, bookLimits.expectations).some((each) =>
+      this.branches.has(nameIn(each?.account)),
+    );
+    for (const line of listOf(entry?.lines, bookLimits.lines)) {
+      this.addBranches(nameIn(line?.debit));
+      this.addBranches(nameIn(line?.credit));
+    }
+    return mustWait ? new Promise((resolve) => this.waiting.set(index, resolve)) : null;
+  }
+
+  private addBranches(name: string): void {
+    const parts = name.split(":", bookLimits.nameDepth);
+    for (let depth = 1; depth < parts.length; depth += 1)
+      this.branches.add(parts.slice(0, depth).join(":"));
+  }
+
+  end(index: number): void {
+    this.ended[index] = true;
+    while (this.ended[this.firstOpen]) this.firstOpen += 1;
+    this.waiting.get(this.firstOpen)?.();
+  }
+}
+
+/** Collects the results of one call. */
+class EntryList implements Series {
   stoppedBy: Error | null = null;
   private cause: unknown;
   private mayHaveBooked = false;
@@ -65,20 +112,20 @@ class Batch implements Series {
   }
 }
 
-class BatchCall extends EntryCall {
+class ListWaiter extends EntryWaiter {
   constructor(
     channel: Channel,
-    private readonly batch: Batch,
+    private readonly list: EntryList,
     private readonly index: number,
     private readonly key: string,
     private readonly earlierEnded: Promise<void> | null,
   ) {
-    super(channel, batch);
+    super(channel, list);
   }
 
   protected override async beforeChecks(): Promise<void> {
     await this.earlierEnded;
-    if (this.batch.stoppedBy !== null) throw this.batch.stoppedBy;
+    if (this.list.stoppedBy !== null) throw this.list.stoppedBy;
   }
 
   answer(result: Result): void {
@@ -97,13 +144,13 @@ class BatchCall extends EntryCall {
   }
 
   private succeed(status: "booked" | "replayed"): void {
-    this.batch.answer(this.index, { key: this.key, status });
+    this.list.answer(this.index, { key: this.key, status });
   }
 
   fail(error: unknown): void {
     const refusal = this.ownRefusal(error);
-    if (refusal === null) this.batch.fail(this.index, error);
-    else this.batch.answer(this.index, { key: this.key, status: "refused", ...refusal });
+    if (refusal === null) this.list.fail(this.index, error);
+    else this.list.answer(this.index, { key: this.key, status: "refused", ...refusal });
   }
 
   /** Null unless the error concerns this entry alone, and nothing was booked for it. */
@@ -131,17 +178,17 @@ export function postMany(channel: Channel, entries: readonly KeyedEntry[]): Prom
   return new Promise((resolve, reject) => {
     if (entries === undefined) throw malformed("the entries", "an array", entries);
     // A result names its entry's key, so a list without keys is refused as a whole.
-    const list = Array.from(elementsOf("the entries", entries, entriesMax), (keyed) => {
+    const given = Array.from(elementsOf("the entries", entries, entriesMax), (keyed) => {
       checkFields("an element of the entries", keyed, keyedFields);
       const { key, entry } = keyed;
       if (typeof key !== "string") throw malformed("the key", "a string", key);
       return { key, entry };
     });
-    if (list.length === 0) resolve([]);
-    const order = list.some(({ entry }) => entry?.expect !== undefined) ? new ListOrder() : null;
-    const waits = order && list.map(({ entry }) => order.add(entry));
-    const batch = new Batch(list.length, order, resolve, reject);
-    for (const [index, { key, entry }] of list.entries())
-      new BatchCall(channel, batch, index, key, waits?.[index] ?? null).begin(key, entry);
+    if (given.length === 0) resolve([]);
+    const order = given.some(({ entry }) => entry?.expect !== undefined) ? new ListOrder() : null;
+    const waits = order && given.map(({ entry }) => order.add(entry));
+    const list = new EntryList(given.length, order, resolve, reject);
+    for (const [index, { key, entry }] of given.entries())
+      new ListWaiter(channel, list, index, key, waits?.[index] ?? null).begin(key, entry);
   });
 }

@@ -1,20 +1,20 @@
 /** Posts an entry. The usual one is encoded at the call and answered from its reply, with no promise but the caller's. */
 
-import { decodeBooked, readPosted } from "../protocol/books/decode.ts";
-import { decodeEchoed, type Echo } from "../protocol/books/echo.ts";
-import { BookStatus, ItemKind } from "../protocol/books/format.ts";
-import { Refused } from "../protocol/books/refused.ts";
-import type { Line, NewEntry, Posted } from "../protocol/books/values.ts";
-import type { Channel } from "./channel.ts";
+import { decodeBooked, readPosted } from "../../protocol/books/decode.ts";
+import { decodeEchoed, type Echo } from "../../protocol/books/echo.ts";
+import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Line, NewEntry, Posted } from "../../protocol/books/values.ts";
+import type { Channel } from "../channel.ts";
+import { correctStates } from "../entries.ts";
+import { checkFields, flagOf } from "../input.ts";
+import { type Result, withOutcome } from "../lane.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { correctStates } from "./entries.ts";
-import { EntryCall, EntryItem } from "./entry-call.ts";
-import { checkFields, flagOf } from "./input.ts";
-import { type Result, withOutcome } from "./lane.ts";
+import { EntryItem, EntryWaiter } from "./entry-waiter.ts";
 
 const ignore = (): void => {};
 
-class PostCall extends EntryCall {
+class PostWaiter extends EntryWaiter {
   private echo: Echo | null = null;
 
   constructor(
@@ -65,7 +65,7 @@ class PostCall extends EntryCall {
 
   private succeed(posted: Posted): void {
     this.resolve(posted);
-    // The lane still has this call for a while, and through these it would keep the result alive.
+    // The lane still has this waiter for a while, and through these it would keep the result alive.
     this.resolve = this.reject = ignore;
     this.channel.calls.end();
   }
@@ -80,7 +80,7 @@ class PostCall extends EntryCall {
 export async function takesPosters(channel: Channel): Promise<boolean> {
   // Without a date, its request names no chart, so it is never booked.
   const item = new EntryItem(encodeEntry("?", { lines: [] }, channel.chart!), false, "");
-  return (await channel.writes.add({ ...item, dated: false })).status !== BookStatus.malformed;
+  return (await channel.write({ ...item, dated: false })).status !== BookStatus.malformed;
 }
 
 /**
@@ -97,12 +97,12 @@ export function post(
 ): Promise<Posted> {
   return new Promise((resolve, reject) => {
     channel.calls.begin();
-    const call = new PostCall(channel, resolve, reject);
+    const waiter = new PostWaiter(channel, resolve, reject);
     try {
       if (options !== undefined) checkFields("the options", options, ["dryRun"]);
-      call.begin(key, entry, flagOf("dryRun", options?.dryRun), booked, by);
+      waiter.begin(key, entry, flagOf("dryRun", options?.dryRun), booked, by);
     } catch (error) {
-      call.fail(error);
+      waiter.fail(error);
     }
   });
 }

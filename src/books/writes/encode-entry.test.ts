@@ -1,8 +1,8 @@
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
-import type { NewEntry } from "../protocol/books/values.ts";
+import type { NewEntry } from "../../protocol/books/values.ts";
+import { KnownChart } from "../known-chart.ts";
 import { encodeEntry } from "./encode-entry.ts";
-import { KnownChart } from "./known-chart.ts";
 
 const chart = new KnownChart({
   chart: { zone: "UTC", currencies: { JPY: 0, USD: 2 }, accounts: {} },
