@@ -155,7 +155,10 @@ export class Checkpointer {
     return ops >= earlyFinishOps && storage.checkpointSynced;
   }
 
-  /** Finishes the frozen checkpoint without waiting for more ops. */
+  /**
+   * Finishes the frozen checkpoint without waiting for more ops. Only for a single server: a syncing replica takes a
+   * peer's checkpoint as proof that a later op has committed (follower.ts).
+   */
   hurry(): void {
     if (this.phase === Phase.writing && !this.quiescing) this.finish();
   }

@@ -12,6 +12,9 @@ import { promiseCanaries } from "../simulator/canaries/promises.ts";
 import { fullBounds as electionBounds, searchOfCanary } from "./elections/bounds.ts";
 import { searchElections } from "./elections/search.ts";
 import { fullBounds as recoveryBounds, searchRecovery } from "./recovery/search.ts";
+import { stormCanaries } from "./storms/canaries.ts";
+import { familyNames } from "./storms/families.ts";
+import { fullSeeds, searchStorms } from "./storms/search.ts";
 
 type Search = (canary?: Canary) => { cases: number; failure: string | null };
 
@@ -20,8 +23,16 @@ for (const [name, bounds] of Object.entries(electionBounds)) {
   searches.set(name, (canary) => searchElections(bounds, canary));
 }
 searches.set("recovery", (canary) => searchRecovery(recoveryBounds, { canary }));
+for (const family of familyNames) {
+  searches.set(family, (canary) => searchStorms(family, fullSeeds, canary));
+}
 
-const canaries = new Map(promiseCanaries.map((canary) => [canary.name, canary]));
+/** Each with the search that must find it. */
+const canaries = new Map<string, [Canary, string]>();
+for (const canary of promiseCanaries) {
+  canaries.set(canary.name, [canary, searchOfCanary[canary.name] ?? "recovery"]);
+}
+for (const canary of stormCanaries) canaries.set(canary.name, [canary, canary.family]);
 
 const usage = `Usage: npm run exhaustive -- [--canaries] [--jobs=COUNT] [NAME...]
 
@@ -34,14 +45,13 @@ Runs all searches, or those named: ${[...searches.keys()].join(", ")}.
 /** Returns whether the search of this name, or the search for this canary, has ended as it must. */
 function runOne(name: string): boolean {
   useChecksumImplementation("native");
-  const canary = canaries.get(name);
-  const search = canary === undefined ? name : (searchOfCanary[name] ?? "recovery");
+  const [canary, search] = canaries.get(name) ?? [undefined, name];
   const { cases, failure } = searches.get(search)!(canary);
   const { user, system } = process.cpuUsage();
-  const cost = `${cases.toLocaleString("en-US")} states, ${Math.round((user + system) / 1e6)} CPU s`;
+  const cost = `${cases.toLocaleString("en-US")} cases, ${Math.round((user + system) / 1e6)} CPU s`;
   if (canary === undefined) {
     console.log(
-      `${name}: ${failure === null ? `complete, ${cost}` : `FAILED after ${cost}\n${failure}`}`,
+      `${name}: ${failure === null ? `passed, ${cost}` : `FAILED after ${cost}\n${failure}`}`,
     );
     return failure === null;
   }

@@ -6,25 +6,19 @@
  */
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { Status } from "../../../src/consensus/replica.ts";
-import { LogEnds } from "../../../src/consensus/view/log-ends.ts";
-import { headerWords } from "../../../src/core/limits.ts";
-import { u64ReadNumber } from "../../../src/core/u128.ts";
-import type { IoBuffer } from "../../../src/io/io.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
 import { Command, frame } from "../../../src/wire/header.ts";
-import { pingHeader, pongHeader, prepareOkHeader } from "../../../src/wire/replica-headers.ts";
 import { Cluster, fromClient, fromReplica, type Node } from "../../consensus/cluster.ts";
-import { tinyMemory } from "../../replica/harness.ts";
 import { TestClient } from "../../replica/test-client.ts";
-import type { Canary, CanaryContext } from "../../simulator/canaries/canary.ts";
-import { checksumNumber } from "../../simulator/checkers/disk-facts.ts";
+import type { Canary } from "../../simulator/canaries/canary.ts";
 import { OwnMessages } from "../../simulator/checkers/own-messages.ts";
-import { ReusedMemory } from "../../support/reused-memory.ts";
 import { FileOperation } from "../../support/submitted-file-io.ts";
-import { regionBuffer } from "../../wal/memory-file-io.ts";
+import { follow } from "../follow.ts";
+import { type Fact, fail, type Letter } from "../judge.ts";
+import { reuseMemory, shrink } from "../small-replica.ts";
 import { Disk, layout, type Position, positionOf, replicas } from "./disk.ts";
-import { type Fact, fail, Judge, type Letter } from "./judge.ts";
 import type { State } from "./state.ts";
+import { StateJudge } from "./state-judge.ts";
 import { type Clock, Timeline } from "./timeline.ts";
 
 export interface Plan {
@@ -49,18 +43,6 @@ export interface RoundOptions {
   /** A round that need not serve ends when no disk has changed for this long. */
   readonly quietSeconds: number;
   readonly canary: Canary | undefined;
-}
-
-/** Allocating a replica costs more than running it for a round. */
-const leastMemory = {
-  memory: { ...tinyMemory, opRowsMax: 16, requestQueueMax: 8, slabSizeLog2: 16 },
-  runs: { roundIds: 16, segmentEntries: 64, writeBlocks: 24 },
-};
-
-const smallBuffers = new ReusedMemory();
-
-function allocate(sizeBytes: number): IoBuffer {
-  return sizeBytes < 2 ** 16 ? smallBuffers.allocate(sizeBytes) : regionBuffer(sizeBytes);
 }
 
 const ticksPerSecond = 100;
@@ -90,7 +72,7 @@ class Member {
 
 export class Round {
   readonly timeline: Timeline;
-  private readonly judge: Judge;
+  private readonly judge: StateJudge;
   private readonly cluster: Cluster;
   /** By replica, also those that stay down. */
   private readonly members: readonly Member[];
@@ -109,7 +91,7 @@ export class Round {
     private readonly options: RoundOptions,
   ) {
     this.timeline = new Timeline(state);
-    this.judge = new Judge(state, options.canary);
+    this.judge = new StateJudge(state, options.canary);
     this.late = plan.late === true ? [...this.judge.letters.values()] : [];
     this.cluster = new Cluster(replicas.length, { stopped: true });
     this.cluster.loses = (from, to, bytes) => {
@@ -173,7 +155,7 @@ export class Round {
   private boot(): void {
     const { time } = this.cluster;
     const { depth, canary } = this.options;
-    smallBuffers.begin();
+    reuseMemory();
     time.now += BigInt(depth * 2 * secondsMax * ticksPerSecond) * tickNs;
     time.monotonicMs = () => (this.ticks + 1) * 10;
     time.monotonicNs = (target, at) => {
@@ -182,17 +164,8 @@ export class Round {
     };
     for (const member of this.running) {
       const { node } = member;
-      const { release } = node;
-      const composeReplica: typeof release.composeReplica = (options) => {
-        const parts = release.composeReplica({ ...options, ...leastMemory });
-        // The canaries of cluster members use no context.
-        canary?.install(parts, {} as CanaryContext);
-        this.follow(member, parts);
-        return parts;
-      };
-      node.release = { ...release, composeReplica };
+      shrink(node, canary, (parts) => this.follow(member, parts));
       node.io = this.state.disks[node.index]!.copy();
-      node.io.allocate = allocate;
       const carryOut = node.io["carryOut"].bind(node.io);
       node.io["carryOut"] = (operation) => {
         const result = carryOut(operation);
@@ -296,55 +269,15 @@ export class Round {
     for (const member of this.running) this.step(member, true);
   }
 
-  private follow(member: Member, { replica, journal, superblock }: ReplicaParts): void {
-    const { index } = member.node;
-    member.messages.started();
-    if (superblock.replacement) member.messages.diskLost(this.state.lostView);
-    before(superblock, "updateRecovered", (_, logView) => member.messages.regainsVote(logView));
-    before(journal, "writePrepare", ({ words }) =>
-      this.note(index, { kind: "prepared", header: words.slice(0, headerWords) }),
-    );
-    before(replica, "replaceLog", (_, words, at) => {
-      const [{ view }, head] = [replica, words.slice(at, at + headerWords)];
-      if (replica.isPrimary) this.note(index, { kind: "chose log", view, head });
+  private follow(member: Member, parts: ReplicaParts): void {
+    const { messages, node } = member;
+    if (parts.superblock.replacement) messages.diskLost(this.state.lostView);
+    follow(parts, {
+      judge: this.judge,
+      messages,
+      note: (fact) => this.note(node.index, fact),
+      onSuperblock: () => this.updated(member, positionOf(parts.superblock)),
     });
-    before(replica, "commitNext", () => {
-      const op = replica.commitMax + 1;
-      const checksum = checksumNumber(journal.headers, journal.headerAt(op));
-      this.note(index, { kind: "committed", promised: { op, view: replica.view, checksum } });
-    });
-    before(replica, "markExecuted", (words) =>
-      this.judge.executes(index, headerOp(words, 0), checksumNumber(words, 0)),
-    );
-    let echo = 0;
-    before(replica.watch, "onPong", ({ words }) => {
-      echo = checksumNumber(words, pongHeader.word.monotonic);
-    });
-    // The clock gets every pong that counts.
-    before(replica.clock, "onPong", () => member.messages.countsPong(echo));
-    before(replica["peers"]["bus"], "sendToReplica", (_, message) => {
-      const { bytes, words } = message;
-      const command = bytes[frame.at.command];
-      if (command === Command.ping) {
-        member.messages.pinged(checksumNumber(words, pingHeader.word.monotonic));
-      } else if (command === Command.joinView) {
-        const [ends, view] = [new LogEnds(replicas.length, index), words[frame.word.view]!];
-        ends.learn(message);
-        this.note(index, { kind: "reported", replica: index, view, end: ends.list[index]! });
-      } else if (command === Command.prepareOk && superblock.syncing) {
-        const committed = Math.max(this.judge.committed.length - 1, superblock.checkpointOp + 1);
-        this.judge.syncs.acknowledges(
-          index,
-          u64ReadNumber(words, prepareOkHeader.word.op),
-          committed,
-        );
-      }
-    });
-    const adopt = superblock["adopt"].bind(superblock);
-    superblock["adopt"] = () => {
-      adopt();
-      this.updated(member, positionOf(superblock));
-    };
   }
 
   /** An op counts from the write of its redundant header. The search of recoveries covers the moments before. */
@@ -371,20 +304,4 @@ export class Round {
 
 function isWaiting({ inFlight }: TestClient): boolean {
   return inFlight !== null;
-}
-
-type Method = (...args: never[]) => unknown;
-
-/** Lets `watch` see each call of a method before it runs. */
-function before<Name extends string, Owner extends Record<Name, Method>>(
-  owner: Owner,
-  name: Name,
-  watch: (...args: Parameters<Owner[Name]>) => void,
-): void {
-  const method: Method = owner[name];
-  const watched = (...args: Parameters<Owner[Name]>): unknown => {
-    watch(...args);
-    return Reflect.apply(method, owner, args);
-  };
-  Object.assign(owner, { [name]: watched });
 }

@@ -7,15 +7,15 @@
  * states that it passes through (timeline.ts). A state whose key is known is skipped (state.ts).
  *
  * Invariants:
- * - The disks of every state are judged, with every election that could follow (judge.ts).
+ * - The disks of every state are judged, with every election that could follow (../judge.ts).
  * - From every state before the last round, all three replicas run without hindrance, and must serve.
  */
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import type { Bounds } from "./bounds.ts";
 import { type Damage, Disk, layout, replicas } from "./disk.ts";
-import { Judge } from "./judge.ts";
 import { type Plan, Round } from "./round.ts";
 import { committedOf, describe, type Fault, keyOf, preparesOf, type State } from "./state.ts";
+import { StateJudge } from "./state-judge.ts";
 
 export interface Result {
   /** Different states. */
@@ -101,7 +101,7 @@ class Search {
     this.seen.add(key);
     this.result.cases += 1;
     this.story = () => [...state.story, describe(state, this.rootOp)];
-    new Judge(state, this.canary).checkDisks();
+    new StateJudge(state, this.canary).checkState();
     return true;
   };
 

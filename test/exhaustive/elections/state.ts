@@ -8,8 +8,8 @@
  * - Blocks, file ids, and messages that may still arrive. The first history that reaches a state supplies them.
  */
 import { createHash } from "node:crypto";
+import type { Fact } from "../judge.ts";
 import { type Disk, type Header, replicas } from "./disk.ts";
-import type { Fact } from "./judge.ts";
 
 export type Fault = "damage" | "lost file" | "late messages";
 

@@ -5,8 +5,9 @@
  * have caused something; messages carry it along. Any choice of one step per replica is a possible state, if it includes
  * the causes of each chosen step. A fact belongs to the state if its causes do.
  */
+
+import type { Fact } from "../judge.ts";
 import { type Disk, replicas } from "./disk.ts";
-import type { Fact } from "./judge.ts";
 import type { State } from "./state.ts";
 
 export type Clock = readonly number[];

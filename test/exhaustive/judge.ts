@@ -1,19 +1,16 @@
 /**
  * Knows one history, and objects to what must not happen in it. The rules are the simulator's
  * (test/simulator/checkers/), and one more: an op number commits with one prepare only, and executes with that one.
- *
- * Histories branch, so a judge is never shared. Each branch gets a new one, which learns the branch's facts.
  */
-import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
-import type { LogEnd } from "../../../src/consensus/view/new-log.ts";
-import { headerWords } from "../../../src/core/limits.ts";
-import type { Canary } from "../../simulator/canaries/canary.ts";
-import type { Restarted } from "../../simulator/checkers/after-power-cut.ts";
-import { LogTree } from "../../simulator/checkers/log-tree.ts";
-import { checkSpareCopies, StateSyncs } from "../../simulator/checkers/spare-copies.ts";
-import { type Promised, VotesNow } from "../../simulator/checkers/votes-now.ts";
-import { layout, replicas } from "./disk.ts";
-import type { State } from "./state.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
+import type { LogEnd } from "../../src/consensus/view/new-log.ts";
+import { headerWords } from "../../src/core/limits.ts";
+import type { FormatOptions } from "../../src/wal/data-file.ts";
+import type { Canary } from "../simulator/canaries/canary.ts";
+import type { Restarted } from "../simulator/checkers/after-power-cut.ts";
+import { LogTree } from "../simulator/checkers/log-tree.ts";
+import { checkSpareCopies, StateSyncs } from "../simulator/checkers/spare-copies.ts";
+import { type Promised, VotesNow } from "../simulator/checkers/votes-now.ts";
 
 export interface Letter {
   readonly to: number;
@@ -30,8 +27,6 @@ export type Fact =
   | { kind: "has checkpoint"; replica: number; op: number }
   | { kind: "lost file"; replica: number };
 
-const quorums = quorumsFor(replicas.length);
-
 export function fail(reason: string): never {
   throw new Error(reason);
 }
@@ -39,24 +34,16 @@ export function fail(reason: string): never {
 export class Judge {
   readonly committed: Promised[] = [];
   private readonly tree = new LogTree((op) => this.committed[op]?.checksum, fail);
-  private readonly votes = new VotesNow(quorums, this.tree, fail);
-  readonly syncs = new StateSyncs(
-    replicas.length,
-    quorums.replication,
-    layout.options.checkpointInterval,
-    fail,
-  );
+  private readonly votes: VotesNow;
+  readonly syncs: StateSyncs;
   /** By sender, receiver and command: the latest message. */
   readonly letters = new Map<string, Letter>();
-  readonly disks: readonly Restarted[];
 
-  constructor(
-    private readonly state: State,
-    canary: Canary | undefined,
-  ) {
+  constructor({ replicaCount, checkpointInterval }: FormatOptions, canary: Canary | undefined) {
+    const quorums = quorumsFor(replicaCount);
+    this.votes = new VotesNow(quorums, this.tree, fail);
+    this.syncs = new StateSyncs(replicaCount, quorums.replication, checkpointInterval, fail);
     canary?.installChoice?.(this.votes.newLog);
-    this.disks = state.disks.map((disk) => disk.restarted(canary?.recovery ?? {}));
-    for (const fact of state.facts) this.learn(fact);
   }
 
   learn(fact: Fact): void {
@@ -105,40 +92,21 @@ export class Judge {
     this.tree.check(claim, logView, checkpointOp, headers.subarray(0, headerCount * headerWords));
   }
 
-  /** Judges the disks of its state, and every election that could begin with them. */
-  checkDisks(): void {
-    const { disks, committed, votes } = this;
+  /**
+   * Judges what these disks hold, and every election that could begin with them.
+   * @param isHarmed - A disk has damage, or is being replaced.
+   */
+  checkDisks(disks: readonly Restarted[], isHarmed: boolean): void {
+    const { committed, votes } = this;
     for (const [replica, { refusal, logView, checkpointOp, recorded, end }] of disks.entries()) {
       if (refusal !== null) fail(`r${replica} would not start: ${refusal}`);
       this.tree.check(`r${replica} records in its superblock`, logView, checkpointOp, recorded);
       if (end !== null) this.checkHeaders(`r${replica} would report`, end);
     }
     votes.check(disks, committed.slice(1));
-    if (this.isHarmed) return;
+    if (isHarmed) return;
     votes.checkDecides(disks);
     const checksumOf = (op: number) => committed[op]?.checksum;
     checkSpareCopies(disks, { max: committed.length - 1, checksumOf }, fail);
-  }
-
-  get isHarmed(): boolean {
-    return this.state.faults.some((fault) => fault !== "late messages");
-  }
-
-  /**
-   * With all replicas running, only faults on two disks excuse a cluster that does not serve: while one file is being
-   * replaced, another has lost its head, or the last copy of a prepare.
-   */
-  get mayWait(): boolean {
-    const { disks } = this;
-    if (!disks.some(({ replacing }) => replacing)) return false;
-    const isGone = (replica: number, op: number): boolean => {
-      const wanted = this.state.disks[replica]!.slots.find(({ header }) => header?.op === op)
-        ?.header?.checksum;
-      return !disks.some(({ prepares }) => wanted !== undefined && prepares.get(op) === wanted);
-    };
-    return disks.some(
-      ({ replacing, headUncertain, faulty }, replica) =>
-        !replacing && (headUncertain || faulty.some((op) => isGone(replica, op))),
-    );
   }
 }

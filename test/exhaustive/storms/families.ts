@@ -1,0 +1,188 @@
+/**
+ * How a seed draws a storm. `mixed` has all moves in any order. It rarely brings five faults together, so the other
+ * families each keep to the faults that one part of the protocol has to survive, and draw them much more often.
+ */
+import { Prng } from "../../../src/core/prng.ts";
+import type { Kind, Move, Storm, Traffic, Who, Zone } from "./moves.ts";
+
+class Dice extends Prng {
+  pick<Item>(...items: Item[]): Item {
+    return items[this.below(items.length)]!;
+  }
+
+  maybe(probability: number, ...moves: Move[]): Move[] {
+    return this.chance(probability) ? moves : [];
+  }
+
+  /** The moves of `min` to `max` draws. */
+  several(min: number, max: number, draw: () => Move[]): Move[] {
+    return Array.from({ length: this.range(min, max) }, draw).flat();
+  }
+
+  repeat(traffic: Traffic, lasting: boolean): Move {
+    const some = this.below(11) / 10;
+    const age = this.pick<number | "all">(
+      0,
+      some,
+      some,
+      lasting ? some : "all",
+      lasting ? some : "all",
+    );
+    return { do: "repeat", traffic, age, lasting };
+  }
+
+  crash(who: Who): Move {
+    return { do: this.pick("kill", "cut power"), who, restart: true };
+  }
+}
+
+const wait = (seconds: number): Move => ({ do: "wait", seconds });
+const write = (ops: number, together = false): Move => ({ do: "write", ops, together });
+const drop = (traffic: Traffic): Move => ({ do: "drop", traffic });
+const loseFile = (who: Who, clockBehind = false): Move => ({ do: "lose file", who, clockBehind });
+const healAll: Move = { do: "heal", all: true };
+
+const upTo = (count: number): number[] => [...new Array(count).keys()];
+
+function linksOf(replicas: number): { from: number; to: number }[] {
+  const all = upTo(replicas).flatMap((from) => upTo(replicas).map((to) => ({ from, to })));
+  return all.filter(({ from, to }) => from !== to);
+}
+
+type Family = (dice: Dice) => Omit<Storm, "eager">;
+
+const kinds: (readonly Kind[])[] = [
+  ...[["ping"], ["pong"], ["ping", "pong"], ["prepare"], ["prepareOk"], ["commit", "view"]],
+  ...[["exitView"], ["joinView"], ["getView"], ["view"], ["headers"], ["getPrepare"]],
+  ...[["block"], ["reply"]],
+] as Kind[][];
+
+/** Each storm has its own mixture, because faults that always coincide can mask each other. */
+const mixed: Family = (dice) => {
+  const replicas = dice.pick(2, 3, 3, 3, 5);
+  const interval = dice.pick(6, 6, 6, 22);
+  const who = (): Who =>
+    dice.pick<Who>(dice.below(replicas), "primary", "follower", "furthest", "replaced");
+  const traffic = (): Traffic => {
+    const [from, to, some] = [who(), who(), dice.pick(...kinds)];
+    return {
+      ...dice.pick<Traffic>({}, { from }, { to }, { from, to }),
+      ...dice.pick<Traffic>({}, { only: some }, { only: some }, { except: some }),
+    };
+  };
+  const zone = dice.pick<Zone>("superblock", "journal", "grid");
+  const faults: (() => Move)[] = [
+    () => ({ do: dice.pick("read", "read", "lose a reply") }),
+    () => ({ do: dice.pick("kill", "cut power"), who: who(), restart: dice.chance(0.7) }),
+    () => loseFile(who(), dice.chance(0.1)),
+    () => (dice.chance(0.8) ? { do: "hang", who: who(), zone } : { do: "free disks" }),
+    () => drop(traffic()),
+    () => drop({ only: ["block"] }),
+    () => ({ do: "withhold", who: who(), ahead: dice.range(1, 3) }),
+    () => dice.repeat(traffic(), dice.chance(0.5)),
+  ];
+  const weighted = (weight: number, move: () => Move) => upTo(weight).map(() => move);
+  const mixture = [
+    ...weighted(dice.pick(3, 6), () => wait(dice.pick(0.05, 0.5, 1.5, 3, 7, 12))),
+    ...weighted(dice.pick(1, 2, 5), () =>
+      write(dice.pick(1, 2, interval, 2 * interval, 6 * interval), dice.chance(0.5)),
+    ),
+    ...weighted(dice.pick(1, 1, 3), () => ({ do: "heal", all: dice.chance(0.5) })),
+    ...faults.flatMap((fault) => weighted(dice.pick(0, 0, 1, 2, 4), fault)),
+  ];
+  const moves = dice.several(10, 40, () => [dice.pick(...mixture)()]);
+  return { replicas, checkpointInterval: interval, moves: [write(4), ...moves] };
+};
+
+/** Two replicas, of which one was rebuilt. In each direction, pings, pongs and the rest are fresh, old or lost. */
+const pairs: Family = (dice) => {
+  const parts: Traffic[] = [{ only: ["ping"] }, { only: ["pong"] }, { except: ["ping", "pong"] }];
+  const trouble = (traffic: Traffic): Move[] =>
+    dice.pick([], [], [drop(traffic)], [drop(traffic), dice.repeat(traffic, true)]);
+  const hang = (): Move => ({ do: "hang", who: dice.below(2), zone: "superblock" });
+  const episode = (): Move[] => [
+    ...dice.maybe(0.4, hang()),
+    ...linksOf(2).flatMap((link) => parts.flatMap((part) => trouble({ ...link, ...part }))),
+    write(1),
+    wait(20),
+    ...dice.maybe(0.3, dice.crash(dice.below(2)), wait(7)),
+    { do: "free disks" },
+    healAll,
+    write(1),
+    wait(1.5),
+  ];
+  const beginning: Move[] = [...dice.maybe(0.5, hang(), wait(0.5), { do: "free disks" }), write(2)];
+  const moves = [...beginning, loseFile(dice.below(2)), wait(5), ...dice.several(4, 8, episode)];
+  return { replicas: 2, checkpointInterval: 6, moves };
+};
+
+/** One replica loses its file again and again, while superblocks hang and the messages of elections go astray. */
+const replacements: Family = (dice) => {
+  const replicas = dice.pick(3, 3, 5);
+  const lost = dice.below(replicas);
+  const election: Kind[] = ["getView", "exitView", "joinView", "commit", "view", "getPrepare"];
+  const someReplicas = (probability: number, move: (who: number) => Move): Move[] =>
+    upTo(replicas).flatMap((who) => dice.maybe(probability, move(who)));
+  const dropSome = (kind: Kind): Move[] => {
+    const probability = dice.pick(0, 0, 0.5, 0.8);
+    return linksOf(replicas).flatMap((link) =>
+      dice.maybe(probability, drop({ ...link, only: [kind] })),
+    );
+  };
+  const episode = (): Move[] => [
+    ...someReplicas(dice.pick(0, 0.5, 1), (who) => ({ do: "hang", who, zone: "superblock" })),
+    ...(dice.chance(0.6) ? election.flatMap(dropSome) : []),
+    ...dice.several(0, 3, () => [loseFile(lost, dice.chance(0.3)), wait(3)]),
+    ...someReplicas(dice.pick(0, 0.5, 1), (who) => dice.crash(who)),
+    ...dice.maybe(0.5, dice.repeat(dice.pick({}, { from: lost }, { to: lost }), false)),
+    { do: "free disks" },
+    ...dice.maybe(0.3, loseFile(lost)),
+    ...dice.maybe(0.7, healAll, wait(5)),
+    ...dice.maybe(0.5, dice.repeat({ from: lost }, false)),
+  ];
+  return { replicas, checkpointInterval: 6, moves: [write(2), ...dice.several(1, 2, episode)] };
+};
+
+/** Followers miss prepares and must sync, while checkpoints lag and the answers about them go astray. */
+const checkpoints: Family = (dice) => {
+  const interval = dice.pick(6, 6, 22);
+  const who = (): Who => dice.pick("primary", "follower", "other follower");
+  const follower = (): Who => dice.pick("follower", "other follower");
+  const everyFollower = (): Move[] => [dice.crash("follower"), dice.crash("other follower")];
+  const episode = (): Move[] => [
+    ...dice.maybe(0.5, drop({ only: ["headers"] })),
+    ...dice.maybe(0.3, drop({ only: ["block"] })),
+    ...linksOf(3).flatMap((link) => dice.maybe(0.25, drop({ ...link, only: ["view"] }))),
+    ...dice.maybe(0.1, { do: "hang", who: who(), zone: dice.pick("superblock", "grid") }),
+    ...dice.pick(
+      [],
+      [dice.crash(follower())],
+      everyFollower(),
+      [dice.crash(who())],
+      [loseFile(who())],
+    ),
+    ...dice.maybe(0.4, write(dice.pick(1, interval, 2 * interval, 6 * interval), true)),
+    wait(dice.pick(1.5, 7, 7)),
+    ...dice.maybe(0.15, healAll, { do: "free disks" }),
+  ];
+  const moves: Move[] = [
+    ...dice.maybe(0.5, { do: "lose a reply" }),
+    write(dice.range(interval, 3 * interval)),
+    { do: "withhold", who: "follower", ahead: dice.range(1, 3) },
+    { do: "withhold", who: "other follower", ahead: dice.range(1, 3) },
+    write(dice.pick(4, 4, interval, 2 * interval)),
+    ...dice.maybe(0.6, wait(7)),
+    ...dice.several(2, 5, episode),
+  ];
+  return { replicas: 3, checkpointInterval: interval, moves };
+};
+
+const families = { mixed, pairs, replacements, checkpoints };
+export type FamilyName = keyof typeof families;
+export const familyNames = Object.keys(families) as FamilyName[];
+
+export function drawStorm(family: FamilyName, seed: number): Storm {
+  const dice = new Dice(seed);
+  const storm = families[family](dice);
+  return { ...storm, eager: upTo(storm.replicas).filter(() => dice.chance(0.5)) };
+}

@@ -1,0 +1,38 @@
+/** What can happen in a storm. A storm is plain data, so that it can be printed and shortened. */
+import type { Command } from "../../../src/wire/header.ts";
+
+/** A replica by its index, or by its role when the move begins. */
+export type Who = number | "primary" | "follower" | "other follower" | "furthest" | "replaced";
+export type Kind = keyof typeof Command;
+export type Zone = "superblock" | "journal" | "grid";
+
+/** Messages. What is left out matches all. */
+export interface Traffic {
+  readonly from?: Who;
+  readonly to?: Who;
+  readonly only?: readonly Kind[];
+  readonly except?: readonly Kind[];
+}
+
+export type Move =
+  | { do: "wait"; seconds: number }
+  | { do: "write"; ops: number; together: boolean }
+  | { do: "read" | "lose a reply" | "free disks" }
+  | { do: "kill" | "cut power"; who: Who; restart: boolean }
+  | { do: "lose file"; who: Who; clockBehind: boolean }
+  | { do: "hang"; who: Who; zone: Zone }
+  | { do: "drop"; traffic: Traffic }
+  /** The replica never gets one of the next prepares. */
+  | { do: "withhold"; who: Who; ahead: number }
+  /** Old messages arrive, once or twice a second from now on. `age` chooses among them, from 0 for the oldest to 1. */
+  | { do: "repeat"; traffic: Traffic; age: number | "all"; lasting: boolean }
+  /** Ends the oldest of the lasting faults of the network, or all, and starts the stopped replicas. */
+  | { do: "heal"; all: boolean };
+
+export interface Storm {
+  readonly replicas: number;
+  readonly checkpointInterval: number;
+  /** These replicas finish a checkpoint as early as they can. */
+  readonly eager: readonly number[];
+  readonly moves: readonly Move[];
+}

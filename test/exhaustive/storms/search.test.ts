@@ -1,0 +1,24 @@
+/** A sample of the storms. `npm run exhaustive` has more seeds, and every canary. */
+import { expect, test } from "vitest";
+import { stormCanaries } from "./canaries.ts";
+import { drawStorm, familyNames } from "./families.ts";
+import { searchStorms } from "./search.ts";
+import { runStorm } from "./storm.ts";
+
+test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => {
+  expect(searchStorms(family, { first: 1, count: 5 })).toEqual({ cases: 5, failure: null });
+});
+
+// One for each check that only storms have.
+test.each([
+  ["recover-runs-ahead", 11, "a replacement would assume view"],
+  ["rely-on-executed", 276, "relies on it in turn"],
+  ["fetched-reply-unsaved", 14, "had a stored reply only in memory"],
+])("a storm finds %s", (name, seed, reason) => {
+  const canary = stormCanaries.find((each) => each.name === name)!;
+  const storm = drawStorm(canary.family, seed);
+  expect([runStorm(storm), runStorm(storm, canary)]).toEqual([
+    null,
+    expect.stringContaining(reason),
+  ]);
+});
