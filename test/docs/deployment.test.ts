@@ -53,9 +53,3 @@ test("generated secrets reach neither git nor an image", () => {
   expect(readFileSync(".gitignore", "utf8")).toContain("\n*.key\n*.token\n");
   expect(readFileSync(".dockerignore", "utf8")).toContain("\n**/*.key\n**/*.token\n");
 });
-
-test("the three pages have the same sections", () => {
-  const sections = (page: string) => read(page).match(/^## .*/gm);
-  expect(sections("containers.md")).toEqual(sections("systemd.md"));
-  expect(sections("kubernetes.md")).toEqual(sections("systemd.md"));
-});

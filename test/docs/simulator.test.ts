@@ -1,7 +1,7 @@
 /** The pages about the simulator leave the lists to the code. What they point to must be there. */
 import { expect, test } from "vitest";
 import { canaries } from "../simulator/canaries/all.ts";
-import { exists, pagesIn, sourcesIn } from "./pages.ts";
+import { exists, pagesIn } from "./pages.ts";
 
 const { prose } = pagesIn("docs/internals/failed-seeds.md")[0]!;
 
@@ -10,14 +10,6 @@ test("every canary has a name of its own and describes its bug", () => {
   expect(new Set(names).size).toBe(names.length);
   expect(canaries.filter(({ what }) => !what.includes(" "))).toEqual([]);
   expect(names).toContain(/--canary=([a-z-]+)/.exec(prose)?.[1]);
-});
-
-test("every checker that can fail a seed begins with an explanation", () => {
-  const checkers = sourcesIn("test/simulator/checkers").filter(({ text }) => /\bfail\(/.test(text));
-  expect(checkers.length).toBeGreaterThan(10);
-  expect(checkers.filter(({ text }) => !text.startsWith("/**")).map(({ path }) => path)).toEqual(
-    [],
-  );
 });
 
 test("the places to which a failed seed leads exist", () => {

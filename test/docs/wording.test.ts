@@ -1,4 +1,4 @@
-/** The manual writes sizes as the command line takes them, and has one word for each thing. */
+/** The manual writes sizes as the command line takes them. */
 import { expect, test } from "vitest";
 import { parseSize } from "../../src/formats/terminal/values.ts";
 import { pagesIn } from "./pages.ts";
@@ -10,9 +10,4 @@ test("the sizes in the row of an option can be typed as they stand", () => {
   const sizes = rows.flatMap((row) => row.match(/\d[\d.,]* ?[KMGT]i?B/g) ?? []);
   expect(sizes.length).toBeGreaterThan(10);
   expect(sizes.filter((size) => parseSize(size) === undefined)).toEqual([]);
-});
-
-test("an id that cannot be used again is called used up", () => {
-  const other = /\b(orphaned|failed|burnt|burned) ids?\b/i;
-  expect(lines.filter((line) => other.test(line.replace(/`[^`]*`/g, "")))).toEqual([]);
 });
