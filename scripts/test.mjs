@@ -1,54 +1,103 @@
-// Runs one tier of the tests (CONTRIBUTING.md): the quick one, or the one that a first --long or --release names.
-// Other arguments go to vitest. Paths before any option select files whatever their tier: `npm test -- test/cli`.
+// Runs one tier of the tests (CONTRIBUTING.md): the quick one, or the one that a first --long, --nightly or --release
+// names. Other arguments go to vitest. Paths before any option select files of any tier: `npm test -- test/cli`.
+// Without such arguments, a nightly or release run goes through its stages, or through those that --stage=NAME names.
 import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { runStages } from "./stages.mjs";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const modules = join(root, "node_modules");
+process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 
+const given = process.argv.slice(2);
+const tier = ["--long", "--nightly", "--release"].includes(given[0])
+  ? given.shift().slice(2)
+  : "quick";
+
+/** Returns whether the program passed. */
 function run(what, args, environment = {}, program = process.execPath) {
   const result = spawnSync(program, args, {
-    cwd: root,
     env: { ...process.env, ...environment },
     stdio: ["ignore", "inherit", "inherit"],
   });
-  if (result.status === 0) return;
+  if (result.status === 0) return true;
   const how = result.signal === null ? "" : ` (ended by ${result.signal})`;
   process.stderr.write(`pacioli: ${what} failed${how}; see above.\n`);
-  // A release run takes hours, so it reports every part that fails.
-  if (tier === "release") process.exitCode = 1;
-  else process.exit(result.status || 1);
+  return false;
 }
 
-const vitest = [join(modules, "vitest", "vitest.mjs"), "run"];
-const given = process.argv.slice(2);
-const tier = ["--long", "--release"].includes(given[0]) ? given.shift().slice(2) : "quick";
-const selectsFiles = given.length > 0 && !given[0].startsWith("-");
+function check() {
+  const tsc = join("node_modules", "typescript", "bin", "tsc");
+  const biome = join("node_modules", "@biomejs", "biome", "bin", "biome");
+  return (
+    run("the type check", [tsc, "--noEmit", "-p", "tsconfig.json"]) &&
+    run("the console's type check", [tsc, "-p", "console"]) &&
+    run("lint ('npm run format' repairs most of it)", [biome, "check", "--error-on-warnings", "."])
+  );
+}
 
-if (tier !== "long") {
-  run("the type check", [
-    join(modules, "typescript", "bin", "tsc"),
-    "--noEmit",
-    "-p",
-    "tsconfig.json",
-  ]);
-  run("the console's type check", [join(modules, "typescript", "bin", "tsc"), "-p", "console"]);
-  run("lint ('npm run format' repairs most of it)", [
-    join(modules, "@biomejs", "biome", "bin", "biome"),
-    "check",
-    "--error-on-warnings",
-    ".",
-  ]);
+/** @param filesOf - A tier, or "" for the files of all tiers. */
+function vitest(filesOf, args) {
+  return run("a test", [join("node_modules", "vitest", "vitest.mjs"), "run", ...args], {
+    PACIOLI_TIER: filesOf,
+    ...(tier === "nightly" && { PACIOLI_NIGHTLY: "1" }),
+    ...(tier === "release" && { PACIOLI_WHOLE_SWEEPS: "1" }),
+  });
 }
-const environment = { PACIOLI_TIER: selectsFiles || tier === "release" ? "" : tier };
-if (tier === "release") environment.PACIOLI_WHOLE_SWEEPS = "1";
-run("a test", [...vitest, ...given], environment);
-if (tier === "release" && !selectsFiles) {
-  run("the package matrix", ["scripts/matrix.mjs"]);
-  run("an exhaustive search", ["scripts/exhaustive.mjs"]);
-  run("the search for a canary", ["scripts/exhaustive.mjs", "--canaries"]);
-  run("the simulator", [".ci/simulate", "--release"], {}, "bash");
-  run("the formal model", ["scripts/model.mjs"]);
-  run("the power cuts", ["scripts/power-cuts.mjs"]);
+
+/** A resumed run does not show the output of this stage again, so a skipped test must fail it. */
+function releaseShard(shard) {
+  const path = join("build", "release-results.json");
+  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
+  if (!vitest("", [`--shard=${shard}`, ...reporters])) return false;
+  const skipped = JSON.parse(readFileSync(path, "utf8"))
+    .testResults.flatMap((file) => file.assertionResults)
+    .filter(({ status }) => status !== "passed");
+  for (const { fullName } of skipped) process.stderr.write(`pacioli: skipped: ${fullName}\n`);
+  return skipped.length === 0;
 }
+
+function script(name, ...args) {
+  return () => run(name, [join("scripts", name), ...args]);
+}
+
+const simulate = (set) => () => run("the simulator", [".ci/simulate", set], {}, "bash");
+
+const searches = {
+  matrix: script("matrix.mjs"),
+  model: script("model.mjs"),
+  "exhaustive-canaries": script("exhaustive.mjs", "--canaries"),
+  "simulator-canaries": simulate("canaries"),
+  "fresh-seeds": simulate("fresh"),
+};
+
+const shards = Array.from({ length: 6 }, (_, index) => index + 1);
+const stages = {
+  nightly: { tests: () => vitest("", []), ...searches },
+  release: {
+    checks: check,
+    ...Object.fromEntries(
+      shards.map((shard) => [`tests-${shard}`, () => releaseShard(`${shard}/${shards.length}`)]),
+    ),
+    ...searches,
+    exhaustive: script("exhaustive.mjs"),
+    "fixed-seeds": simulate("fixed"),
+    coverage: simulate("coverage"),
+    "backup-seeds": simulate("backups"),
+    "power-cuts": script("power-cuts.mjs"),
+  },
+}[tier];
+
+function main() {
+  if (stages === undefined) {
+    const selectsFiles = given.length > 0 && !given[0].startsWith("-");
+    return (tier === "long" || check()) && vitest(selectsFiles ? "" : tier, given);
+  }
+  if (!given.every((word) => word.startsWith("--stage="))) return vitest("", given);
+  return runStages(stages, {
+    only: given.map((word) => word.slice("--stage=".length)),
+    record: tier === "release" ? join("build", "release-stages.json") : undefined,
+  });
+}
+
+process.exitCode = main() ? 0 : 1;

@@ -1,18 +1,25 @@
 /**
- * Sweeps (thousands of crash points, every flipped bit) have two sizes. CI tries a sample: always the same cases, and
- * some of each kind. `npm run test:release` tries them all. The size does not depend on the file's tier (tiers.ts).
+ * How much of a test file runs. The answer does not depend on the file's tier (tiers.ts), and each size includes the
+ * one before:
+ *
+ *   CI        `npm test`, `npm run test:long`   a fixed sample of each sweep
+ *   nightly   `npm run test:nightly`            also `nightlyTest`, and the cases that `firstInCi` leaves out
+ *   release   `npm run test:release`            also `releaseTest`, and whole sweeps
+ *
+ * A sweep (thousands of crash points, every flipped bit) has some cases of each kind in its sample:
  *
  *     test("a power cut at any write loses nothing", sweep, () => {
  *       for (let seed = 1; seed <= sized(5, 50); seed += 1) …
  *     });
  *
- * Leave only repetitions out of the sample: every behaviour needs a test in CI.
- * To run the whole sweeps of one file: `npm run test:release -- test/replica/crash.test.ts`.
+ * Every feature needs a test in CI. Leave out repetitions first, then slow variants, and last what guards stored data.
+ * To run one file at a larger size: `npm run test:nightly -- test/replica/crash.test.ts`.
  */
-import { test } from "vitest";
+import { type TestAPI, test } from "vitest";
 
-/** scripts/test.mjs sets it. */
+/** scripts/test.mjs sets these. */
 const whole = process.env["PACIOLI_WHOLE_SWEEPS"] === "1";
+export const isNightly = whole || process.env["PACIOLI_NIGHTLY"] === "1";
 
 /** Options for a test, or a group of tests, that has two sizes. `--tagsFilter=sweep` selects these. */
 export const sweep = { tags: ["sweep"] };
@@ -33,7 +40,21 @@ export function everyNthSeed(n: number, count: number): readonly number[] {
   return everyNth(n, seeds);
 }
 
-/** A test of `npm run test:release` only: an expensive variant of something that CI covers. */
+/** A test of `npm run test:release` only: an expensive variant of something that the other tiers cover. */
 export function releaseTest(name: string, body: () => void | Promise<void>): void {
   if (whole) test(name, sweep, body);
 }
+
+/** The first `count` cases in CI, and all of them in nightly and release runs. */
+export function firstInCi<const Case>(count: number, cases: readonly Case[]): readonly Case[] {
+  return isNightly ? cases : cases.slice(0, count);
+}
+
+type Body = () => unknown;
+type Declare = (name: string, ...rest: [Body, number?] | [typeof sweep, Body]) => void;
+const leaveOut = (): void => {};
+
+/** A test of nightly and release runs. CI does not declare it, so it does not count as skipped. */
+export const nightlyTest: Declare & Pick<TestAPI, "each"> = isNightly
+  ? test
+  : Object.assign(() => {}, { each: () => leaveOut });

@@ -1,0 +1,42 @@
+# Runs the stages of `npm run test:nightly` side by side: what is too slow for CI, and seeds that nobody has tried yet.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [tests, matrix, model, exhaustive-canaries, simulator-canaries, fresh-seeds]
+        node: ["24"]
+        # The oldest supported Node.js, where the version matters.
+        include:
+          - { stage: tests, node: "20.19" }
+          - { stage: matrix, node: "20.19" }
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - if: matrix.stage == 'tests'
+        uses: mamba-org/setup-micromamba@v2
+      # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
+      - if: matrix.stage == 'tests'
+        run: |
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+          .ci/download nightly
+      - if: matrix.stage == 'model'
+        run: node scripts/spin.mjs
+      - run: npm run test:nightly -- --stage=${{ matrix.stage }}
