@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { transferRecord } from "../../src/protocol/records.ts";
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { createLoad } from "./clients/load.ts";
 import { checkpointDifference } from "./compare-checkpoints.ts";
@@ -79,7 +80,7 @@ test("a row of an append table: its number, its field, and both values", () => {
   expect(BigInt(one!) ^ BigInt(other!), text).toBe(1n);
 });
 
-test("a row of a page likewise", () => {
+nightlyTest("a row of a page likewise", () => {
   const text = difference(wrongAccount);
   const [, one, other] =
     /^grid block \d+ \(.*\): row \d+, debits_posted, is (\d+) on r\d, (\d+) on r\d$/.exec(text) ??

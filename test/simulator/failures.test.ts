@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { inspectFile } from "../../src/tools/inspect/inspect.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { type DriverOptions, drive } from "./driver.ts";
 import { runSeed } from "./seed-run.ts";
 import type { Summary } from "./totals.ts";
@@ -83,7 +84,7 @@ test("a wrong answer: which row and field, what became of its op, and what had b
   expect(out).toMatch(/^restarts +[1-9]/m);
 });
 
-test("a request without an answer: whose it is and what it asks for", async () => {
+nightlyTest("a request without an answer: whose it is and what it asks for", async () => {
   const canary = "lose-repeated-reply";
   const reason = /client \d+ for [0-9a-f]{8}\/\d+ \w+|[0-9a-f]{8}\/\d+ \w+.* of client \d+ has/;
   const seed = seedThatFinds(canary, 1, reason, 5n);
@@ -103,16 +104,19 @@ test("a request without an answer: whose it is and what it asks for", async () =
   });
 });
 
-test("checkpoints that differ: the first block, and what is in it on both replicas", async () => {
-  const canary = "other-filters";
-  const seed = seedThatFinds(canary, 2, /has checkpoint \w+ at op \d+, others have/);
-  const { error } = await simulate(seed, { canary, replicas: 2 });
-  expect(error).toMatch(
-    /^The checkpoints: grid block \d+ \(.* run filters .*\): byte \d+ is \d+ on [rs]\d, \d+ on [rs]\d$/m,
-  );
-});
+nightlyTest(
+  "checkpoints that differ: the first block, and what is in it on both replicas",
+  async () => {
+    const canary = "other-filters";
+    const seed = seedThatFinds(canary, 2, /has checkpoint \w+ at op \d+, others have/);
+    const { error } = await simulate(seed, { canary, replicas: 2 });
+    expect(error).toMatch(
+      /^The checkpoints: grid block \d+ \(.* run filters .*\): byte \d+ is \d+ on [rs]\d, \d+ on [rs]\d$/m,
+    );
+  },
+);
 
-test("an assertion of the code: in which replica, and where", async () => {
+nightlyTest("an assertion of the code: in which replica, and where", async () => {
   const canary = "merge-past-border";
   const seed = seedThatFinds(canary, 1, /^r0: [a-z ]+$/, 3n);
   const { error } = await simulate(seed, { canary });
@@ -140,29 +144,32 @@ test("the disks of a seed that failed are data files, each at its replica's chec
   expect(again.error).toContain("it has files in it; name a new folder");
 });
 
-test.each(["html", "trace"])("--%s replaces its own output, but no other file", async (option) => {
-  const path = join(folder, option);
-  const options = { [option]: path, cuts: { ops: 3 } };
-  expect((await simulate(1n, options)).code).toBe(0);
-  const first = readFileSync(path);
-  expect((await simulate(2n, options)).code).toBe(0);
-  expect(readFileSync(path).equals(first)).toBe(false);
+test.each(firstInCi(1, ["html", "trace"]))(
+  "--%s replaces its own output, but no other file",
+  async (option) => {
+    const path = join(folder, option);
+    const options = { [option]: path, cuts: { ops: 3 } };
+    expect((await simulate(1n, options)).code).toBe(0);
+    const first = readFileSync(path);
+    expect((await simulate(2n, options)).code).toBe(0);
+    expect(readFileSync(path).equals(first)).toBe(false);
 
-  writeFileSync(path, "somebody's books");
-  const { code, error } = await simulate(1n, options);
-  expect(code).toBe(1);
-  expect(error).toContain("it holds other data; remove it or give another name");
-  expect(readFileSync(path, "utf8")).toBe("somebody's books");
-});
+    writeFileSync(path, "somebody's books");
+    const { code, error } = await simulate(1n, options);
+    expect(code).toBe(1);
+    expect(error).toContain("it holds other data; remove it or give another name");
+    expect(readFileSync(path, "utf8")).toBe("somebody's books");
+  },
+);
 
-test("a message that a checker stops is in the report", async () => {
+nightlyTest("a message that a checker stops is in the report", async () => {
   const canary = "ack-in-flight";
   const seed = seedThatFinds(canary, 3, /acknowledges op \d+ in view/);
   const { error } = await simulate(seed, { canary, replicas: 3 });
   expect(error).toMatch(/ r\d +wrongly sends +prepare_ok op \d+, view \d+/);
 });
 
-test("a fault number that the seed does not have is pointed out", async () => {
+nightlyTest("a fault number that the seed does not have is pointed out", async () => {
   const cuts = { faults: { numbers: [1, 9999], kinds: [] } };
   const { error } = await simulate(1n, { cuts });
   expect(error).toMatch(/^pacioli: this seed has only \d+ faults, so --faults ignores 9999\.$/m);

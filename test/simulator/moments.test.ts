@@ -3,7 +3,7 @@
  * to the last event.
  */
 import { expect, test } from "vitest";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import { Tape } from "./moments.ts";
@@ -32,17 +32,21 @@ test("these seeds have every kind of fault between them", () => {
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
 
-test.each(everyNth(4, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
-  const tape = new Tape();
-  const whole = simulate(seed, undefined, { record: tape });
-  const numbers = [...tape.names.keys()];
-  expect(numbers.length).toBeGreaterThan(20);
-  expect(numbers).toEqual(numbers.map((_, index) => index + 1));
-  expect(simulate(seed, { faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
-  expect(simulate(seed, undefined)).toBe(whole);
-});
+test.each(firstInCi(1, everyNth(4, seeds)))(
+  "seed %d with all its faults is the whole seed",
+  sweep,
+  (seed) => {
+    const tape = new Tape();
+    const whole = simulate(seed, undefined, { record: tape });
+    const numbers = [...tape.names.keys()];
+    expect(numbers.length).toBeGreaterThan(20);
+    expect(numbers).toEqual(numbers.map((_, index) => index + 1));
+    expect(simulate(seed, { faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
+    expect(simulate(seed, undefined)).toBe(whole);
+  },
+);
 
-test("a single server's seed with all its faults is the whole seed", () => {
+nightlyTest("a single server's seed with all its faults is the whole seed", () => {
   const run = (cuts: Cuts | undefined, more: Partial<SimulationOptions>): string =>
     simulate(stoppingSeed, cuts, { ...more, overrides: { replicas: 1, cuts } });
   const tape = new Tape();
@@ -51,7 +55,7 @@ test("a single server's seed with all its faults is the whole seed", () => {
   expect(run({ faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
 });
 
-test("faults that are left stay what they were, and nothing else strikes", () => {
+nightlyTest("faults that are left stay what they were, and nothing else strikes", () => {
   const struck = (cuts: Cuts | undefined): string[] => {
     const lines: string[] = [];
     const onLog = ({ timeUs, who, event, detail }: LogEvent): void => {

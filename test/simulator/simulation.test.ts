@@ -3,7 +3,7 @@
  * runs as many as one likes.
  */
 import { expect, test } from "vitest";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, nightlyTest, sweep } from "../support/sweeps.ts";
 import { Zone } from "./atlas.ts";
 import { createLoad } from "./clients/load.ts";
 import { runCounts } from "./observe-runs.ts";
@@ -27,7 +27,7 @@ test.each(everyNth(3, [2n, 1n, 5n]))("seed %d runs the same way twice", sweep, (
   expect(first.committedOps).toBeGreaterThanOrEqual(64);
 });
 
-test("other seeds run otherwise", () => {
+nightlyTest("other seeds run otherwise", () => {
   expect(simulate(3n).digest).not.toBe(simulate(4n).digest);
 });
 
@@ -43,11 +43,11 @@ test("runs are written and merged, and ids and queries find what is in them", ()
   for (const name of runCounts) expect(replicas[name], name).toBeGreaterThan(0);
 });
 
-test("the state is asked when the last op does not wait for its checkpoint any more", () => {
+nightlyTest("the state is asked when the last op does not wait for its checkpoint any more", () => {
   expect(simulate(21n, { overrides: { replicas: 3 } }).committedOps).toBeGreaterThan(0);
 });
 
-test("a state sync over a very narrow link gets the time that its blocks take", () => {
+nightlyTest("a state sync over a very narrow link gets the time that its blocks take", () => {
   // This seed's network is slow. With the smallest socket buffers it carries two blocks a second.
   const overrides = { replicas: 3, streams: true, calm: true, without: ["night", "books"] };
   const simulation = new Simulation({
@@ -66,7 +66,7 @@ test("a state sync over a very narrow link gets the time that its blocks take", 
   expect(simulatedUs - simulation.phases["progressAtUs"]).toBeGreaterThan(120_000_000);
 });
 
-test("faults spare the last prepare of an op that only one checkpoint covers", () => {
+nightlyTest("faults spare the last prepare of an op that only one checkpoint covers", () => {
   const overrides = { replicas: 3, calm: true, without: ["night", "rollout"] };
   const simulation = new Simulation({ seed: 9n, overrides, createLoad, canary: null, onLog: null });
   const { atlas, layout, queue } = simulation;
@@ -92,38 +92,41 @@ test("faults spare the last prepare of an op that only one checkpoint covers", (
   expect(spared).toContain(true);
 });
 
-test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {
-  const executed: string[] = [];
-  let comparing = false;
-  const simulation = new Simulation({
-    seed,
-    overrides: { replicas: 3, outages: 1 },
-    createLoad: (world) => {
-      const load = createLoad(world);
-      const finish = load.finish.bind(load);
-      const onPrepareExecuted = load.onPrepareExecuted.bind(load);
-      load.onPrepareExecuted = (replica, op, prepare, replayed) => {
-        if (comparing) executed.push(`op ${op} on replica ${replica}`);
-        onPrepareExecuted(replica, op, prepare, replayed);
-      };
-      load.finish = (core) => {
-        comparing = true;
-        // Transfers expire: a replica outside of the core, or a standby, could execute the pulse.
-        const untilUs = simulation.nowUs + 1_000_000;
-        while (simulation.nowUs < untilUs) simulation.queue.runNext();
-        expect(executed).toEqual([]);
-        finish(core);
-      };
-      return load;
-    },
-    canary: null,
-    onLog: null,
-  });
-  simulation.run();
-  expect(comparing).toBe(true);
-});
+nightlyTest.each([14n, 20n])(
+  "seed %d: nobody executes anything while the state is compared",
+  (seed) => {
+    const executed: string[] = [];
+    let comparing = false;
+    const simulation = new Simulation({
+      seed,
+      overrides: { replicas: 3, outages: 1 },
+      createLoad: (world) => {
+        const load = createLoad(world);
+        const finish = load.finish.bind(load);
+        const onPrepareExecuted = load.onPrepareExecuted.bind(load);
+        load.onPrepareExecuted = (replica, op, prepare, replayed) => {
+          if (comparing) executed.push(`op ${op} on replica ${replica}`);
+          onPrepareExecuted(replica, op, prepare, replayed);
+        };
+        load.finish = (core) => {
+          comparing = true;
+          // Transfers expire: a replica outside of the core, or a standby, could execute the pulse.
+          const untilUs = simulation.nowUs + 1_000_000;
+          while (simulation.nowUs < untilUs) simulation.queue.runNext();
+          expect(executed).toEqual([]);
+          finish(core);
+        };
+        return load;
+      },
+      canary: null,
+      onLog: null,
+    });
+    simulation.run();
+    expect(comparing).toBe(true);
+  },
+);
 
-test("a seed that groups many requests into each op has room on its disks", () => {
+nightlyTest("a seed that groups many requests into each op has room on its disks", () => {
   const overrides = { replicas: 1, without: ["themes", "books"] };
   const { committedOps, load } = simulate(5347n, { overrides });
   expect(committedOps).toBeGreaterThan(250);

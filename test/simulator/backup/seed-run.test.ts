@@ -1,6 +1,6 @@
 /** The simulation of backups is repeatable, and its checker finds planted bugs. `.ci/simulate` runs more seeds. */
 import { expect, test } from "vitest";
-import { sweep } from "../../support/sweeps.ts";
+import { firstInCi, sweep } from "../../support/sweeps.ts";
 import { find } from "../canaries/finding.ts";
 import { createJobs } from "../jobs.ts";
 import { runBackupSeed } from "./seed-run.ts";
@@ -14,10 +14,12 @@ test("a seed restores the right books, and does the same twice", sweep, async ()
   expect(report.secondDigest).toBe(report.result!.digest);
 });
 
-test.each([
-  ["sync-before-last-bytes", "a lost moment"],
-  ["claim-while-lagging", "wrong books"],
-])("%s is found", sweep, async (canary, reason) => {
+test.each(
+  firstInCi(1, [
+    ["sync-before-last-bytes", "a lost moment"],
+    ["claim-while-lagging", "wrong books"],
+  ]),
+)("%s is found", sweep, async (canary, reason) => {
   const found = await find(createJobs(1)[0]!, { canary, overrides, firstSeed: 2n, seeds: 30 });
   expect(found?.reason).toContain(reason);
 });

@@ -3,7 +3,7 @@
  * continues from there if a change has altered what that seed does. `simulate --canaries` tries every canary.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { everyNth, sweep } from "../../support/sweeps.ts";
+import { everyNth, firstInCi, sweep } from "../../support/sweeps.ts";
 import { createJobs } from "../jobs.ts";
 import type { SeedReport } from "../seed-run.ts";
 import { canaries } from "./all.ts";
@@ -62,9 +62,13 @@ const alone = [
   ["seal-ignores-dates", 2n],
 ] as const;
 
-test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
-  expect(await search(canary, 1, first, 60)).not.toBe("not found");
-});
+test.each(firstInCi(3, everyNth(5, alone)))(
+  "%s is found in a single replica",
+  sweep,
+  async (canary, first) => {
+    expect(await search(canary, 1, first, 60)).not.toBe("not found");
+  },
+);
 
 const replicated = [
   ["count-old-vote", 1n, "voted to leave view"],
@@ -85,7 +89,7 @@ const replicated = [
   ["rebuilt-without-head", 5n, "regains its vote, but its disk lacks"],
 ] as const;
 
-test.each(everyNth(7, replicated, 5))(
+test.each(firstInCi(1, everyNth(7, replicated, 5)))(
   "%s is found by its checker",
   sweep,
   async (canary, first, reason) => {
@@ -108,7 +112,7 @@ const promises = [
   ["old-pong-counts", 5n, "a pong to an earlier start"],
 ] as const;
 
-test.each(everyNth(6, promises, 3))(
+test.each(firstInCi(1, everyNth(6, promises, 3)))(
   "%s is found as a bad state",
   sweep,
   async (canary, first, reason) => {
@@ -117,11 +121,13 @@ test.each(everyNth(6, promises, 3))(
   },
 );
 
-test.each([
-  ["read-unconfirmed-view", 178n],
-  ["read-index-too-low", 28n],
-  ["read-before-execution", 83n],
-])("%s is found as a stale read", async (canary, first) => {
+test.each(
+  firstInCi(1, [
+    ["read-index-too-low", 28n],
+    ["read-unconfirmed-view", 178n],
+    ["read-before-execution", 83n],
+  ]),
+)("%s is found as a stale read", async (canary, first) => {
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
 });
 

@@ -7,6 +7,7 @@ import { u64WriteNumber } from "../../../src/core/u128.ts";
 import { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { tinyFormat } from "../../replica/harness.ts";
+import { nightlyTest } from "../../support/sweeps.ts";
 import { Atlas, Zone } from "../atlas.ts";
 import { runSeed } from "../seed-run.ts";
 import { notStarted, type Restarted } from "./after-power-cut.ts";
@@ -184,20 +185,23 @@ test("a replacement votes above the views of its lost file, and a pong belongs t
   expect(() => messages.countsPong(77)).toThrow("counts a pong to an earlier start");
 });
 
-test("imagined recoveries and elections change neither a seed's digest nor its coverage", () => {
-  const overrides = { replicas: 3, outages: 2, without: ["rollout", "books"] };
-  const run = () => {
-    const { result, coverage } = runSeed(7n, { overrides, canary: undefined, twice: false });
-    return { digest: result!.digest, reached: Object.entries(coverage).filter(([, n]) => n > 0) };
-  };
-  const checked = run();
-  const { afterEvent } = DurableStates.prototype;
-  onTestFinished(() => {
-    DurableStates.prototype.afterEvent = afterEvent;
-  });
-  DurableStates.prototype.afterEvent = () => {};
-  expect(run()).toEqual(checked);
-});
+nightlyTest(
+  "imagined recoveries and elections change neither a seed's digest nor its coverage",
+  () => {
+    const overrides = { replicas: 3, outages: 2, without: ["rollout", "books"] };
+    const run = () => {
+      const { result, coverage } = runSeed(7n, { overrides, canary: undefined, twice: false });
+      return { digest: result!.digest, reached: Object.entries(coverage).filter(([, n]) => n > 0) };
+    };
+    const checked = run();
+    const { afterEvent } = DurableStates.prototype;
+    onTestFinished(() => {
+      DurableStates.prototype.afterEvent = afterEvent;
+    });
+    DurableStates.prototype.afterEvent = () => {};
+    expect(run()).toEqual(checked);
+  },
+);
 
 test("a commit needs a quorum of checkpoints within two intervals", () => {
   const syncs = new StateSyncs(3, 2, 10, fail);

@@ -1,7 +1,7 @@
 /** The clients on an ideal replica behind a bad network, and replicas that are less than ideal. */
 import { describe, expect, test } from "vitest";
 import { frame, replyHeader } from "../../../src/wire/header.ts";
-import { everyNthSeed, sized, sweep } from "../../support/sweeps.ts";
+import { everyNthSeed, nightlyTest, sized, sweep } from "../../support/sweeps.ts";
 import { Defect, seal } from "../checkers/ideal.ts";
 import { FakeWorld } from "./fake-world.ts";
 
@@ -56,7 +56,7 @@ test("follow the primary from view to view, past replicas that do not answer", s
   }
 });
 
-test("begin anew when their sessions have been pushed out", () => {
+nightlyTest("begin anew when their sessions have been pushed out", () => {
   const load = { clients: 6, clientsMax: 3 };
   const worlds = [1, 2, 3, 4].map((seed) => new FakeWorld({ seed, load, loss: 0.1 }));
   for (const world of worlds) {
@@ -68,7 +68,7 @@ test("begin anew when their sessions have been pushed out", () => {
   expect(figures["sessions pushed out"]).toBeGreaterThan(20);
 });
 
-test("misbehave, and nobody minds", sweep, () => {
+nightlyTest("misbehave, and nobody minds", sweep, () => {
   const worlds: FakeWorld[] = [];
   for (let seed = 1; seed <= sized(19, 30); seed += 1) {
     const world = new FakeWorld({ seed, loss: 0.05, duplication: 0.05 });

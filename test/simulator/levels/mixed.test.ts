@@ -1,5 +1,6 @@
 /** Seeds with mixed releases run the real feb387d or 0514db22, and find what only those can. */
 import { expect, test } from "vitest";
+import { nightlyTest } from "../../support/sweeps.ts";
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { SwarmOverrides } from "../swarm.ts";
 import { largeRowsSituation } from "./large-rows.ts";
@@ -22,15 +23,18 @@ function expectMixing({ coverage }: SeedReport): void {
 
 const without = ["night", "themes", "lost-head", "rebuild-gap", "echo"];
 
-test("a cluster follows primaries of feb387d and this release, goes back, and is raised", () => {
-  const report = run(4n, { mixed: true, without: [...without, "books"] });
-  expect(report.failure).toBe(null);
-  const { replicas } = report.result!;
-  expect(replicas["starts of feb387d"]).toBeGreaterThan(0);
-  expect(replicas["ops at level 1"]).toBeGreaterThan(10);
-  expect(replicas["ops at level 5"]).toBeGreaterThan(10);
-  expectMixing(report);
-});
+nightlyTest(
+  "a cluster follows primaries of feb387d and this release, goes back, and is raised",
+  () => {
+    const report = run(4n, { mixed: true, without: [...without, "books"] });
+    expect(report.failure).toBe(null);
+    const { replicas } = report.result!;
+    expect(replicas["starts of feb387d"]).toBeGreaterThan(0);
+    expect(replicas["ops at level 1"]).toBeGreaterThan(10);
+    expect(replicas["ops at level 5"]).toBeGreaterThan(10);
+    expectMixing(report);
+  },
+);
 
 test("a cluster follows primaries of 0514db22 and this release at level 5, and goes back", () => {
   const report = run(2n, { mixed: true, without });
@@ -41,19 +45,22 @@ test("a cluster follows primaries of 0514db22 and this release at level 5, and g
   expectMixing(report);
 });
 
-test("a layout that changes without a new level is found, and only with the old release", () => {
-  const canary = "layout-without-level";
-  // These seeds run feb387d. In some, a replica refuses the changed checkpoint before two checkpoints are compared.
-  const differs = (seed: bigint): boolean =>
-    /has checkpoint \w+ at op \d+, others have/.test(
-      run(seed, { mixed: true }, canary).failure?.message ?? "",
-    );
-  expect([3n, 4n, 6n, 8n, 11n].some(differs)).toBe(true);
+nightlyTest(
+  "a layout that changes without a new level is found, and only with the old release",
+  () => {
+    const canary = "layout-without-level";
+    // These seeds run feb387d. In some, a replica refuses the changed checkpoint before two checkpoints are compared.
+    const differs = (seed: bigint): boolean =>
+      /has checkpoint \w+ at op \d+, others have/.test(
+        run(seed, { mixed: true }, canary).failure?.message ?? "",
+      );
+    expect([3n, 4n, 6n, 8n, 11n].some(differs)).toBe(true);
 
-  // This seed stays at level 1 for a while, held by `--level-max` alone.
-  const alone = run(21n, { without: ["night"] }, canary);
-  expect(alone.failure).toBe(null);
-  expect(alone.coverage[largeRowsSituation]).toBe(0);
-  expect(alone.result!.replicas["starts of the old release"]).toBe(undefined);
-  expect(alone.result!.replicas["ops at level 1"]).toBeGreaterThan(20);
-});
+    // This seed stays at level 1 for a while, held by `--level-max` alone.
+    const alone = run(21n, { without: ["night"] }, canary);
+    expect(alone.failure).toBe(null);
+    expect(alone.coverage[largeRowsSituation]).toBe(0);
+    expect(alone.result!.replicas["starts of the old release"]).toBe(undefined);
+    expect(alone.result!.replicas["ops at level 1"]).toBeGreaterThan(20);
+  },
+);

@@ -5,7 +5,7 @@
 import type { Counts } from "../trace.ts";
 import { rare } from "./rare.ts";
 
-/** CI's seeds reach everything so often, but for what is rare. */
+/** The 350 seeds of a release run reach everything so often, but for what is rare. */
 export const reachedMin = 20;
 
 /** Names that a text shows at most. */

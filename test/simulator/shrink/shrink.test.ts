@@ -1,6 +1,7 @@
 /** A seed that a deliberate mistake makes fail, made smaller, and run again from what was printed. */
 import { expect, test } from "vitest";
 import type { Terminal } from "../../../src/formats/terminal/terminal.ts";
+import { nightlyTest } from "../../support/sweeps.ts";
 import { canaries } from "../canaries/all.ts";
 import { createLoad } from "../clients/load.ts";
 import { Simulation } from "../simulation.ts";
@@ -50,7 +51,7 @@ test("a handful of faults is left, and the rest fails in the same way", async ()
   expect(run).toThrow(reason);
 });
 
-test("a seed that passes is not shrunk", async () => {
+nightlyTest("a seed that passes is not shrunk", async () => {
   const { code, text } = await shrunk(17n, 1, undefined);
   expect([code, text]).toEqual([0, "seed 17 passes: there is nothing to shrink.\n"]);
 });

@@ -1,5 +1,6 @@
 /** A timeline records what happened in a run, and recording changes nothing. */
 import { describe, expect, test } from "vitest";
+import { firstInCi } from "../../support/sweeps.ts";
 import { createLoad } from "../clients/load.ts";
 import { Simulation } from "../simulation.ts";
 import type { SwarmOverrides } from "../swarm.ts";
@@ -26,10 +27,12 @@ function record(seed: bigint, overrides: SwarmOverrides): Recorded {
   return { data, digest, simulation: watched };
 }
 
-describe.each([
-  ["packets", { replicas: 3, standbys: 1, streams: false }],
-  ["byte streams", { replicas: 2, streams: true }],
-] as const)("over %s", (_, overrides) => {
+describe.each(
+  firstInCi(1, [
+    ["packets", { replicas: 3, standbys: 1, streams: false }],
+    ["byte streams", { replicas: 2, streams: true }],
+  ]),
+)("over %s", (_, overrides) => {
   const { data, digest, simulation: watched } = record(7n, overrides);
 
   test("a run that is watched is the same", () => {
