@@ -2,7 +2,9 @@
 // programs: package managers, module systems, TypeScript, test runners and bundlers. One line for each; exits with 1 if
 // one fails, and keeps the folder then. Needs git, and the npm registry or its cache; everything else is fetched at the
 // versions below.
-// Usage: node scripts/matrix.mjs [--sample] [WORD]…      a WORD selects the combinations that contain it
+// Usage: node scripts/matrix.mjs [--sample] [WORD]…
+//   --sample   only npm with the tarball, which CI runs
+//   WORD       only the combinations that contain it
 import { spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -342,12 +344,9 @@ const uses = {
 // ------------------------------------------------------------------------------------- the matrix
 
 const words = process.argv.slice(2).filter((word) => word !== "--sample");
-/** Each installation from git builds the package. The sample, which CI runs, keeps one that needs no C++ compiler. */
-const leftOut = process.argv.includes("--sample") ? ["npm, git", "yarn, git"] : [];
 let failed = 0;
 
 async function combination(name, work) {
-  if (leftOut.includes(name)) return;
   if (words.length > 0 && !words.some((word) => name.toLowerCase().includes(word.toLowerCase())))
     return;
   const startedMs = performance.now();
@@ -364,7 +363,12 @@ async function inTurn(list) {
   for (const next of list) await next();
 }
 
-async function main() {
+async function sample() {
+  const spec = `file:${await packTarball()}`;
+  await combination("npm, tarball", () => installAndRun("npm", "tarball", spec));
+}
+
+async function whole() {
   const [tarball, git] = await Promise.all([
     packTarball(),
     commitSource(),
@@ -400,7 +404,7 @@ async function main() {
 }
 
 try {
-  await main();
+  await (process.argv.includes("--sample") ? sample() : whole());
 } catch (error) {
   failed += 1;
   console.log(`FAILS: ${error.message}`);

@@ -18,6 +18,7 @@ import { prune } from "../../src/backup/prune.ts";
 import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { copyOfBackup, expectRestores, filesOf, flip, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 
@@ -219,24 +220,27 @@ describe("before anything is written, restore reports", () => {
 describe("pruning", () => {
   const { signal } = new AbortController();
 
-  test("keeps the books from before a gap until the base after it is old enough", async () => {
-    const { written, results } = own;
-    const copy = copyOfBackup(own.gapped);
-    const latest = results.at(-1)!.timestamp;
-    const back = written.batches.at(-1)!.time - (await readCatalog(copy)).bases.at(-1)!.time + 1n;
-    expect(await prune(await readCatalog(copy), back, signal)).toBe(0);
-    const { sizeBytes } = await statusOf(copy);
-    expect(await prune(await readCatalog(copy), back - 1n, signal)).toBeGreaterThan(3);
-    const verified = await statusOf(copy, "verify");
-    expect(verified).toMatchObject({
-      status: 0,
-      gaps: 0,
-      bases: 1,
-      latest: { timestamp: `${latest}` },
-    });
-    expect(verified.sizeBytes).toBeLessThan(sizeBytes);
-    await expectRestores(copy, written, results[3]!.timestamp);
-  });
+  nightlyTest(
+    "keeps the books from before a gap until the base after it is old enough",
+    async () => {
+      const { written, results } = own;
+      const copy = copyOfBackup(own.gapped);
+      const latest = results.at(-1)!.timestamp;
+      const back = written.batches.at(-1)!.time - (await readCatalog(copy)).bases.at(-1)!.time + 1n;
+      expect(await prune(await readCatalog(copy), back, signal)).toBe(0);
+      const { sizeBytes } = await statusOf(copy);
+      expect(await prune(await readCatalog(copy), back - 1n, signal)).toBeGreaterThan(3);
+      const verified = await statusOf(copy, "verify");
+      expect(verified).toMatchObject({
+        status: 0,
+        gaps: 0,
+        bases: 1,
+        latest: { timestamp: `${latest}` },
+      });
+      expect(verified.sizeBytes).toBeLessThan(sizeBytes);
+      await expectRestores(copy, written, results[3]!.timestamp);
+    },
+  );
 
   test("removes nothing if what would remain is damaged or incomplete", async () => {
     const added = (copy: string) => {

@@ -15,6 +15,7 @@ import { backupHeader, Outcome, stateBody, Topic } from "../../src/wire/backup-m
 import { frame } from "../../src/wire/header.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import {
   copyOfBackup,
   expectRestores,
@@ -92,21 +93,23 @@ async function following(copy: string, links: BackupLink[], more = {}) {
   return { recorder, logged, reaches, end: () => Promise.all([stop(), running]) };
 }
 
-test.each<[string, (copy: string) => unknown]>([
-  ["a damaged pack that all bases use", async (copy) => flip(await sharedPack(copy))],
-  ["a removed pack that all bases use", async (copy) => rmSync(await sharedPack(copy))],
-  ["a removed segment", (copy) => rmSync(filesOf(copy, "log").at(-2)!)],
-  ["a damaged segment before the latest base", (copy) => flip(filesOf(copy, "log")[1]!)],
-  ["a damaged last segment", (copy) => flip(filesOf(copy, "log").at(-1)!)],
-  ["a removed backup.json", (copy) => rmSync(join(copy, "backup.json"))],
-  [
-    "a changed backup.json",
-    (copy) => {
-      const path = join(copy, "backup.json");
-      writeFileSync(path, readFileSync(path, "utf8").replace('"cluster": "0"', '"cluster": "8"'));
-    },
-  ],
-])("a single run repairs %s, and every moment is restorable again", async (_, harm) => {
+test.each(
+  firstInCi<[string, (copy: string) => unknown]>(3, [
+    ["a damaged pack that all bases use", async (copy) => flip(await sharedPack(copy))],
+    ["a removed pack that all bases use", async (copy) => rmSync(await sharedPack(copy))],
+    ["a removed segment", (copy) => rmSync(filesOf(copy, "log").at(-2)!)],
+    ["a damaged segment before the latest base", (copy) => flip(filesOf(copy, "log")[1]!)],
+    ["a damaged last segment", (copy) => flip(filesOf(copy, "log").at(-1)!)],
+    ["a removed backup.json", (copy) => rmSync(join(copy, "backup.json"))],
+    [
+      "a changed backup.json",
+      (copy) => {
+        const path = join(copy, "backup.json");
+        writeFileSync(path, readFileSync(path, "utf8").replace('"cluster": "0"', '"cluster": "8"'));
+      },
+    ],
+  ]),
+)("a single run repairs %s, and every moment is restorable again", async (_, harm) => {
   const copy = copyOfBackup(folder);
   await harm(copy);
   const { recorder, logged } = recorderOf(copy, [link]);
@@ -170,14 +173,16 @@ test("ops that no replica has any more become a gap, which closes if their file 
   expect(await statusOf(copy)).toMatchObject({ status: 0, ranges, losses: [] });
 });
 
-test.each<[string, (copy: string) => unknown]>([
-  [
-    "its folders are removed",
-    (copy) =>
-      ["bases", "blocks", "log"].map((name) => rmSync(join(copy, name), { recursive: true })),
-  ],
-  ["a pack rots", async (copy) => flip(await sharedPack(copy))],
-])("when %s, a following backup claims nothing until it has a new base", async (_, harm) => {
+test.each(
+  firstInCi<[string, (copy: string) => unknown]>(1, [
+    [
+      "its folders are removed",
+      (copy) =>
+        ["bases", "blocks", "log"].map((name) => rmSync(join(copy, name), { recursive: true })),
+    ],
+    ["a pack rots", async (copy) => flip(await sharedPack(copy))],
+  ]),
+)("when %s, a following backup claims nothing until it has a new base", async (_, harm) => {
   const copy = copyOfBackup(folder);
   let isBusy = true;
   const busy = altered((topic, { words }) => {

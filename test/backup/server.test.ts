@@ -19,6 +19,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { expectRestores, Follower, linkTo, now, recorderOf, statusOf } from "./backups.ts";
 import { Written } from "./written.ts";
 
@@ -33,7 +34,7 @@ async function served(...args: string[]) {
   return { path, server, client, written, folder: join(temporaryFolder(), "backup") };
 }
 
-test.each(["auto", "portable"] as const)(
+test.each(firstInCi(1, ["auto", "portable"]))(
   "a base survives the reuse of its blocks (%s)",
   async (backend) => {
     const path = freshDataFile();
@@ -72,37 +73,40 @@ test.each(["auto", "portable"] as const)(
   },
 );
 
-test("a backup that falls behind the spool reports the gap, and starts a new base", async () => {
-  const [metrics] = await freePorts(1);
-  const { server, client, written, folder } = await served(
-    "--backup-spool=2MiB",
-    `--metrics=${metrics}`,
-  );
-  const args = [`--addresses=${server.port}`, "--interval=50ms"];
-  const follower = new Follower(folder, args);
-  await follower.untilRestorable(now());
-  expect((await pacioliHere(["backup", ...args, folder])).stderr).toMatch(
-    /another backup is writing to/,
-  );
+nightlyTest(
+  "a backup that falls behind the spool reports the gap, and starts a new base",
+  async () => {
+    const [metrics] = await freePorts(1);
+    const { server, client, written, folder } = await served(
+      "--backup-spool=2MiB",
+      `--metrics=${metrics}`,
+    );
+    const args = [`--addresses=${server.port}`, "--interval=50ms"];
+    const follower = new Follower(folder, args);
+    await follower.untilRestorable(now());
+    expect((await pacioliHere(["backup", ...args, folder])).stderr).toMatch(
+      /another backup is writing to/,
+    );
 
-  follower.child.kill("SIGSTOP");
-  await written.write(client, 3, 8189);
-  await written.write(client, 70);
-  follower.child.kill("SIGCONT");
-  const end = now() + 1_000_000n;
-  await follower.untilRestorable(end);
-  await follower.until(async () => {
-    const text = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
-    const seconds = /^pacioli_backup_restorable_timestamp_seconds(?:{.*})? (.*)/m.exec(text)?.[1];
-    return Number(seconds) >= Number(end) / 1e9;
-  });
-  await follower.stop();
-  client.destroy();
-  await server.stop();
-  expect(follower.log).toMatch(/warn +gap: the replicas no longer have ops \d+ to \d+/);
-  expect(await statusOf(folder)).toMatchObject({ status: 0, gaps: 1, ranges: [{}, {}] });
-  await expectRestores(folder, written, end);
-});
+    follower.child.kill("SIGSTOP");
+    await written.write(client, 3, 8189);
+    await written.write(client, 70);
+    follower.child.kill("SIGCONT");
+    const end = now() + 1_000_000n;
+    await follower.untilRestorable(end);
+    await follower.until(async () => {
+      const text = await (await fetch(`http://127.0.0.1:${metrics}/metrics`)).text();
+      const seconds = /^pacioli_backup_restorable_timestamp_seconds(?:{.*})? (.*)/m.exec(text)?.[1];
+      return Number(seconds) >= Number(end) / 1e9;
+    });
+    await follower.stop();
+    client.destroy();
+    await server.stop();
+    expect(follower.log).toMatch(/warn +gap: the replicas no longer have ops \d+ to \d+/);
+    expect(await statusOf(folder)).toMatchObject({ status: 0, gaps: 1, ranges: [{}, {}] });
+    await expectRestores(folder, written, end);
+  },
+);
 
 test("only an administrator of all ledgers may take a backup", async () => {
   const files = await SecurityFolder.make();

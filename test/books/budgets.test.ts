@@ -23,6 +23,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, openRig, times } from "./items.ts";
 import type { Rig } from "./rig.ts";
 
@@ -100,7 +101,7 @@ describe("reads", () => {
     [Kind.listPostings, { ...newest, flags: 4, name: "a" }],
   ];
 
-  test("every list continues wherever its work, its waits, a chunk or its room ends", () => {
+  nightlyTest("every list continues wherever its work, its waits, a chunk or its room ends", () => {
     const { rig, halfway } = filledRig();
     const pagesWith = (
       budgets: Partial<ReadBudgets>,
@@ -258,7 +259,7 @@ describe("the pulse", () => {
     expect(openAfterPulses(rig)).toEqual([5, 0]);
   });
 
-  test("leaves holds to the next when its postings are used up", () => {
+  nightlyTest("leaves holds to the next when its postings are used up", () => {
     const rig = openRig();
     const wide = times<Line>(250, (index) => ({
       debit: `0 d${index}`,
@@ -273,7 +274,7 @@ describe("the pulse", () => {
     expect(openAfterPulses(rig)).toEqual([2, 0]);
   });
 
-  test.each([
+  nightlyTest.each([
     [190, [0]],
     [191, [1, 0]],
   ])("shares its 8,190 nanoseconds between 8,000 lines and %i plain expiries", (plain, open) => {
@@ -332,7 +333,7 @@ describe("the pulse", () => {
     ).toHaveLength(20);
   });
 
-  test("examines 4,096 deadlines, and the next goes on from there", () => {
+  nightlyTest("examines 4,096 deadlines, and the next goes on from there", () => {
     const rig = openRig();
     const { harness } = rig;
     postAll(

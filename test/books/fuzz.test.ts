@@ -38,7 +38,7 @@ import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, executeRequest, Operation } from "../reference/operations.ts";
 import { BookWorkload } from "../simulator/workload/books.ts";
 import { cleanUp, startFresh } from "../support/processes/server.ts";
-import { everyNthSeed, sweep } from "../support/sweeps.ts";
+import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, openRig, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
@@ -204,7 +204,7 @@ const runs = everyNthSeed(20, 20).flatMap(
     ] as const,
 );
 
-test.each(runs)(
+test.each(firstInCi(1, runs))(
   "damaged requests of seed %i, with shrunken budgets: %s",
   sweep,
   (seed, shrunken) => {
@@ -268,7 +268,7 @@ test("a server refuses damaged requests, and keeps serving", async () => {
   expect([...seen]).toEqual(expect.arrayContaining(["evicted", "malformed", "ok"]));
 });
 
-test("entries with the most lines, accounts and ancestors", () => {
+nightlyTest("entries with the most lines, accounts and ancestors", () => {
   const rig = openRig();
   const deep = (first: string): AccountKey => `0 ${first}${":x".repeat(9)}`;
   const lines = (prefix: string, count = 1000) =>
@@ -397,7 +397,7 @@ test("the most currencies, rules and books", () => {
   ).toEqual(["ok"]);
 });
 
-test("the charts of all books have one limit, also after a restart", () => {
+nightlyTest("the charts of all books have one limit, also after a restart", () => {
   const rig = new Rig(1, { cutRows: 4000 });
   const define = (book: number, version: number, bytes: number) => {
     const json = '{"zone":"UTC","currencies":{},"accounts":{}}'.padEnd(bytes);

@@ -15,6 +15,7 @@ import {
   second,
 } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { chartItem, entryItem, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
@@ -48,45 +49,49 @@ const payment = (name: string, amount = 1n): Line => ({
   amount,
 });
 
-test.each([1, 2])("sums equal the accounts on any day and at any moment, seed %i", (seed) => {
-  const rig = new Rig(seed, { twin: true, names: 12, itemsMax: 24, level: 4 });
-  const { random, workload, model, harness } = rig;
-  const reopen = harness.store.reopen.bind(harness.store);
-  let syncs = 0;
-  harness.store.reopen = () => {
-    reopen();
-    syncs += 1;
-    harness.store.syncToNewFile(syncs);
-  };
-  const summed = { present: 0, past: 0 };
-  for (let round = 0; round < 500; round += 1) {
-    const { operation, body } = workload.next();
-    // Some ops have several requests.
-    rig.submit(operation, body, operation !== post || round % 4 !== 1);
-    if (operation === post && round % 4 === 1)
-      rig.submit(post, rig.bodyOf(workload.request(post).items));
-    rig.sleep(BigInt(random.below(random.chance(0.03) ? 90_000 : 2)) * second);
-    if (round === 150) rig.raise(5);
-    if (round % 40 === 31) rig.restart();
-    if (harness.machine.hasBacklog && random.chance(0.1)) pulse(rig);
-    if (round < 145) continue;
-    workload.use("main");
-    const [from, through] = [workload.day(), workload.day()].sort((a, b) => a - b) as [
-      number,
-      number,
-    ];
-    const name = workload.pick(["", "", "wallets", "wallets:1", "income", "bank", "stock"]);
-    const tags = [`sums:${workload.pick([1, 1, 2])}`];
-    if (isSummed(rig, { name, tags: [...tags, "incoming"] })) summed.present += 1;
-    if (isSummed(rig, { name, tags, from, through, knownAt: workload.moment() })) summed.past += 1;
-  }
-  rig.compareAll();
-  expect(Math.min(summed.present, summed.past)).toBeGreaterThan(60);
-  expect(Math.min(syncs, harness.cuts)).toBeGreaterThan(0);
-  for (const what of ["backdated", "expired", "settled", "capture-part", "increase"])
-    expect(model.seen.has(what), what).toBe(true);
-  expect(model.byName.get("main")!.charts.length).toBeGreaterThan(2);
-});
+test.each(firstInCi(1, [2, 1]))(
+  "sums equal the accounts on any day and at any moment, seed %i",
+  (seed) => {
+    const rig = new Rig(seed, { twin: true, names: 12, itemsMax: 24, level: 4 });
+    const { random, workload, model, harness } = rig;
+    const reopen = harness.store.reopen.bind(harness.store);
+    let syncs = 0;
+    harness.store.reopen = () => {
+      reopen();
+      syncs += 1;
+      harness.store.syncToNewFile(syncs);
+    };
+    const summed = { present: 0, past: 0 };
+    for (let round = 0; round < 500; round += 1) {
+      const { operation, body } = workload.next();
+      // Some ops have several requests.
+      rig.submit(operation, body, operation !== post || round % 4 !== 1);
+      if (operation === post && round % 4 === 1)
+        rig.submit(post, rig.bodyOf(workload.request(post).items));
+      rig.sleep(BigInt(random.below(random.chance(0.03) ? 90_000 : 2)) * second);
+      if (round === 150) rig.raise(5);
+      if (round % 40 === 31) rig.restart();
+      if (harness.machine.hasBacklog && random.chance(0.1)) pulse(rig);
+      if (round < 145) continue;
+      workload.use("main");
+      const [from, through] = [workload.day(), workload.day()].sort((a, b) => a - b) as [
+        number,
+        number,
+      ];
+      const name = workload.pick(["", "", "wallets", "wallets:1", "income", "bank", "stock"]);
+      const tags = [`sums:${workload.pick([1, 1, 2])}`];
+      if (isSummed(rig, { name, tags: [...tags, "incoming"] })) summed.present += 1;
+      if (isSummed(rig, { name, tags, from, through, knownAt: workload.moment() }))
+        summed.past += 1;
+    }
+    rig.compareAll();
+    expect(Math.min(summed.present, summed.past)).toBeGreaterThan(60);
+    expect(Math.min(syncs, harness.cuts)).toBeGreaterThan(0);
+    for (const what of ["backdated", "expired", "settled", "capture-part", "increase"])
+      expect(model.seen.has(what), what).toBe(true);
+    expect(model.byName.get("main")!.charts.length).toBeGreaterThan(2);
+  },
+);
 
 test("books from level 4 are scanned while pulses build their totals, and entries go on", () => {
   const rig = new Rig(1, { cutRows: 4000, level: 4 });

@@ -25,6 +25,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 import { ada, bob, chart, line } from "./shop.ts";
@@ -94,29 +95,32 @@ function costOf(rig: Rig, kind: number, fields: Partial<Query>, work: number) {
 }
 
 describe("open holds", () => {
-  test("cost the same beside 3,000 ended ones after a raise, a start and a state sync", () => {
-    const rig = openRig(1, { level: 4 });
-    const today = dayAt(rig.harness.clock);
-    const tags = ["shop\0"];
-    const ended = times(3000, (index) => [
-      hold(`${index}`, { tags, date: today - (index % 300) }),
-      end(`${index}`),
-    ]).flat();
-    ended.splice(3000, 0, hold("open", { tags, date: today - 150 }));
-    sendAll(rig, post, ended);
-    const lists = [held, heldNewest, { ...held, name: "a", tags }];
-    expect(costOf(rig, Kind.listEntries, held, 1000).pages).toBeGreaterThan(5);
-    const events = [() => rig.raise(5), () => rig.restart(), () => sync(rig)];
-    for (const [index, event] of events.entries()) {
-      event();
-      expect(costOf(rig, Kind.listEntries, lists[index]!, 2500)).toEqual({ pages: 1, items: 1 });
-      for (const list of lists)
-        expect(costOf(rig, Kind.listEntries, list, 20)).toEqual({ pages: 1, items: 1 });
-    }
-    // The census is behind now, and the new hold has a day for which it knows none.
-    sendAll(rig, post, [hold("late", { date: today - 200 }), increase("open")]);
-    expect(costOf(rig, Kind.listEntries, held, 400)).toEqual({ pages: 1, items: 2 });
-  });
+  nightlyTest(
+    "cost the same beside 3,000 ended ones after a raise, a start and a state sync",
+    () => {
+      const rig = openRig(1, { level: 4 });
+      const today = dayAt(rig.harness.clock);
+      const tags = ["shop\0"];
+      const ended = times(3000, (index) => [
+        hold(`${index}`, { tags, date: today - (index % 300) }),
+        end(`${index}`),
+      ]).flat();
+      ended.splice(3000, 0, hold("open", { tags, date: today - 150 }));
+      sendAll(rig, post, ended);
+      const lists = [held, heldNewest, { ...held, name: "a", tags }];
+      expect(costOf(rig, Kind.listEntries, held, 1000).pages).toBeGreaterThan(5);
+      const events = [() => rig.raise(5), () => rig.restart(), () => sync(rig)];
+      for (const [index, event] of events.entries()) {
+        event();
+        expect(costOf(rig, Kind.listEntries, lists[index]!, 2500)).toEqual({ pages: 1, items: 1 });
+        for (const list of lists)
+          expect(costOf(rig, Kind.listEntries, list, 20)).toEqual({ pages: 1, items: 1 });
+      }
+      // The census is behind now, and the new hold has a day for which it knows none.
+      sendAll(rig, post, [hold("late", { date: today - 200 }), increase("open")]);
+      expect(costOf(rig, Kind.listEntries, held, 400)).toEqual({ pages: 1, items: 2 });
+    },
+  );
 
   test("of an account cost nothing for its entries between the holds of others", () => {
     const rig = openRig(1);
@@ -239,45 +243,48 @@ test("a past balance asks only about the holds that ended with an earlier date",
   expect(requests).toBeLessThanOrEqual(8);
 });
 
-test.each([1, 2])("lists of seed %i stay right while writes run between their pages", (seed) => {
-  const rig = openRig(seed, { shrunken: true });
-  const { random, workload } = rig;
-  const today = dayAt(rig.harness.clock);
-  const moments = [0n];
-  const lists: { kind: number; query: Query }[] = [];
-  for (let step = 0; step < 500; step += 1) {
-    const open = [...rig.model.openHolds].map(({ entry }) => entry.key);
-    const fields = { date: today - random.below(4) };
-    if (open.length === 0 || random.chance(0.25)) {
-      // Wide holds fill pages of statuses.
-      const wide: Line = { ...one, debit: `0 w:${random.below(random.chance(0.2) ? 1000 : 2)}` };
-      const lines = times(random.chance(0.1) ? 300 : 1, () => wide);
-      const seconds = random.chance(0.2) ? 2 : 0;
-      rig.send(post, hold(`${step}`, { ...fields, seconds }, [one, ...lines]));
-    } else if (random.chance(0.27)) {
-      rig.send(post, end(workload.pick(open), { ...fields, hold: random.chance(0.2) }));
-    } else if (random.chance(0.1)) {
-      rig.send(post, increase(workload.pick(open), step));
-    } else if (random.chance(0.3)) {
-      const names = times(4, () => workload.pick(["a", "w:0", "w:1", `w:${step}`]));
-      rig.send(change, ...settings(rig, names));
-    }
-    if (random.chance(0.03)) rig.sleep(second);
-    if (random.chance(0.01)) rig.restart();
-    if (random.chance(0.1)) moments.push(rig.model.moment);
-    while (lists.length < 3) {
-      const kind = random.chance(0.7) ? Kind.listEntries : Kind.listNames;
-      const query = { ...blankQuery, limit: 20, name: workload.pick(["", "w", "w:1"]) };
-      if (random.chance(0.3)) query.knownAt = workload.pick(moments);
-      if (kind === Kind.listEntries) {
-        Object.assign(query, workload.pick([held, heldNewest]));
-        if (random.chance(0.2)) query.changedThrough = fields.date;
+test.each(firstInCi(1, [1, 2]))(
+  "lists of seed %i stay right while writes run between their pages",
+  (seed) => {
+    const rig = openRig(seed, { shrunken: true });
+    const { random, workload } = rig;
+    const today = dayAt(rig.harness.clock);
+    const moments = [0n];
+    const lists: { kind: number; query: Query }[] = [];
+    for (let step = 0; step < 500; step += 1) {
+      const open = [...rig.model.openHolds].map(({ entry }) => entry.key);
+      const fields = { date: today - random.below(4) };
+      if (open.length === 0 || random.chance(0.25)) {
+        // Wide holds fill pages of statuses.
+        const wide: Line = { ...one, debit: `0 w:${random.below(random.chance(0.2) ? 1000 : 2)}` };
+        const lines = times(random.chance(0.1) ? 300 : 1, () => wide);
+        const seconds = random.chance(0.2) ? 2 : 0;
+        rig.send(post, hold(`${step}`, { ...fields, seconds }, [one, ...lines]));
+      } else if (random.chance(0.27)) {
+        rig.send(post, end(workload.pick(open), { ...fields, hold: random.chance(0.2) }));
+      } else if (random.chance(0.1)) {
+        rig.send(post, increase(workload.pick(open), step));
+      } else if (random.chance(0.3)) {
+        const names = times(4, () => workload.pick(["a", "w:0", "w:1", `w:${step}`]));
+        rig.send(change, ...settings(rig, names));
       }
-      lists.push({ kind, query });
+      if (random.chance(0.03)) rig.sleep(second);
+      if (random.chance(0.01)) rig.restart();
+      if (random.chance(0.1)) moments.push(rig.model.moment);
+      while (lists.length < 3) {
+        const kind = random.chance(0.7) ? Kind.listEntries : Kind.listNames;
+        const query = { ...blankQuery, limit: 20, name: workload.pick(["", "w", "w:1"]) };
+        if (random.chance(0.3)) query.knownAt = workload.pick(moments);
+        if (kind === Kind.listEntries) {
+          Object.assign(query, workload.pick([held, heldNewest]));
+          if (random.chance(0.2)) query.changedThrough = fields.date;
+        }
+        lists.push({ kind, query });
+      }
+      for (const list of lists.splice(0)) {
+        const { more, next } = pageOf(rig, list.kind, list.query);
+        if (more) lists.push({ ...list, query: { ...list.query, ...next } });
+      }
     }
-    for (const list of lists.splice(0)) {
-      const { more, next } = pageOf(rig, list.kind, list.query);
-      if (more) lists.push({ ...list, query: { ...list.query, ...next } });
-    }
-  }
-});
+  },
+);

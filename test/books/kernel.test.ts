@@ -27,7 +27,7 @@ import {
 import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { everyNthSeed, sweep } from "../support/sweeps.ts";
+import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
@@ -172,37 +172,41 @@ function ordinaryItem(pair: Pair): Item {
 
 const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 5]);
 
-test.each(runs)("valid and damaged requests of seed %i, from level %i", sweep, (seed, level) => {
-  const pair = new Pair(seed, level);
-  const { rig } = pair;
-  const { random, workload } = rig;
-  const rarest = (): number => {
-    const { late, untouched, settling } = pair.byKernel;
-    return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
-  };
-  // Some seeds need more requests to reach every path often enough.
-  for (let count = 1; count <= (rarest() > 20 ? 240 : 720); count += 1) {
-    if (count < 10 || random.chance(0.4)) {
-      const { operation, body } = workload.next();
-      pair.submit(operation, body);
-    } else {
-      const request = workload.request(post);
-      for (let more = random.below(workload.pick([4, 20, 120])); more > 0; more -= 1) {
-        const item = ordinaryItem(pair);
-        const at = random.below(item.content.length);
-        if (random.chance(0.1)) item.content[at] = workload.pick(oddWords);
-        request.items.splice(random.below(request.items.length + 1), 0, item);
+test.each(firstInCi(1, runs))(
+  "valid and damaged requests of seed %i, from level %i",
+  sweep,
+  (seed, level) => {
+    const pair = new Pair(seed, level);
+    const { rig } = pair;
+    const { random, workload } = rig;
+    const rarest = (): number => {
+      const { late, untouched, settling } = pair.byKernel;
+      return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
+    };
+    // Some seeds need more requests to reach every path often enough.
+    for (let count = 1; count <= (rarest() > 20 ? 240 : 720); count += 1) {
+      if (count < 10 || random.chance(0.4)) {
+        const { operation, body } = workload.next();
+        pair.submit(operation, body);
+      } else {
+        const request = workload.request(post);
+        for (let more = random.below(workload.pick([4, 20, 120])); more > 0; more -= 1) {
+          const item = ordinaryItem(pair);
+          const at = random.below(item.content.length);
+          if (random.chance(0.1)) item.content[at] = workload.pick(oddWords);
+          request.items.splice(random.below(request.items.length + 1), 0, item);
+        }
+        pair.post(request.items, request);
       }
-      pair.post(request.items, request);
+      if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
+      if (count % 100 === 0) rig.restart();
+      if (count === 160 && level === 4) rig.raise(5);
     }
-    if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
-    if (count % 100 === 0) rig.restart();
-    if (count === 160 && level === 4) rig.raise(5);
-  }
-  pair.compare();
-  expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
-  expect(rarest()).toBeGreaterThan(20);
-});
+    pair.compare();
+    expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
+    expect(rarest()).toBeGreaterThan(20);
+  },
+);
 
 /** Its accounts "0 a" and "0 b" are open. */
 function openPair(level = 5, accounts?: object): Pair {
@@ -212,35 +216,38 @@ function openPair(level = 5, accounts?: object): Pair {
   return pair;
 }
 
-test.each([4, 5])("at level %i, every word of an entry is damaged in every way", (level) => {
-  const pair = openPair(level);
-  const lines: Line[] = [one, { debit: "1 c:dé:efgh", credit: "1 ijkl", amount: 2n }];
-  const free = [128, 130].map((kind) => ({ kind, content: [1] }));
-  const fields = { hold: true, seconds: 5, date: pair.today, memo: "memo", tags: ["a\0bc", "d"] };
-  let holds: Partial<Entry>[] = [];
-  const makers = [
-    () => pair.entry(lines, fields),
-    () => postedBy("ada", pair.entry(lines, { free })),
-    () => postedBy("", pair.entry([], { ...holds.pop(), action: level === 5 ? "capture" : "" })),
-    () => pair.entry([one], holds.pop()),
-  ];
-  pair.post([makers[0]!()]);
-  for (const [number, make] of makers.entries()) {
-    holds = pair.holds(1);
-    for (const [at, word] of make().content.entries()) {
-      if (number > 1) holds = pair.holds(40);
-      const others = [...oddWords, word + 1, word - 1, ...times(8, (bit) => word ^ (1 << bit))];
-      const items = others.map((other) => {
+test.each(firstInCi(1, [5, 4]))(
+  "at level %i, every word of an entry is damaged in every way",
+  (level) => {
+    const pair = openPair(level);
+    const lines: Line[] = [one, { debit: "1 c:dé:efgh", credit: "1 ijkl", amount: 2n }];
+    const free = [128, 130].map((kind) => ({ kind, content: [1] }));
+    const fields = { hold: true, seconds: 5, date: pair.today, memo: "memo", tags: ["a\0bc", "d"] };
+    let holds: Partial<Entry>[] = [];
+    const makers = [
+      () => pair.entry(lines, fields),
+      () => postedBy("ada", pair.entry(lines, { free })),
+      () => postedBy("", pair.entry([], { ...holds.pop(), action: level === 5 ? "capture" : "" })),
+      () => pair.entry([one], holds.pop()),
+    ];
+    pair.post([makers[0]!()]);
+    for (const [number, make] of makers.entries()) {
+      holds = pair.holds(1);
+      for (const [at, word] of make().content.entries()) {
+        if (number > 1) holds = pair.holds(40);
+        const others = [...oddWords, word + 1, word - 1, ...times(8, (bit) => word ^ (1 << bit))];
+        const items = others.map((other) => {
+          const { kind, content } = make();
+          return { kind, content: content.with(at, other >>> 0) };
+        });
         const { kind, content } = make();
-        return { kind, content: content.with(at, other >>> 0) };
-      });
-      const { kind, content } = make();
-      pair.post([...items, { kind, content: content.slice(0, at) }, { ...make(), kind: at }]);
+        pair.post([...items, { kind, content: content.slice(0, at) }, { ...make(), kind: at }]);
+      }
     }
-  }
-  pair.compare();
-  expect(Math.min(pair.byKernel.all, pair.rig.model.seen.get("malformed")!)).toBeGreaterThan(300);
-});
+    pair.compare();
+    expect(Math.min(pair.byKernel.all, pair.rig.model.seen.get("malformed")!)).toBeGreaterThan(300);
+  },
+);
 
 test.runIf(process.platform === "linux")("SHA instructions are used where they exist", () => {
   const exist = /\b(sha_ni|sha2)\b/.test(readFileSync("/proc/cpuinfo", "utf8"));
@@ -374,7 +381,7 @@ test("releases of long holds end a request when its work is spent", () => {
   pair.compare();
 });
 
-test("the largest requests and entries need several calls", () => {
+nightlyTest("the largest requests and entries need several calls", () => {
   const pair = openPair();
   const wide = (count: number) =>
     times(count, (index): Line => ({ ...one, credit: `0 w${index}${":x".repeat(9)}` }));

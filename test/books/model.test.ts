@@ -23,7 +23,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
-import { releaseTest } from "../support/sweeps.ts";
+import { nightlyTest, releaseTest } from "../support/sweeps.ts";
 import { Rig } from "./rig.ts";
 
 function memoryOf(bytes: Uint8Array) {
@@ -249,8 +249,9 @@ async function run(rig: Rig, entries: number): Promise<void> {
   expect(rig.harness.cuts).toBeGreaterThan(0);
 }
 
-test("1,000 entries", () =>
-  run(new Rig(1, { twin: true, names: 20, itemsMax: 24, level: 4 }), 1000));
+nightlyTest("1,000 entries", () =>
+  run(new Rig(1, { twin: true, names: 20, itemsMax: 24, level: 4 }), 1000),
+);
 
 test("1,000 entries, read with shrunken budgets", () =>
   run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true, level: 4 }), 1000));

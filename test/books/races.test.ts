@@ -8,6 +8,7 @@ import { type Books, type Line, openBooks } from "../../src/books/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { ada, all, bob, chart, fees, line } from "./shop.ts";
 
 const bonus = `${ada}:bonus`;
@@ -40,10 +41,11 @@ const writes: Record<string, Call> = {
 };
 
 const calls: Record<string, Call> = {
+  "a post": pay("mine", line(ada, bob, 1)),
   // Her name is no group, so its accounts come in pages.
   "a balance with incoming holds": (books) => books.balance(ada, "USD"),
-  "a past balance": (books) => books.balance(ada, "USD", { through: day }),
   "a statement from a day": (books) => all(books.statement(ada, "USD", { from: day })),
+  "a past balance": (books) => books.balance(ada, "USD", { through: day }),
   "a statement, newest first": (books) => all(books.statement(ada, "USD", { order: "newest" })),
   "a statement of a group": (books) => books.statement("wallets", "USD").page(),
   "a balance sheet with columns": (books) =>
@@ -56,7 +58,6 @@ const calls: Record<string, Call> = {
   "a report": (books) => books.report("trial-balance", "USD"),
   "a list of entries": (books) => all(books.entries({ account: ada })),
   "an entry with a refund of zero": (books) => books.entry("fee"),
-  "a post": pay("mine", line(ada, bob, 1)),
   "a post with a version": (books, version) =>
     books.post("mine", { lines: [line(ada, bob, 1)], expect: [{ account: ada, version }] }),
   "an update": (books) => books.update(ada, { title: "Ada" }),
@@ -112,14 +113,17 @@ async function race(call: Call, write: Call, before: number) {
   return { requests, end: withoutTimes([result, written, book]) };
 }
 
-test.each(Object.entries(calls))("%s is not torn by another caller's write", async (_, call) => {
-  for (const [name, write] of Object.entries(writes)) {
-    const last = await race(call, write, Number.POSITIVE_INFINITY);
-    const first = await race(call, write, 0);
-    expect(last.requests).toBeGreaterThan(1);
-    for (let before = 1; before < last.requests; before += 1) {
-      const { end } = await race(call, write, before);
-      if (end !== first.end) expect(end, `${name} before request ${before}`).toBe(last.end);
+test.each(firstInCi(3, Object.entries(calls)))(
+  "%s is not torn by another caller's write",
+  async (_, call) => {
+    for (const [name, write] of Object.entries(writes)) {
+      const last = await race(call, write, Number.POSITIVE_INFINITY);
+      const first = await race(call, write, 0);
+      expect(last.requests).toBeGreaterThan(1);
+      for (let before = 1; before < last.requests; before += 1) {
+        const { end } = await race(call, write, before);
+        if (end !== first.end) expect(end, `${name} before request ${before}`).toBe(last.end);
+      }
     }
-  }
-});
+  },
+);

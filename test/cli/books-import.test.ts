@@ -7,6 +7,7 @@ import { run } from "../../src/cli/run.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { ada, bob, chart, fees, line } from "../books/shop.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -68,7 +69,7 @@ test("a proposed chart has the file's currencies and titles, and guesses no type
   expect((await command("define", json, "--dry-run")).out).toBe("would not change the book main\n");
 });
 
-test("a book's own exports book nothing in it, and its balances in another", async () => {
+nightlyTest("a book's own exports book nothing in it, and its balances in another", async () => {
   const { file, csv, json, command } = newFirm();
   const books = await openBooks(file);
   await books.define(chart);

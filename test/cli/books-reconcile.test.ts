@@ -8,6 +8,7 @@ import type { Reconciliation } from "../../src/tools/reconcile/reconcile.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 const path = join(temporaryFolder(), "statement.csv");
 const march = ["--from=2024-03-01", "--through=2024-03-31"];
@@ -307,35 +308,42 @@ test("a group of liabilities counts only what was posted to it, in one currency 
     });
 });
 
-test("a file that cannot be read for certain is refused with the cause", async () => {
-  for (const [text, words, ...options] of [
-    ["Date,Amount\n", "no payments"],
-    ["Date,Amount\n03/04/2024,5", "--date-order"],
-    ['Date,Amount\n2024-03-04,"1,200"', "--decimal-mark"],
-    ["Date,Memo,Reference,Sum\n2024-03-04,,,5", "--columns=amount="],
-    ["Date,Debit,Plus\n2024-03-04,,5", "--columns=credit="],
-    ["Date,Amount,Fee\n2024-03-04,5,1", "--columns=fee=#3"],
-    ["Date,Amount,D/C\n2024-03-04,5,X", "neither debit nor credit"],
-    ["Date,Amount,Balance\n2024-03-04,5,5\n2024-03-05,1,6\n2024-03-06,1,9", "line 4: the balance"],
-    ["Date,Amount,Balance\n2024-03-04,5,5", "file's own, 5.00 USD", "--closing-balance=6"],
-    [`${usual},5,,Total Oil`, "line 4"],
-    [`${usual}2024-03-21,,x`, "no amount"],
-    [`${usual}2024-03-21,5 JPY`, "one currency at a time"],
-    [usual, "another period", "--from=2024-04-01", "--through=2024-04-30"],
-    [usual, "is empty", "--from=2024-04-01"],
-    [usual, "no currency 'EUR'", "--currency=EUR"],
-    [usual, "--closing-balance:", "--closing-balance=much"],
-    [`Date,Amount\n${"1,1\n".repeat(250_001)}`, "more than 250,000 rows"],
-    [
-      `Date,Amount,Memo\n${`2024-03-04,1,${"123 ".repeat(8)}\n`.repeat(125_001)}`,
-      "1,000,000 references",
-    ],
-  ]) {
-    expect(await printed(text!, options), words).toEqual({
-      status: 1,
-      stdout: "",
-      stderr: expect.stringContaining(words!),
-    });
-  }
-  expect((await printed(usual, [], "bnak")).stderr).toContain("no account bnak");
-}, 120_000);
+nightlyTest(
+  "a file that cannot be read for certain is refused with the cause",
+  async () => {
+    for (const [text, words, ...options] of [
+      ["Date,Amount\n", "no payments"],
+      ["Date,Amount\n03/04/2024,5", "--date-order"],
+      ['Date,Amount\n2024-03-04,"1,200"', "--decimal-mark"],
+      ["Date,Memo,Reference,Sum\n2024-03-04,,,5", "--columns=amount="],
+      ["Date,Debit,Plus\n2024-03-04,,5", "--columns=credit="],
+      ["Date,Amount,Fee\n2024-03-04,5,1", "--columns=fee=#3"],
+      ["Date,Amount,D/C\n2024-03-04,5,X", "neither debit nor credit"],
+      [
+        "Date,Amount,Balance\n2024-03-04,5,5\n2024-03-05,1,6\n2024-03-06,1,9",
+        "line 4: the balance",
+      ],
+      ["Date,Amount,Balance\n2024-03-04,5,5", "file's own, 5.00 USD", "--closing-balance=6"],
+      [`${usual},5,,Total Oil`, "line 4"],
+      [`${usual}2024-03-21,,x`, "no amount"],
+      [`${usual}2024-03-21,5 JPY`, "one currency at a time"],
+      [usual, "another period", "--from=2024-04-01", "--through=2024-04-30"],
+      [usual, "is empty", "--from=2024-04-01"],
+      [usual, "no currency 'EUR'", "--currency=EUR"],
+      [usual, "--closing-balance:", "--closing-balance=much"],
+      [`Date,Amount\n${"1,1\n".repeat(250_001)}`, "more than 250,000 rows"],
+      [
+        `Date,Amount,Memo\n${`2024-03-04,1,${"123 ".repeat(8)}\n`.repeat(125_001)}`,
+        "1,000,000 references",
+      ],
+    ]) {
+      expect(await printed(text!, options), words).toEqual({
+        status: 1,
+        stdout: "",
+        stderr: expect.stringContaining(words!),
+      });
+    }
+    expect((await printed(usual, [], "bnak")).stderr).toContain("no account bnak");
+  },
+  120_000,
+);

@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { cleanUp, pacioli, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -48,7 +49,7 @@ test("the first entry stands in the README as it is, and the quick start continu
   );
 });
 
-test("the insurer closes its quarter, and a second run books nothing", async () => {
+nightlyTest("the insurer closes its quarter, and a second run books nothing", async () => {
   const folder = temporaryFolder();
   // 70% of premiums of 1,002 less claims of 400 are 421.40.
   const printed = `earned through February: 630.00 CHF - as first reported: 600.00 CHF

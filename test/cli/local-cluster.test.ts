@@ -11,6 +11,7 @@ import { freePortsInARow } from "../support/ports.ts";
 import { until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, format, mainScript, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 const runs: Run[] = [];
 /** A replica that was started by hand. */
@@ -140,7 +141,7 @@ test("three replicas serve, say who says what, and stop with one signal", async 
   expect(again.code, again.error).toBe(0);
 });
 
-test("the others go on without one that was killed, and stop as well", async () => {
+nightlyTest("the others go on without one that was killed, and stop as well", async () => {
   const run = await launch(3);
   await run.serving();
   process.kill(await run.processOf(1), "SIGKILL");

@@ -6,6 +6,7 @@ import { defaultPreset, developmentPreset } from "../../src/wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../src/wal/headers.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { cleanUp, pacioli, ServerProcess } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -22,7 +23,7 @@ test.each([
   expect(formatOptionsOf(root.words, cluster, 5)).toBe(options);
 });
 
-test.each(["recover", "format"] as const)(
+nightlyTest.each(["recover", "format"] as const)(
   "made by '%s' for another number of clients",
   async (command) => {
     const cluster = await ClusterProcesses.start(3);

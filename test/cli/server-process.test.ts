@@ -31,6 +31,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 let folder = "";
 beforeAll(() => {
@@ -176,7 +177,7 @@ test("development makes its file, says how to go on, and keeps the file", async 
 });
 
 describe("benchmark", () => {
-  test("with a server of its own, which leaves nothing behind", () => {
+  nightlyTest("with a server of its own, which leaves nothing behind", () => {
     const directory = temporaryFolder();
     const result = pacioli([
       "benchmark",
@@ -345,7 +346,7 @@ describe("inspect", () => {
     expect(result.status).toBe(1);
   });
 
-  test("reply slots that no start reads are not damage", async () => {
+  nightlyTest("reply slots that no start reads are not damage", async () => {
     const path = join(folder, "stale.pacioli");
     copyDataFile(loaded, path);
     const first = await ServerProcess.start(path);

@@ -16,7 +16,7 @@ function sleeps(name: string): boolean {
 
 const targets = ["uring", "portable", "cluster"] as const;
 
-/** CI replays each recording on one target, and each target gets both kinds. The whole sweep replays all on each. */
+/** The sample has each recording on one target, and each target gets both kinds. The whole sweep has all on each. */
 export function recordingsFor(
   target: (typeof targets)[number],
   kind: "sleeping" | "awake",

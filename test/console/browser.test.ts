@@ -15,6 +15,7 @@ import { digestOf, reload, SecurityFolder } from "../access/secured.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { bearer, startGateway } from "../gateway/http.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { launchChromium, settled } from "./chromium.ts";
 import { fillOldBooks, numbers } from "./old-books.ts";
 import { barsOf, captionAt, lineAt } from "./plots.ts";
@@ -198,10 +199,12 @@ const pages = Object.entries({
   constructor: /No such page/,
 });
 
-test.each([
-  [390, "dark"],
-  [1280, "light"],
-] as const)("every page at %i pixels, %s", async (width, scheme) => {
+test.each(
+  firstInCi(1, [
+    [390, "dark"],
+    [1280, "light"],
+  ]),
+)("every page at %i pixels, %s", async (width, scheme) => {
   await look(width, scheme);
   for (const [place, content] of pages) {
     expect.soft(await open(place), place).toMatch(content);
@@ -274,38 +277,41 @@ test("a flat chart of 240 accounts has whole reports, with titles", async () => 
   );
 });
 
-test("columns, the year before and excluded tags agree with the library, and with their entries", async () => {
-  await open("income?book=old");
-  await follow("By quarter");
-  await follow("Beside the year before");
-  await page.getByLabel("Leave out").fill("batch=132, batch=120");
-  await page.keyboard.press("Enter");
-  const text = await shown();
-  const { columns, netIncome } = await old.report("income", "USD", {
-    through: "2017-03-31",
-    columns: "quarter",
-    previousYear: true,
-    excludeTags: { batch: ["132", "120"] },
-  });
-  const figures = [...columns!.map((column) => column.netIncome), netIncome].map(printed);
-  expect(text).toContain("Account Apr – Jun 2016 Apr – Jun 2015 Jul – Sep 2016");
-  expect(text).toContain(`Net income ${figures.join(" ")}`);
-  expect(text).toContain("left out by tag: 2");
-  expect(await download()).toContain(columns![1]!.netIncome.split(" ")[0]);
-  const links = await figureLinks("tfoot");
-  for (const [place, figure] of links.slice(0, 2)) await expectBehind(place, figure);
-  const [yearBefore, total] = links.at(-1)!;
-  expect(await open(yearBefore)).toContain(`Amount ${total} USD`);
-  expect(await follow("Overview")).toContain(`Net income ${total} USD`);
+nightlyTest(
+  "columns, the year before and excluded tags agree with the library, and with their entries",
+  async () => {
+    await open("income?book=old");
+    await follow("By quarter");
+    await follow("Beside the year before");
+    await page.getByLabel("Leave out").fill("batch=132, batch=120");
+    await page.keyboard.press("Enter");
+    const text = await shown();
+    const { columns, netIncome } = await old.report("income", "USD", {
+      through: "2017-03-31",
+      columns: "quarter",
+      previousYear: true,
+      excludeTags: { batch: ["132", "120"] },
+    });
+    const figures = [...columns!.map((column) => column.netIncome), netIncome].map(printed);
+    expect(text).toContain("Account Apr – Jun 2016 Apr – Jun 2015 Jul – Sep 2016");
+    expect(text).toContain(`Net income ${figures.join(" ")}`);
+    expect(text).toContain("left out by tag: 2");
+    expect(await download()).toContain(columns![1]!.netIncome.split(" ")[0]);
+    const links = await figureLinks("tfoot");
+    for (const [place, figure] of links.slice(0, 2)) await expectBehind(place, figure);
+    const [yearBefore, total] = links.at(-1)!;
+    expect(await open(yearBefore)).toContain(`Amount ${total} USD`);
+    expect(await follow("Overview")).toContain(`Net income ${total} USD`);
 
-  const sheet = await old.report("balance-sheet", "USD", { through: "2016-05-31" });
-  await open("balance-sheet?book=old&through=2016-05-31&previousYear=true");
-  const [retained, , current, before] = await figureLinks("tfoot");
-  await expectBehind(current![0], printed(sheet.currentEarnings!));
-  await expectBehind(...before!);
-  expect(retained![1]).toBe(printed(sheet.retainedEarnings!));
-  expect(await open(retained![0])).toContain(`${retained![1]} USD`);
-});
+    const sheet = await old.report("balance-sheet", "USD", { through: "2016-05-31" });
+    await open("balance-sheet?book=old&through=2016-05-31&previousYear=true");
+    const [retained, , current, before] = await figureLinks("tfoot");
+    await expectBehind(current![0], printed(sheet.currentEarnings!));
+    await expectBehind(...before!);
+    expect(retained![1]).toBe(printed(sheet.retainedEarnings!));
+    expect(await open(retained![0])).toContain(`${retained![1]} USD`);
+  },
+);
 
 test("the entries behind a figure leave out a reversal with its original", async () => {
   const books = await openBooks(client, { book: "reopened" });
@@ -329,57 +335,62 @@ test("a group has a statement, and shows what was posted to its own name", async
   expect(await download("Download general ledger")).toMatch(/^.*recorded.*\n.*sub.*\n.*sub.*\n$/);
 });
 
-test("old books get their charts, whose marks and captions are the ledger's amounts", async () => {
-  const day = (month: number, date: number) =>
-    new Date(Date.UTC(2015, 3 + month, date)).toISOString().slice(0, 10);
-  const months = Array.from({ length: 24 }, (_, month) => month);
-  const expectToScale = (marks: { height: number }[], amounts: string[]) => {
-    const [heights, values] = [marks.map(({ height }) => height), amounts.map(Number.parseFloat)];
-    const [base, least] = [Math.min(...heights), Math.min(...values)];
-    const span = Math.max(...heights) - base;
-    expect(span).toBeGreaterThan(100);
-    expect(heights).toHaveLength(values.length);
-    for (const [at, value] of values.entries()) {
-      const wanted = base + (span * (value - least)) / (Math.max(...values) - least);
-      expect(Math.abs(heights[at]! - wanted), amounts[at]).toBeLessThanOrEqual(2);
-    }
-  };
-  await look(1280, "light");
-  await open("overview?book=old");
-  const reports = await Promise.all(
-    months.map((month) =>
-      old.report("income", "USD", { from: day(month, 1), through: day(month + 1, 0) }),
-    ),
-  );
-  const amounts = [0, 1].flatMap((type) => reports.map(({ totals }) => totals[type]!.amount));
-  const bars = [...(await barsOf(page, 0)), ...(await barsOf(page, 1))];
-  expectToScale([{ height: 0 }, ...bars], ["0", ...amounts]);
-  for (const [at, name] of [
-    [0, "Apr 2015"],
-    [10, "Feb 2016"],
-    [23, "Mar 2017"],
-  ] as const)
-    expect(await captionAt(page, bars[at]!.x)).toBe(
-      `${name} Income ${printed(amounts[at]!)} Expenses ${printed(amounts[24 + at]!)}`,
+nightlyTest(
+  "old books get their charts, whose marks and captions are the ledger's amounts",
+  async () => {
+    const day = (month: number, date: number) =>
+      new Date(Date.UTC(2015, 3 + month, date)).toISOString().slice(0, 10);
+    const months = Array.from({ length: 24 }, (_, month) => month);
+    const expectToScale = (marks: { height: number }[], amounts: string[]) => {
+      const [heights, values] = [marks.map(({ height }) => height), amounts.map(Number.parseFloat)];
+      const [base, least] = [Math.min(...heights), Math.min(...values)];
+      const span = Math.max(...heights) - base;
+      expect(span).toBeGreaterThan(100);
+      expect(heights).toHaveLength(values.length);
+      for (const [at, value] of values.entries()) {
+        const wanted = base + (span * (value - least)) / (Math.max(...values) - least);
+        expect(Math.abs(heights[at]! - wanted), amounts[at]).toBeLessThanOrEqual(2);
+      }
+    };
+    await look(1280, "light");
+    await open("overview?book=old");
+    const reports = await Promise.all(
+      months.map((month) =>
+        old.report("income", "USD", { from: day(month, 1), through: day(month + 1, 0) }),
+      ),
     );
+    const amounts = [0, 1].flatMap((type) => reports.map(({ totals }) => totals[type]!.amount));
+    const bars = [...(await barsOf(page, 0)), ...(await barsOf(page, 1))];
+    expectToScale([{ height: 0 }, ...bars], ["0", ...amounts]);
+    for (const [at, name] of [
+      [0, "Apr 2015"],
+      [10, "Feb 2016"],
+      [23, "Mar 2017"],
+    ] as const)
+      expect(await captionAt(page, bars[at]!.x)).toBe(
+        `${name} Income ${printed(amounts[at]!)} Expenses ${printed(amounts[24 + at]!)}`,
+      );
 
-  // A single month is drawn in the middle.
-  await open("overview?book=old&from=2016-02-01&through=2016-02-29");
-  expect((await barsOf(page, 0))[0]!.x).toBeGreaterThan(bars[10]!.x);
+    // A single month is drawn in the middle.
+    await open("overview?book=old&from=2016-02-01&through=2016-02-29");
+    expect((await barsOf(page, 0))[0]!.x).toBeGreaterThan(bars[10]!.x);
 
-  await open("account?book=old&name=1000");
-  const days = months.map((month) => day(month, 17));
-  const since = (date: string) => Date.parse(date) - Date.parse("2015-04-10");
-  const points = await lineAt(
-    page,
-    days.map((date) => since(date) / since("2017-03-31")),
-  );
-  const balances = await Promise.all(
-    days.map(async (through) => (await old.balance("1000", "USD", { through })).posted),
-  );
-  expectToScale(points, balances);
-  expect(await captionAt(page, points[10]!.x)).toBe(`10 Feb 2016 Posted ${printed(balances[10]!)}`);
-});
+    await open("account?book=old&name=1000");
+    const days = months.map((month) => day(month, 17));
+    const since = (date: string) => Date.parse(date) - Date.parse("2015-04-10");
+    const points = await lineAt(
+      page,
+      days.map((date) => since(date) / since("2017-03-31")),
+    );
+    const balances = await Promise.all(
+      days.map(async (through) => (await old.balance("1000", "USD", { through })).posted),
+    );
+    expectToScale(points, balances);
+    expect(await captionAt(page, points[10]!.x)).toBe(
+      `10 Feb 2016 Posted ${printed(balances[10]!)}`,
+    );
+  },
+);
 
 test("a payment is found by amount or words, within a period and an account", async () => {
   await open("overview?book=old");
@@ -438,7 +449,7 @@ test("under a proxy's sub-path, no request or link leaves it", async () => {
   expect(links.filter((link) => !link.startsWith(`${root}/`))).toEqual([]);
 });
 
-test("period, moment and currency stay across pages and a reload", async () => {
+nightlyTest("period, moment and currency stay across pages and a reload", async () => {
   await open("entry?book=odd&key=..");
   await page.getByTitle("as known at this moment").click();
   expect(await shown()).not.toContain("Reversals");
@@ -472,7 +483,7 @@ test("a wrong address says so, and the next one works", async () => {
   await page.getByText("Net income").waitFor();
 });
 
-test("beside thousands of wallets a report is whole, and they come in pages", async () => {
+nightlyTest("beside thousands of wallets a report is whole, and they come in pages", async () => {
   const books = await openBooks(client, { book: "large" });
   await books.define(chart);
   await Promise.all(
@@ -500,7 +511,7 @@ test("beside thousands of wallets a report is whole, and they come in pages", as
     );
 });
 
-test("a ledger without books, whose server and then gateway die", async () => {
+nightlyTest("a ledger without books, whose server and then gateway die", async () => {
   const file = freshDataFile();
   const server = await ServerProcess.start(file);
   const plain = connect(server);

@@ -12,6 +12,7 @@ import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/sho
 import { fresh, undo } from "../restore/undo-entries.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);
@@ -133,20 +134,25 @@ async function copyOf(ledger: Ledger, target: Ledger) {
   return { copy: await openBooks(target), writes };
 }
 
-test("the empty entry that an undo leaves of a release in a locked period is imported", async () => {
-  const { ledger, books } = await openShop(fresh());
-  await books.post("hold", { date: "2024-01-11", hold: {}, lines: [line(ada, bob, 20)] });
-  await books.lock({ through: "2024-01-31" });
-  await books.post("release", { date: "2024-01-12", settles: "hold", lines: [] });
-  const undone = await undo(ledger, "key\nrelease\n");
-  const older = await openLedger(":memory:", { levelMax: 4 });
-  onTestFinished(() => older.close());
-  const files = await checkFiles(await filesOf(undone.ledger));
-  await expect(importLedger(older, files)).rejects.toThrow(/level 5.*nothing was written/);
-  const { copy } = await copyOf(undone.ledger, await emptyLedger());
-  expect(await copy.entry("release")).toMatchObject({ date: "2024-01-12", lines: [] });
-  expect(await codeOf(copy.post("note", { date: "2024-01-12", lines: [] }))).toBe("period_locked");
-});
+nightlyTest(
+  "the empty entry that an undo leaves of a release in a locked period is imported",
+  async () => {
+    const { ledger, books } = await openShop(fresh());
+    await books.post("hold", { date: "2024-01-11", hold: {}, lines: [line(ada, bob, 20)] });
+    await books.lock({ through: "2024-01-31" });
+    await books.post("release", { date: "2024-01-12", settles: "hold", lines: [] });
+    const undone = await undo(ledger, "key\nrelease\n");
+    const older = await openLedger(":memory:", { levelMax: 4 });
+    onTestFinished(() => older.close());
+    const files = await checkFiles(await filesOf(undone.ledger));
+    await expect(importLedger(older, files)).rejects.toThrow(/level 5.*nothing was written/);
+    const { copy } = await copyOf(undone.ledger, await emptyLedger());
+    expect(await copy.entry("release")).toMatchObject({ date: "2024-01-12", lines: [] });
+    expect(await codeOf(copy.post("note", { date: "2024-01-12", lines: [] }))).toBe(
+      "period_locked",
+    );
+  },
+);
 
 const postersOf = (ledger: Ledger) =>
   Promise.all(["a", "b", "c"].map((by) => openBooks(ledger, { by })));
@@ -171,7 +177,7 @@ test.each([
   },
 );
 
-test.each([1, 2])(
+test.each(firstInCi(1, [1, 2]))(
   "an import keeps the order and results of several posters, seed %i",
   async (seed) => {
     const random = new Prng(seed);

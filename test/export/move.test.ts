@@ -31,6 +31,7 @@ import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { startFresh } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import {
   closeAll,
   emptyLedger,
@@ -139,60 +140,66 @@ test("one pass, many passes and an import give the same events and answers", asy
   }
 });
 
-test("overdue holds wait for the last pass, through checkpoints, backups and undo", async () => {
-  const source = await oldLedger();
-  await copy(source, hold(1n, 100n), hold(2n, 101n), hold(3n, 102n));
-  const [path, backup, ids, restored] = [
-    newPath("db"),
-    newPath("d"),
-    newPath("txt"),
-    newPath("db"),
-  ];
-  let target = await openLedger(path);
-  await movePass({ source, target });
-  await target.backup(backup);
-  // Enough ops for a checkpoint.
-  for (let op = 0; op < 100; op += 1) await copy(target, hold(1n, 100n));
-  await target.close();
-  writeFileSync(ids, "2");
-  const restore = ["restore", `--from=${backup}`];
-  expect((await pacioliHere([...restore, `--without=${ids}`, restored])).stderr).toContain(
-    "not newer than a move",
-  );
-  expect(await pacioliHere([...restore, restored])).toMatchObject({ status: 0 });
-
-  await copy(source, paid(4n, 200n, { flags: post, pending_id: 1n }), expiry(2n, 2n * second));
-  for (const file of [path, restored]) {
-    target = await openLedger(file);
+nightlyTest(
+  "overdue holds wait for the last pass, through checkpoints, backups and undo",
+  async () => {
+    const source = await oldLedger();
+    await copy(source, hold(1n, 100n), hold(2n, 101n), hold(3n, 102n));
+    const [path, backup, ids, restored] = [
+      newPath("db"),
+      newPath("d"),
+      newPath("txt"),
+      newPath("db"),
+    ];
+    let target = await openLedger(path);
     await movePass({ source, target });
-    await expectSame(target, source);
-    await movePass({ source, target, finishes: true });
-    await untilReleased(target, 1n);
-    expect(await target.lookupAccounts([1n])).toMatchObject([{ debits_posted: 5n }]);
+    await target.backup(backup);
+    // Enough ops for a checkpoint.
+    for (let op = 0; op < 100; op += 1) await copy(target, hold(1n, 100n));
     await target.close();
-  }
-});
+    writeFileSync(ids, "2");
+    const restore = ["restore", `--from=${backup}`];
+    expect((await pacioliHere([...restore, `--without=${ids}`, restored])).stderr).toContain(
+      "not newer than a move",
+    );
+    expect(await pacioliHere([...restore, restored])).toMatchObject({ status: 0 });
 
-test("undo removes a transfer from after a move, and keeps the copied expiries", async () => {
-  const [path, backup, ids, restored] = [
-    newPath("db"),
-    newPath("d"),
-    newPath("txt"),
-    newPath("db"),
-  ];
-  const target = await openLedger(path);
-  await movePass({ source: original, target, finishes: true });
-  await send(target, [move(666n, 1n, 5n, 1n)]);
-  await target.backup(backup);
-  await target.close();
-  writeFileSync(ids, "666");
-  expect(
-    await pacioliHere(["restore", `--from=${backup}`, `--without=${ids}`, restored]),
-  ).toMatchObject({ status: 0, stderr: "" });
-  const undone = await openLedger(restored);
-  await expectSame(undone, original);
-  await undone.close();
-});
+    await copy(source, paid(4n, 200n, { flags: post, pending_id: 1n }), expiry(2n, 2n * second));
+    for (const file of [path, restored]) {
+      target = await openLedger(file);
+      await movePass({ source, target });
+      await expectSame(target, source);
+      await movePass({ source, target, finishes: true });
+      await untilReleased(target, 1n);
+      expect(await target.lookupAccounts([1n])).toMatchObject([{ debits_posted: 5n }]);
+      await target.close();
+    }
+  },
+);
+
+nightlyTest(
+  "undo removes a transfer from after a move, and keeps the copied expiries",
+  async () => {
+    const [path, backup, ids, restored] = [
+      newPath("db"),
+      newPath("d"),
+      newPath("txt"),
+      newPath("db"),
+    ];
+    const target = await openLedger(path);
+    await movePass({ source: original, target, finishes: true });
+    await send(target, [move(666n, 1n, 5n, 1n)]);
+    await target.backup(backup);
+    await target.close();
+    writeFileSync(ids, "666");
+    expect(
+      await pacioliHere(["restore", `--from=${backup}`, `--without=${ids}`, restored]),
+    ).toMatchObject({ status: 0, stderr: "" });
+    const undone = await openLedger(restored);
+    await expectSame(undone, original);
+    await undone.close();
+  },
+);
 
 test("holds expire after an import, which can still be resumed, and after an ordinary transfer", async () => {
   const [source, target] = [await oldLedger(), await emptyLedger()];
@@ -417,46 +424,49 @@ test("the last pass notices a write after its comparison", async () => {
   ).rejects.toThrow("still being written");
 });
 
-test("move and export read a server of an older release, down to the first that is safe", async () => {
-  const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
-    ({ server }) => server.port,
-  );
-  const client = createClient({ cluster_id: 0n, replica_addresses: [from!] });
-  await open(client, [makeAccount(1n), makeAccount(2n)]);
-  await send(client, [move(1n, 1n, 2n, 5n)]);
-  client.destroy();
-  let release = releaseNumber(0, 16, 47);
-  const relay = createServer((near) => {
-    // A connection begins with a ping, which has the client's id where an eviction has it.
-    near
-      .on("error", () => {})
-      .once("data", (ping: Buffer) => {
-        if (ping.readUInt32LE(frame.at.release) <= release) {
-          const far = connect(from!, "127.0.0.1").on("error", () => {});
-          far.write(ping);
-          near.pipe(far).pipe(near);
-          return;
-        }
-        const { bytes, words } = scratchMemory(256);
-        bytes.set(ping.subarray(0, evictionHeader.at.client + 16));
-        bytes[frame.at.command] = Command.eviction;
-        bytes[evictionHeader.at.reason] = EvictionReason.clientReleaseTooHigh;
-        words[frame.word.release] = release;
-        sealHeader(bytes, words, 0);
-        near.write(bytes);
-      });
-  });
-  await new Promise<void>((done) => relay.listen(0, "127.0.0.1", done));
-  const { port } = relay.address() as AddressInfo;
-  const command = ["move", `--from=${port}`, `--addresses=${to}`];
-  const first = await pacioliHere(command);
-  expect(first.stdout, first.stderr).toContain("copied 2 accounts, and 1 transfers");
-  const last = await pacioliHere([...command, ...first.stdout.match(/--\S+/g)!]);
-  expect(last.stdout, last.stderr).toContain("the move is finished");
-  expect(await pacioliHere(["export", `--addresses=${port}`, newPath("csv")])).toMatchObject({
-    status: 0,
-  });
-  release -= 1;
-  expect((await pacioliHere(command)).stderr).toContain("upgrade it to TigerBeetle 0.16.47");
-  relay.close();
-});
+nightlyTest(
+  "move and export read a server of an older release, down to the first that is safe",
+  async () => {
+    const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
+      ({ server }) => server.port,
+    );
+    const client = createClient({ cluster_id: 0n, replica_addresses: [from!] });
+    await open(client, [makeAccount(1n), makeAccount(2n)]);
+    await send(client, [move(1n, 1n, 2n, 5n)]);
+    client.destroy();
+    let release = releaseNumber(0, 16, 47);
+    const relay = createServer((near) => {
+      // A connection begins with a ping, which has the client's id where an eviction has it.
+      near
+        .on("error", () => {})
+        .once("data", (ping: Buffer) => {
+          if (ping.readUInt32LE(frame.at.release) <= release) {
+            const far = connect(from!, "127.0.0.1").on("error", () => {});
+            far.write(ping);
+            near.pipe(far).pipe(near);
+            return;
+          }
+          const { bytes, words } = scratchMemory(256);
+          bytes.set(ping.subarray(0, evictionHeader.at.client + 16));
+          bytes[frame.at.command] = Command.eviction;
+          bytes[evictionHeader.at.reason] = EvictionReason.clientReleaseTooHigh;
+          words[frame.word.release] = release;
+          sealHeader(bytes, words, 0);
+          near.write(bytes);
+        });
+    });
+    await new Promise<void>((done) => relay.listen(0, "127.0.0.1", done));
+    const { port } = relay.address() as AddressInfo;
+    const command = ["move", `--from=${port}`, `--addresses=${to}`];
+    const first = await pacioliHere(command);
+    expect(first.stdout, first.stderr).toContain("copied 2 accounts, and 1 transfers");
+    const last = await pacioliHere([...command, ...first.stdout.match(/--\S+/g)!]);
+    expect(last.stdout, last.stderr).toContain("the move is finished");
+    expect(await pacioliHere(["export", `--addresses=${port}`, newPath("csv")])).toMatchObject({
+      status: 0,
+    });
+    release -= 1;
+    expect((await pacioliHere(command)).stderr).toContain("upgrade it to TigerBeetle 0.16.47");
+    relay.close();
+  },
+);

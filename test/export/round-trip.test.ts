@@ -13,6 +13,7 @@ import { formats } from "../../src/tools/copy/export/formats.ts";
 import { checkFiles } from "../../src/tools/copy/import/check-files.ts";
 import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { voidIdOf } from "../../src/tools/copy/import/row-transfer.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import * as ledgers from "./ledgers.ts";
 
 const { emptyLedger, exported, imported, move, rowsOf } = ledgers;
@@ -115,47 +116,50 @@ test("one ledger imports, although its last chain ends in another", async () => 
   expect((await copy.queryTransfers({})).map(({ id }) => id)).toEqual([100n, 101n]);
 });
 
-test("an import continues after a lost request or reply, with chains across batches", async () => {
-  const large = await emptyLedger();
-  await ledgers.open(
-    large,
-    [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
-  );
-  // Two row groups of Parquet. A full batch ends inside a chain of four.
-  for (let first = 1; first < 42_000; first += 6000) {
-    const flagsAt = (at: number): number => (at % 4 === 3 ? 0 : TransferFlags.linked);
-    await ledgers.send(
+nightlyTest(
+  "an import continues after a lost request or reply, with chains across batches",
+  async () => {
+    const large = await emptyLedger();
+    await ledgers.open(
       large,
-      Array.from({ length: 6000 }, (_, at) =>
-        move(BigInt(first + at), 1n, 2n, BigInt(at), { flags: flagsAt(at) }),
-      ),
+      [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
     );
-  }
-  const files = await filesOf(large, { format: "parquet" });
-  const copy = await emptyLedger();
-  const failing = (executed: boolean): ExtendedClient => {
-    let calls = 0;
-    return {
-      ...copy,
-      async createTransfers(batch) {
-        calls += 1;
-        if (calls === 1) return copy.createTransfers(batch);
-        if (executed) await copy.createTransfers(batch);
-        throw new Error("interrupted");
-      },
+    // Two row groups of Parquet. A full batch ends inside a chain of four.
+    for (let first = 1; first < 42_000; first += 6000) {
+      const flagsAt = (at: number): number => (at % 4 === 3 ? 0 : TransferFlags.linked);
+      await ledgers.send(
+        large,
+        Array.from({ length: 6000 }, (_, at) =>
+          move(BigInt(first + at), 1n, 2n, BigInt(at), { flags: flagsAt(at) }),
+        ),
+      );
+    }
+    const files = await filesOf(large, { format: "parquet" });
+    const copy = await emptyLedger();
+    const failing = (executed: boolean): ExtendedClient => {
+      let calls = 0;
+      return {
+        ...copy,
+        async createTransfers(batch) {
+          calls += 1;
+          if (calls === 1) return copy.createTransfers(batch);
+          if (executed) await copy.createTransfers(batch);
+          throw new Error("interrupted");
+        },
+      };
     };
-  };
-  await expect(imported(failing(false), ...files)).rejects.toThrow("interrupted");
-  await expect(imported(failing(true), ...files)).rejects.toThrow("interrupted");
-  expect(await imported(copy, ...files)).toBe(2 + 3 * 8188);
-  const textOf = async (ledger: Ledger): Promise<string> =>
-    readFileSync((await exported(ledger, "transfers", { format: "csv" })).path, "utf8").replace(
-      /digest=.*/,
-      "",
-    );
-  const copied = (await textOf(copy)).replaceAll("|imported", "").replaceAll("imported", "none");
-  expect(copied === (await textOf(large))).toBe(true);
-});
+    await expect(imported(failing(false), ...files)).rejects.toThrow("interrupted");
+    await expect(imported(failing(true), ...files)).rejects.toThrow("interrupted");
+    expect(await imported(copy, ...files)).toBe(2 + 3 * 8188);
+    const textOf = async (ledger: Ledger): Promise<string> =>
+      readFileSync((await exported(ledger, "transfers", { format: "csv" })).path, "utf8").replace(
+        /digest=.*/,
+        "",
+      );
+    const copied = (await textOf(copy)).replaceAll("|imported", "").replaceAll("imported", "none");
+    expect(copied === (await textOf(large))).toBe(true);
+  },
+);
 
 test("an import never adds to other books, and reports a write beside it", async () => {
   const files = await filesOf(original);

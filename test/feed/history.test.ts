@@ -13,6 +13,7 @@ import { ada, bob, line, openShop } from "../books/shop.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { transfersOf } from "./transfers.ts";
 
 afterAll(cleanUp);
@@ -47,68 +48,74 @@ test("the feed has what every earlier level has written", async () => {
   expect(events.map(({ data }) => data)).toMatchObject([...accounts, ...transfersOf(1000, 3000)]);
 });
 
-test("every way back is reported, also after the ledger has grown past the cursor", async () => {
-  const [path, copy, backup, ids] = [fresh(), fresh(), fresh(), fresh()];
-  const first = await open(path);
-  await first.createAccounts(accounts);
-  await first.backup(backup);
-  await first.close();
-  copyDataFile(path, copy);
-  const ledger = await open(path);
-  for (const id of [1, 2, 3]) await ledger.createTransfers(transfersOf(id, 1));
-  await ledger.backup(backup);
-  const { events, cursor } = await ledger.readEvents();
-  writeFileSync(ids, "2\n");
-  const whole = await restored(backup);
-  for (const file of [
-    whole,
-    copy,
-    await restored(backup, `--until=${events[3]!.timestamp}`),
-    await restored(backup, `--without=${ids}`),
-  ]) {
-    const other = await open(file);
-    await expect(other.readEvents({ after: cursor })).rejects.toThrow(HistoryChanged);
-    await other.createTransfers(transfersOf(10, 5));
-    const error = await other.readEvents({ after: cursor }).catch((thrown) => thrown);
-    expect(error).toMatchObject({
-      code: "ERR_HISTORY_CHANGED",
-      resume: file === whole ? expect.any(String) : undefined,
-    });
-    if (file !== whole) continue;
-    const rest = await other.readEvents({ after: error.resume });
-    expect(rest.events.map(({ data }) => data)).toMatchObject(transfersOf(10, 5));
-    expect((await other.readEvents()).events[4]!.id).toBe(events[4]!.id);
-  }
-});
+nightlyTest(
+  "every way back is reported, also after the ledger has grown past the cursor",
+  async () => {
+    const [path, copy, backup, ids] = [fresh(), fresh(), fresh(), fresh()];
+    const first = await open(path);
+    await first.createAccounts(accounts);
+    await first.backup(backup);
+    await first.close();
+    copyDataFile(path, copy);
+    const ledger = await open(path);
+    for (const id of [1, 2, 3]) await ledger.createTransfers(transfersOf(id, 1));
+    await ledger.backup(backup);
+    const { events, cursor } = await ledger.readEvents();
+    writeFileSync(ids, "2\n");
+    const whole = await restored(backup);
+    for (const file of [
+      whole,
+      copy,
+      await restored(backup, `--until=${events[3]!.timestamp}`),
+      await restored(backup, `--without=${ids}`),
+    ]) {
+      const other = await open(file);
+      await expect(other.readEvents({ after: cursor })).rejects.toThrow(HistoryChanged);
+      await other.createTransfers(transfersOf(10, 5));
+      const error = await other.readEvents({ after: cursor }).catch((thrown) => thrown);
+      expect(error).toMatchObject({
+        code: "ERR_HISTORY_CHANGED",
+        resume: file === whole ? expect.any(String) : undefined,
+      });
+      if (file !== whole) continue;
+      const rest = await other.readEvents({ after: error.resume });
+      expect(rest.events.map(({ data }) => data)).toMatchObject(transfersOf(10, 5));
+      expect((await other.readEvents()).events[4]!.id).toBe(events[4]!.id);
+    }
+  },
+);
 
-test("no reader continues past an undone entry, not even after a further restore", async () => {
-  const [backup, laterBackup, keys] = [fresh(), fresh(), fresh()];
-  const { ledger, books } = await openShop(fresh());
-  onTestFinished(() => ledger.close());
-  for (const key of ["first", "mistake"]) await books.post(key, { lines: [line(ada, bob, 1)] });
-  await ledger.backup(backup);
-  const book = "main";
-  const before = await ledger.readEvents({ book });
-  writeFileSync(keys, "key\nmistake\n");
-  const undone = await open(await restored(backup, `--without=${keys}`));
-  await undone.backup(laterBackup);
-  const again = await open(await restored(laterBackup));
-  const since = await undone.readEvents({ book });
-  // Only the history tells the two positions apart.
-  expect(since.cursor.split("-").slice(2)).toEqual(before.cursor.split("-").slice(2));
-  for (const other of [undone, again]) {
-    await expect(other.readEvents({ book, after: before.cursor })).rejects.toMatchObject({
-      code: "ERR_HISTORY_CHANGED",
-      resume: undefined,
+nightlyTest(
+  "no reader continues past an undone entry, not even after a further restore",
+  async () => {
+    const [backup, laterBackup, keys] = [fresh(), fresh(), fresh()];
+    const { ledger, books } = await openShop(fresh());
+    onTestFinished(() => ledger.close());
+    for (const key of ["first", "mistake"]) await books.post(key, { lines: [line(ada, bob, 1)] });
+    await ledger.backup(backup);
+    const book = "main";
+    const before = await ledger.readEvents({ book });
+    writeFileSync(keys, "key\nmistake\n");
+    const undone = await open(await restored(backup, `--without=${keys}`));
+    await undone.backup(laterBackup);
+    const again = await open(await restored(laterBackup));
+    const since = await undone.readEvents({ book });
+    // Only the history tells the two positions apart.
+    expect(since.cursor.split("-").slice(2)).toEqual(before.cursor.split("-").slice(2));
+    for (const other of [undone, again]) {
+      await expect(other.readEvents({ book, after: before.cursor })).rejects.toMatchObject({
+        code: "ERR_HISTORY_CHANGED",
+        resume: undefined,
+      });
+    }
+    expect(since.events.at(-1)!.id).not.toBe(before.events.at(-1)!.id);
+    const { events, cursor } = await again.readEvents({ book });
+    expect(events.map(({ id }) => id)).toEqual(since.events.map(({ id }) => id));
+    await expect(again.readEvents({ book, after: since.cursor })).rejects.toMatchObject({
+      resume: cursor,
     });
-  }
-  expect(since.events.at(-1)!.id).not.toBe(before.events.at(-1)!.id);
-  const { events, cursor } = await again.readEvents({ book });
-  expect(events.map(({ id }) => id)).toEqual(since.events.map(({ id }) => id));
-  await expect(again.readEvents({ book, after: since.cursor })).rejects.toMatchObject({
-    resume: cursor,
-  });
-});
+  },
+);
 
 test("no reader continues past an import that was corrected after a restore", async () => {
   const backup = fresh();

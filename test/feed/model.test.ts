@@ -18,7 +18,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, isValidBody, Operation } from "../reference/operations.ts";
 import { AccountFlag, ChangeEventType, TransferFlag } from "../reference/records.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { firstInCi, nightlyTest, sized, sweep } from "../support/sweeps.ts";
 
 const readFeed = 243;
 const types = ["account", "transfer", "expiry", "record"];
@@ -156,7 +156,7 @@ const seeds = Array.from(
   (_, seed) => [seed + 1, seed % 2 === 1, seed % 4 >= 2] as const,
 );
 
-test.each(seeds)(
+test.each(firstInCi(1, seeds))(
   "seed %i, imports: %s, shrunken budgets: %s",
   sweep,
   async (seed, imports, shrunken) => {
@@ -194,7 +194,7 @@ test.each(seeds)(
   },
 );
 
-test("a page ends with its waits or its room, and the next continues there", async () => {
+nightlyTest("a page ends with its waits or its room, and the next continues there", async () => {
   const world = new World(6);
   for (let step = 0; step < 60; step += 1) world.step(false);
   // They pack badly, so they fill several blocks on the disk.

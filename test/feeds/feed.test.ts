@@ -6,6 +6,7 @@ import { ask, untilScraped } from "../monitoring/scrape.ts";
 import { freePorts } from "../support/ports.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, ServerProcess } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import {
   allEvents,
   chart,
@@ -113,7 +114,7 @@ test("stdout has exact values, and its cursor never passes what could not be wri
   );
 });
 
-test("a stalled reader of stdout does not prevent a stop", async () => {
+nightlyTest("a stalled reader of stdout does not prevent a stop", async () => {
   const { client, at } = await freshLedger();
   await pay(client, ...ids(1, 5000));
   const cursor = newPath();

@@ -20,7 +20,7 @@ import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { cleanUp, ServerProcess } from "../support/processes/server.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, sized, sweep } from "../support/sweeps.ts";
 import {
   allEvents,
   chart,
@@ -170,121 +170,136 @@ describe("PostgreSQL", () => {
       ]);
   });
 
-  test("a schema of release 0.2.0 gets the new columns, and parts of holds count once", async () => {
-    const { client, at } = await freshLedger();
-    const books = await openBooks(client);
-    await books.define(chart);
-    for (const key of ["card", "freed"]) await books.post(key, { hold: {}, lines: lines("50.00") });
-    const args = (url = postgres.url()) => ["feed", at, `--to=${url}`, "--schema=old", "--once"];
-    const released = releasedMain("29dae8f3");
-    const runReleased = () => succeeds(new Child(process.execPath, [released, ...args()], {}));
-    await runReleased();
-    const sql = await database("old");
-    await sql(`create role writer login password '${password}'; grant usage on schema old to writer;
+  nightlyTest(
+    "a schema of release 0.2.0 gets the new columns, and parts of holds count once",
+    async () => {
+      const { client, at } = await freshLedger();
+      const books = await openBooks(client);
+      await books.define(chart);
+      for (const key of ["card", "freed"])
+        await books.post(key, { hold: {}, lines: lines("50.00") });
+      const args = (url = postgres.url()) => ["feed", at, `--to=${url}`, "--schema=old", "--once"];
+      const released = releasedMain("29dae8f3");
+      const runReleased = () => succeeds(new Child(process.execPath, [released, ...args()], {}));
+      await runReleased();
+      const sql = await database("old");
+      await sql(`create role writer login password '${password}'; grant usage on schema old to writer;
       grant select, insert, update on all tables in schema old to writer`);
-    const asWriter = args(postgres.url().replace("feed:", "writer:"));
-    await fails(command(asWriter), "once as the owner");
-    await succeeds(command(args()));
-    await books.post("plain", { lines: lines("1.00") });
-    await runReleased();
+      const asWriter = args(postgres.url().replace("feed:", "writer:"));
+      await fails(command(asWriter), "once as the owner");
+      await succeeds(command(args()));
+      await books.post("plain", { lines: lines("1.00") });
+      await runReleased();
 
-    const part = (action: HoldAction, amount: string) =>
-      books.post(action, { settles: "card", action, lines: lines(amount) });
-    await part("capture-part", "20.00");
-    await part("release-part", "10.00");
-    await part("increase", "7.00");
-    await books.post("end", { settles: "freed", action: "release" });
-    const force = [{ account: "bank", past: ["frozen" as const] }];
-    const payout = { debit: "wallets:ada", credit: "bank", amount: "all USD", memo: "a\tb" };
-    await books.post("out", { force, lines: [{ ...payout, upTo: "bank", floor: "5 USD" }] });
-    const feed = command(asWriter.slice(0, -1));
-    await expectCopy(client, "old", feed);
-    expect(await feed.stop()).toBe(0);
-    expect(await sql("select key, amount from held_lines")).toEqual([["card", "27.00"]]);
-    expect(
-      await sql(`select key, amount, action, force, lines.memo
+      const part = (action: HoldAction, amount: string) =>
+        books.post(action, { settles: "card", action, lines: lines(amount) });
+      await part("capture-part", "20.00");
+      await part("release-part", "10.00");
+      await part("increase", "7.00");
+      await books.post("end", { settles: "freed", action: "release" });
+      const force = [{ account: "bank", past: ["frozen" as const] }];
+      const payout = { debit: "wallets:ada", credit: "bank", amount: "all USD", memo: "a\tb" };
+      await books.post("out", { force, lines: [{ ...payout, upTo: "bank", floor: "5 USD" }] });
+      const feed = command(asWriter.slice(0, -1));
+      await expectCopy(client, "old", feed);
+      expect(await feed.stop()).toBe(0);
+      expect(await sql("select key, amount from held_lines")).toEqual([["card", "27.00"]]);
+      expect(
+        await sql(`select key, amount, action, force, lines.memo
         from lines join entries using (seq, key, hold) where not hold order by seq`),
-    ).toEqual([
-      ["plain", "1.00", null, null, null],
-      ["capture-part", "20.00", "capture-part", null, null],
-      ["out", "16.00", null, force, "a\tb"],
-    ]);
-  });
+      ).toEqual([
+        ["plain", "1.00", null, null, null],
+        ["capture-part", "20.00", "capture-part", null, null],
+        ["out", "16.00", null, force, "a\tb"],
+      ]);
+    },
+  );
 
-  test("a schema that release 0.2.0 has filled keeps every row, and its views agree with the books", async () => {
-    const { client, at } = await freshLedger();
-    const names = ["main", "side"];
-    const all = await Promise.all(names.map((book) => openBooks(client, { book })));
-    const fillAll = (round: 0 | 1) =>
-      Promise.all(all.map((books, index) => fill(books, 10 * index + 1, round)));
-    await fillAll(0);
-    const args = ["feed", at, `--to=${postgres.url()}`, "--schema=views"];
-    await succeeds(new Child(process.execPath, [releasedMain("29dae8f3"), ...args, "--once"], {}));
-    const sql = await database("views");
-    // A row that was written again would have another xmin.
-    const tables = ["accounts", "transfers", "expiries", "records", "entries", "lines"];
-    const rows = tables
-      .map((table) => `select seq, '${table}', xmin::text from ${table}`)
-      .join(" union all ");
-    const before = await sql(`${rows} order by 1, 2`);
-    expect(before.length).toBeGreaterThan(1000);
+  nightlyTest(
+    "a schema that release 0.2.0 has filled keeps every row, and its views agree with the books",
+    async () => {
+      const { client, at } = await freshLedger();
+      const names = ["main", "side"];
+      const all = await Promise.all(names.map((book) => openBooks(client, { book })));
+      const fillAll = (round: 0 | 1) =>
+        Promise.all(all.map((books, index) => fill(books, 10 * index + 1, round)));
+      await fillAll(0);
+      const args = ["feed", at, `--to=${postgres.url()}`, "--schema=views"];
+      await succeeds(
+        new Child(process.execPath, [releasedMain("29dae8f3"), ...args, "--once"], {}),
+      );
+      const sql = await database("views");
+      // A row that was written again would have another xmin.
+      const tables = ["accounts", "transfers", "expiries", "records", "entries", "lines"];
+      const rows = tables
+        .map((table) => `select seq, '${table}', xmin::text from ${table}`)
+        .join(" union all ");
+      const before = await sql(`${rows} order by 1, 2`);
+      expect(before.length).toBeGreaterThan(1000);
 
-    const feed = command(args);
-    await fillAll(1);
-    for (const books of all)
-      await feed.until(async () => (await books.entry("late1"))!.state === "expired");
-    await expectCopy(client, "views", feed);
-    expect(await feed.stop()).toBe(0);
-    expect(await sql(`${rows} order by 1, 2 limit ${before.length}`)).toEqual(before);
-    for (const [index, books] of all.entries()) await expectViews(books, names[index]!, sql);
+      const feed = command(args);
+      await fillAll(1);
+      for (const books of all)
+        await feed.until(async () => (await books.entry("late1"))!.state === "expired");
+      await expectCopy(client, "views", feed);
+      expect(await feed.stop()).toBe(0);
+      expect(await sql(`${rows} order by 1, 2 limit ${before.length}`)).toEqual(before);
+      for (const [index, books] of all.entries()) await expectViews(books, names[index]!, sql);
 
-    const [, query] = /```sql\n(.*?)```/s.exec(readFileSync("docs/postgresql.md", "utf8"))!;
-    const statement = await sql(query!.replaceAll("pacioli.", ""));
-    expect([...new Set(statement.map(([, account]) => account))]).toEqual([
-      "x:a:fee",
-      "x:100%s",
-      "é'.:tax",
-    ]);
-    for (const [type, account, , currency, amount] of statement) {
-      const { posted } = await all[0]!.balance(account, currency, { exact: true });
-      expect(type === "income" ? Number(amount) : 0 - amount).toBe(Number.parseFloat(posted));
-    }
-  });
+      const [, query] = /```sql\n(.*?)```/s.exec(readFileSync("docs/postgresql.md", "utf8"))!;
+      const statement = await sql(query!.replaceAll("pacioli.", ""));
+      expect([...new Set(statement.map(([, account]) => account))]).toEqual([
+        "x:a:fee",
+        "x:100%s",
+        "é'.:tax",
+      ]);
+      for (const [type, account, , currency, amount] of statement) {
+        const { posted } = await all[0]!.balance(account, currency, { exact: true });
+        expect(type === "income" ? Number(amount) : 0 - amount).toBe(Number.parseFloat(posted));
+      }
+    },
+  );
 
-  test("the command line of the systemd unit becomes ready with the sample access file", async () => {
-    const { tls, folder, authority } = await SecurityFolder.make();
-    const path = newPath();
-    await succeeds(command(["format", "--cluster=0", "--development", path]));
-    const server = await ServerProcess.start(path, {
-      args: [...tls, `--access=${process.cwd()}/docs/operating/access.json`],
-    });
-    writeCredentials(folder, "feed", {
-      ca: authority.ca,
-      ...(await authority.issue({ name: "feed" })),
-    });
-    const port = (await freePorts(1))[0]!;
-    const variables: Record<string, number> = {
-      CLUSTER: 0,
-      ADDRESSES: server.port,
-      FEED_METRICS: port,
-    };
-    const unit = readFileSync("docs/operating/pacioli-feed.service", "utf8").replaceAll("\\\n", "");
-    const line = /(?<=pacioli\.mjs ).*/
-      .exec(unit)![0]
-      .replace(/\$\{(\w+)\}/g, (_, name) => String(variables[name]))
-      .replace("ca.pem", "feed-ca.pem")
-      .replaceAll("/etc/pacioli/tls", folder);
-    const env = {
-      PACIOLI_FEED_TO: postgres.url().replace(`:${password}`, ""),
-      PGPASSWORD: password,
-    };
-    const feed = command([...line.split(/ +/), "--schema=unit"], { env });
-    await feed.says("delivering to");
-    feed.process.kill("SIGHUP");
-    expect((await ask(port, "/readyz")).status).toBe(200);
-    expect(await feed.stop()).toBe(0);
-    await server.kill();
-  });
+  nightlyTest(
+    "the command line of the systemd unit becomes ready with the sample access file",
+    async () => {
+      const { tls, folder, authority } = await SecurityFolder.make();
+      const path = newPath();
+      await succeeds(command(["format", "--cluster=0", "--development", path]));
+      const server = await ServerProcess.start(path, {
+        args: [...tls, `--access=${process.cwd()}/docs/operating/access.json`],
+      });
+      writeCredentials(folder, "feed", {
+        ca: authority.ca,
+        ...(await authority.issue({ name: "feed" })),
+      });
+      const port = (await freePorts(1))[0]!;
+      const variables: Record<string, number> = {
+        CLUSTER: 0,
+        ADDRESSES: server.port,
+        FEED_METRICS: port,
+      };
+      const unit = readFileSync("docs/operating/pacioli-feed.service", "utf8").replaceAll(
+        "\\\n",
+        "",
+      );
+      const line = /(?<=pacioli\.mjs ).*/
+        .exec(unit)![0]
+        .replace(/\$\{(\w+)\}/g, (_, name) => String(variables[name]))
+        .replace("ca.pem", "feed-ca.pem")
+        .replaceAll("/etc/pacioli/tls", folder);
+      const env = {
+        PACIOLI_FEED_TO: postgres.url().replace(`:${password}`, ""),
+        PGPASSWORD: password,
+      };
+      const feed = command([...line.split(/ +/), "--schema=unit"], { env });
+      await feed.says("delivering to");
+      feed.process.kill("SIGHUP");
+      expect((await ask(port, "/readyz")).status).toBe(200);
+      expect(await feed.stop()).toBe(0);
+      await server.kill();
+    },
+  );
 
   test("it survives a lost commit answer, a cut, a refusal and a database that went back", async () => {
     const { client, at } = await freshLedger();
@@ -487,69 +502,75 @@ describe("amqp", () => {
     await fails(command(amqpArgs((await freshLedger()).at, "moved")), "lacks the last event");
   });
 
-  test("it runs where queues are quorum by default, also after release 0.2.0 has tried", async () => {
-    const { client, at } = await freshLedger();
-    const channel = await brokerChannel("quorum");
-    await channel.assertQueue("events");
-    const seen: number[] = [];
-    await channel.consume(
-      "events",
-      (message) => seen.push(JSON.parse(String(message!.content)).transfer.id),
-      { noAck: true },
-    );
-    const args = amqpArgs(at, "events").map((arg) => arg.replace("--vhost=/", "--vhost=quorum"));
-    async function publish(id: number, ...more: string[]): Promise<number[]> {
-      await pay(client, { id: BigInt(id) });
-      const job = command([...args, ...more]);
-      await job.until(() => seen.includes(id) && job.stderr.includes("delivering to"));
-      expect(await job.stop()).toBe(0);
-      return seen.splice(0);
-    }
-    const released = [releasedMain("29dae8f3"), ...args, `--password=${password}`];
-    async function leaveQuorumQueue(): Promise<void> {
-      await channel.deleteQueue(progressQueue);
-      await fails(new Child(process.execPath, released, {}), "quorum queues");
-    }
-    expect(await publish(1)).toEqual([1]);
-    expect(await publish(2)).toEqual([2]);
-    await leaveQuorumQueue();
-    expect(await publish(3)).toEqual([1, 2, 3]);
-
-    await leaveQuorumQueue();
-    channel.sendToQueue(progressQueue, Buffer.alloc(0));
-    await channel.waitForConfirms();
-    await fails(command(args), "say once where to continue");
-    const [last] = await client.lookupTransfers([3n]);
-    expect(await publish(4, `--timestamp-last=${last!.timestamp}`)).toEqual([4]);
-  });
-
-  test("with TLS, it verifies the broker, shows its certificate and continues after a restart", async () => {
-    expect(
-      [brokerOf("h", false), brokerOf("h", true), brokerOf("h:7", true)].map(({ port }) => port),
-    ).toEqual([5672, 5671, 7]);
-    const { client, at } = await freshLedger();
-    await freshQueue("secure");
-    const messages = await consume("secure");
-    const { port, ca, cert, key } = rabbit.tls;
-    const others = amqpArgs(at, "secure").filter((arg) => !arg.startsWith("--host="));
-    const job = (host: string, ...more: string[]) =>
-      command([...others, `--host=${host}:${port}`, ...more]);
-    const files = [`--amqp-tls-ca=${ca}`, `--amqp-tls-cert=${cert}`, `--amqp-tls-key=${key}`];
-    await fails(job("127.0.0.1", "--amqp-tls"), "certificate");
-    await fails(job("localhost", ...files), "does not match");
-    await fails(job("127.0.0.1", files[0]!), "cannot deliver");
-    for (const first of [1, 301]) {
-      await pay(client, ...ids(first, 300));
-      const running = job("127.0.0.1", ...files);
-      await running.until(
-        () => messages.length >= first + 299 && running.stderr.includes("delivering to"),
+  nightlyTest(
+    "it runs where queues are quorum by default, also after release 0.2.0 has tried",
+    async () => {
+      const { client, at } = await freshLedger();
+      const channel = await brokerChannel("quorum");
+      await channel.assertQueue("events");
+      const seen: number[] = [];
+      await channel.consume(
+        "events",
+        (message) => seen.push(JSON.parse(String(message!.content)).transfer.id),
+        { noAck: true },
       );
-      expect(await running.stop()).toBe(0);
-    }
-    expect(bodies(messages)).toEqual((await client.getChangeEvents({})).map(expectedBody));
-  });
+      const args = amqpArgs(at, "events").map((arg) => arg.replace("--vhost=/", "--vhost=quorum"));
+      async function publish(id: number, ...more: string[]): Promise<number[]> {
+        await pay(client, { id: BigInt(id) });
+        const job = command([...args, ...more]);
+        await job.until(() => seen.includes(id) && job.stderr.includes("delivering to"));
+        expect(await job.stop()).toBe(0);
+        return seen.splice(0);
+      }
+      const released = [releasedMain("29dae8f3"), ...args, `--password=${password}`];
+      async function leaveQuorumQueue(): Promise<void> {
+        await channel.deleteQueue(progressQueue);
+        await fails(new Child(process.execPath, released, {}), "quorum queues");
+      }
+      expect(await publish(1)).toEqual([1]);
+      expect(await publish(2)).toEqual([2]);
+      await leaveQuorumQueue();
+      expect(await publish(3)).toEqual([1, 2, 3]);
 
-  test("what the broker does not take ends the job, and is no progress", async () => {
+      await leaveQuorumQueue();
+      channel.sendToQueue(progressQueue, Buffer.alloc(0));
+      await channel.waitForConfirms();
+      await fails(command(args), "say once where to continue");
+      const [last] = await client.lookupTransfers([3n]);
+      expect(await publish(4, `--timestamp-last=${last!.timestamp}`)).toEqual([4]);
+    },
+  );
+
+  nightlyTest(
+    "with TLS, it verifies the broker, shows its certificate and continues after a restart",
+    async () => {
+      expect(
+        [brokerOf("h", false), brokerOf("h", true), brokerOf("h:7", true)].map(({ port }) => port),
+      ).toEqual([5672, 5671, 7]);
+      const { client, at } = await freshLedger();
+      await freshQueue("secure");
+      const messages = await consume("secure");
+      const { port, ca, cert, key } = rabbit.tls;
+      const others = amqpArgs(at, "secure").filter((arg) => !arg.startsWith("--host="));
+      const job = (host: string, ...more: string[]) =>
+        command([...others, `--host=${host}:${port}`, ...more]);
+      const files = [`--amqp-tls-ca=${ca}`, `--amqp-tls-cert=${cert}`, `--amqp-tls-key=${key}`];
+      await fails(job("127.0.0.1", "--amqp-tls"), "certificate");
+      await fails(job("localhost", ...files), "does not match");
+      await fails(job("127.0.0.1", files[0]!), "cannot deliver");
+      for (const first of [1, 301]) {
+        await pay(client, ...ids(first, 300));
+        const running = job("127.0.0.1", ...files);
+        await running.until(
+          () => messages.length >= first + 299 && running.stderr.includes("delivering to"),
+        );
+        expect(await running.stop()).toBe(0);
+      }
+      expect(bodies(messages)).toEqual((await client.getChangeEvents({})).map(expectedBody));
+    },
+  );
+
+  nightlyTest("what the broker does not take ends the job, and is no progress", async () => {
     const { client, at } = await freshLedger();
     await pay(client, ...ids(1, 3));
     const channel = await freshQueue("unused");
@@ -581,7 +602,7 @@ describe("amqp", () => {
   });
 });
 
-test(
+nightlyTest(
   "nothing is missing or out of order when feeds, sinks and the primary are killed at random",
   sweep,
   async () => {

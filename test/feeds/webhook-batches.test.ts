@@ -2,6 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import {
   allEvents,
   chart,
@@ -56,7 +57,7 @@ test("batches keep both limits and the order, through failures and a crash", asy
   expect(new Set(receiver.requests.map(({ id }) => id)).size).toBe(bodies.length - 1);
 });
 
-test.each([
+nightlyTest.each([
   ["alone", []],
   ["in a batch", ["--batch-events=50"]],
 ])("an event that is refused %s is named, and --skip passes only that one", async (_, more) => {

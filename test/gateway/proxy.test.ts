@@ -9,6 +9,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { ada, line } from "../books/shop.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { book, env, inProject, run, startBook, startNginx } from "./nginx.ts";
 
 afterAll(cleanUp);
@@ -87,7 +88,7 @@ const examples = {
   },
 };
 
-test.each(["Python", "Go"] as const)(
+test.each(firstInCi(1, ["Python", "Go"]))(
   "the %s example books once, although its answers get lost",
   async (name) => {
     const { direct } = await startBook();

@@ -13,6 +13,7 @@ import { addMembers, fillCompany, rail, secondYear } from "../books/company.ts";
 import { all, line } from "../books/shop.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { startGateway } from "./http.ts";
 import { readTrialBalances } from "./large-reports.ts";
 
@@ -190,10 +191,14 @@ test("a caller that hangs up stops its report", async () => {
   expect(logged).toEqual([]);
 });
 
-test("three whole trial balances fit a small heap while entries are posted", async () => {
-  const last = `members:south-0-${members - 1000}`;
-  const { rows, postsMs, gateway } = await readTrialBalances(port, "large", last, 64);
-  expect(rows).toEqual([members + 5, members + 5, members + 5]);
-  expect(postsMs.length).toBeGreaterThan(1);
-  expect(await gateway.stop()).toBe(0);
-}, 180_000);
+nightlyTest(
+  "three whole trial balances fit a small heap while entries are posted",
+  async () => {
+    const last = `members:south-0-${members - 1000}`;
+    const { rows, postsMs, gateway } = await readTrialBalances(port, "large", last, 64);
+    expect(rows).toEqual([members + 5, members + 5, members + 5]);
+    expect(postsMs.length).toBeGreaterThan(1);
+    expect(await gateway.stop()).toBe(0);
+  },
+  180_000,
+);

@@ -11,6 +11,7 @@ import { ada, bob, chart, line } from "../books/shop.ts";
 import { releasedData, releasedMain } from "../releases/released.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { type Api, bearer, putHead, startGateway } from "./http.ts";
 
 const identity = (name: string, rights: object) => ({ name, tokens: [digestOf(name)], ...rights });
@@ -217,7 +218,7 @@ test("a server without an access file serves nobody through the gateway", async 
   expect(logged.join()).toContain("start it with --access");
 });
 
-test("neither does one of the release before", async () => {
+nightlyTest("neither does one of the release before", async () => {
   const [file] = releasedData("c05a9a5", "single").files;
   const old = await ServerProcess.start(file!, { args: files.tls, main: releasedMain("c05a9a5") });
   const { api } = await startGateway(old.port, { tls, timeoutMs: 1000 });

@@ -15,7 +15,7 @@ import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { watched, watchedClient } from "../support/processes/server-watch.ts";
-import { sweep } from "../support/sweeps.ts";
+import { firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { type RunSuite, suiteTests, timedTest, withSuite } from "./official-suite.ts";
 import { stopIntact } from "./stop-intact.ts";
 
@@ -109,7 +109,7 @@ async function startMixed(): Promise<ClusterProcesses> {
 }
 
 // The recordings' batches are too small for some kernels, and too few for a sorted run.
-test("a replica without the addon writes the same blocks for full batches", async () => {
+nightlyTest("a replica without the addon writes the same blocks for full batches", async () => {
   const cluster = await startMixed();
   const client = watchedClient(
     createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) }),
@@ -147,13 +147,19 @@ async function openCluster(): Promise<Replayed> {
 
 // Those that sleep leave the machine free for each other.
 describe.concurrent("three replicas, sleeping", sweep, () => {
-  test.each(recordingsFor("cluster", "sleeping"))("answer recording %s", async (name) => {
-    expect(await replayReally(name, openCluster)).toBe(150);
-  });
+  test.each(firstInCi(1, recordingsFor("cluster", "sleeping")))(
+    "answer recording %s",
+    async (name) => {
+      expect(await replayReally(name, openCluster)).toBe(150);
+    },
+  );
 });
 
 describe("three replicas", sweep, () => {
-  test.each(recordingsFor("cluster", "awake"))("answer recording %s", async (name) => {
-    expect(await replayReally(name, openCluster)).toBe(150);
-  });
+  test.each(firstInCi(1, recordingsFor("cluster", "awake")))(
+    "answer recording %s",
+    async (name) => {
+      expect(await replayReally(name, openCluster)).toBe(150);
+    },
+  );
 });

@@ -1,6 +1,6 @@
 /**
  * The recordings, replayed through the unmodified official client against this server: each on a
- * freshly formatted data file. CI replays some on each backend and others on a cluster (cluster.test.ts); that
+ * freshly formatted data file. The sample replays some on each backend and others on a cluster (cluster.test.ts); that
  * the ledger answers as recorded is seen without a server for all of them (test/ledger/recordings.test.ts).
  */
 import { createClient } from "tigerbeetle-node";
@@ -9,7 +9,7 @@ import { type Replayed, recordingsFor, replayReally } from "../conformance/real-
 import type { ReplayClient } from "../conformance/replay.ts";
 import { cleanUp, removeDataFile, startFresh } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
-import { sweep } from "../support/sweeps.ts";
+import { firstInCi, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -27,12 +27,15 @@ async function open(backend: "uring" | "portable"): Promise<Replayed> {
 describe.each(["uring", "portable"] as const)("the %s backend", sweep, (backend) => {
   // Those that sleep leave the machine free for each other.
   describe.concurrent("sleeping", () => {
-    test.each(recordingsFor(backend, "sleeping"))("answers recording %s", async (name) => {
-      expect(await replayReally(name, () => open(backend))).toBe(150);
-    });
+    test.each(firstInCi(1, recordingsFor(backend, "sleeping")))(
+      "answers recording %s",
+      async (name) => {
+        expect(await replayReally(name, () => open(backend))).toBe(150);
+      },
+    );
   });
 
-  test.each(recordingsFor(backend, "awake"))("answers recording %s", async (name) => {
+  test.each(firstInCi(1, recordingsFor(backend, "awake")))("answers recording %s", async (name) => {
     expect(await replayReally(name, () => open(backend))).toBe(150);
   });
 });

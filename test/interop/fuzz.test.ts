@@ -23,7 +23,7 @@ import {
 } from "../reference/make.ts";
 import { isValidBody, Operation, splitReply } from "../reference/operations.ts";
 import { cleanUp, type ServerProcess, startFresh } from "../support/processes/server.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { firstInCi, sized, sweep } from "../support/sweeps.ts";
 import { at, command, headerSize, makePing, seal } from "./messages.ts";
 import { EvictedError, type RawConnection, RawSession, replyLimitMs } from "./raw-client.ts";
 
@@ -210,7 +210,7 @@ async function attack(random: Prng, server: ServerProcess): Promise<void> {
   await Promise.race([connection.closed, late]).finally(() => clearTimeout(timer));
 }
 
-test.each(["uring", "portable"] as const)(
+test.each(firstInCi(1, ["uring", "portable"]))(
   "%s: mutated frames harm nobody",
   sweep,
   async (backend) => {

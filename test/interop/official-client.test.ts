@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "vitest";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, nightlyTest, sweep } from "../support/sweeps.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 import { stopIntact } from "./stop-intact.ts";
 
@@ -22,7 +22,7 @@ test("the official client's tests pass against three replicas", async () => {
 });
 
 // The cluster above runs on io_uring.
-test.each(everyNth(2, ["uring", "portable"] as const, 1))(
+nightlyTest.each(everyNth(2, ["uring", "portable"] as const, 1))(
   "the official client's tests pass against the %s backend",
   sweep,
   async (backend) => {

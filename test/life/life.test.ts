@@ -1,13 +1,13 @@
 /** A few lives that take every step. Their steps are given, so that a change of the workload cannot leave one out. */
 import { expect, test } from "vitest";
-import { releaseTest } from "../support/sweeps.ts";
+import { firstInCi, nightlyTest, releaseTest } from "../support/sweeps.ts";
 import { runLife } from "./run-life.ts";
 import { steps } from "./steps/index.ts";
 
 const lives = [
-  { seed: 1, given: ["undo", "resubmit", "import"] },
   { seed: 2, given: ["raise", "move", "books", "undo"] },
   { seed: 3, given: ["copy", "backup", "restore", "resize"] },
+  { seed: 1, given: ["undo", "resubmit", "import"] },
   { seed: 4, given: ["payroll"] },
   { seed: 6, given: ["books", "backup", "raise", "undo", "import"] },
 ];
@@ -18,11 +18,14 @@ test("the lives below take every step", () => {
   );
 });
 
-test.for(lives)("a ledger equals its model after each of $given", async ({ seed, given }) => {
-  expect((await runLife(seed, given)).failure).toBeNull();
-});
+test.for(firstInCi(2, lives))(
+  "a ledger equals its model after each of $given",
+  async ({ seed, given }) => {
+    expect((await runLife(seed, given)).failure).toBeNull();
+  },
+);
 
-test("a seed repeats its calls and steps", async () => {
+nightlyTest("a seed repeats its calls and steps", async () => {
   const choices = async (): Promise<string[]> => {
     const { trace, failure } = await runLife(5, ["restore"]);
     expect(failure).toBeNull();

@@ -11,6 +11,7 @@ import { ClusterProcesses, freePorts, until } from "../support/processes/cluster
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { damage } from "../support/processes/file-damage.ts";
 import { cleanUp, freshDataFile, pacioli, ServerProcess } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { ask, type Samples, scrape, startWithMetrics, untilReady, untilScraped } from "./scrape.ts";
 
 afterAll(cleanUp);
@@ -108,78 +109,83 @@ function fallen(before: Samples, after: Samples): string[] {
   return counters.filter((name) => !(after[name]! >= before[name]!));
 }
 
-test("a cluster through its first start, a state sync, damage and a rolling restart", async () => {
-  const cluster = await ClusterProcesses.format(3);
-  const ports = await freePorts(3);
-  const start = (replica: number) => startWithMetrics(cluster, replica, ports[replica]!);
+nightlyTest(
+  "a cluster through its first start, a state sync, damage and a rolling restart",
+  async () => {
+    const cluster = await ClusterProcesses.format(3);
+    const ports = await freePorts(3);
+    const start = (replica: number) => startWithMetrics(cluster, replica, ports[replica]!);
 
-  await start(0);
-  expect((await ask(ports[0]!, "/livez")).status).toBe(200);
-  expect(await ask(ports[0]!, "/readyz")).toEqual({
-    status: 503,
-    text: "no_quorum: this replica reaches too few replicas for a quorum\n",
-  });
-  // Readiness needs no client.
-  await Promise.all([start(1), start(2)]);
-  for (const samples of await Promise.all(ports.map(untilReady))) {
-    expect(samples["pacioli_view_changes_total"]).toBeGreaterThan(0);
-    expect(samples["pacioli_leader_index"]).toBe(samples["pacioli_view"]! % 3);
-  }
-  const { send } = await connect(cluster.ports);
-  await send(5);
-
-  // Replica 2 misses more than its journal holds. A paused process would find the ops in its sockets instead.
-  await cluster.kill(2);
-  await send(150);
-  const { pacioli_executed_op: reached } = await scrape(ports[0]!);
-  await untilScraped(
-    ports[0]!,
-    (samples) =>
-      samples['pacioli_peer_reachable{peer="2"}'] === 0 && samples["pacioli_ready"] === 1,
-  );
-  const signalPeers = (name: NodeJS.Signals): void => {
-    for (const peer of cluster.servers.slice(0, 2)) {
-      peer!.assertAlive();
-      peer!.signal(name);
+    await start(0);
+    expect((await ask(ports[0]!, "/livez")).status).toBe(200);
+    expect(await ask(ports[0]!, "/readyz")).toEqual({
+      status: 503,
+      text: "no_quorum: this replica reaches too few replicas for a quorum\n",
+    });
+    // Readiness needs no client.
+    await Promise.all([start(1), start(2)]);
+    for (const samples of await Promise.all(ports.map(untilReady))) {
+      expect(samples["pacioli_view_changes_total"]).toBeGreaterThan(0);
+      expect(samples["pacioli_leader_index"]).toBe(samples["pacioli_view"]! % 3);
     }
-  };
-  signalPeers("SIGSTOP");
-  await start(2);
-  let last = await scrape(ports[2]!);
-  expect(last["pacioli_reopenings_total"]).toBe(0);
-  const opened = last;
-  signalPeers("SIGCONT");
-  await untilScraped(ports[2]!, (samples) => {
-    expect(fallen(last, samples)).toEqual([]);
-    last = samples;
-    return samples["pacioli_ready"] === 1 && samples["pacioli_executed_op"]! >= reached!;
-  });
-  expect(last["pacioli_reopenings_total"]).toBeGreaterThan(0);
-  expect(last["pacioli_blocks_synced_total"]).toBeGreaterThan(0);
-  expect(last["pacioli_blocks_damaged_total"]).toBe(0);
-  // The connections that the first server closed at its end are still counted.
-  const shutdowns = 'pacioli_connections_closed_total{cause="shutdown"}';
-  expect(last[shutdowns]).toBeGreaterThan(opened[shutdowns]!);
-  await untilScraped(ports[0]!, (samples) => samples['pacioli_peer_lag_ops{peer="2"}'] === 0);
+    const { send } = await connect(cluster.ports);
+    await send(5);
 
-  // One replica at a time, each waiting for readiness alone, in an idle cluster. The first has damaged blocks.
-  for (const replica of [0, 1]) {
-    await cluster.servers[replica]!.stop();
-    const options = { kind: "blocks", lazyBlocks: false } as const;
-    const random = new Prng(1);
-    while (replica === 0 && (await damage(cluster.files[0]!, options, random)) === null);
-    await start(replica);
-    await untilReady(ports[replica]!);
-  }
-  const repaired = await untilScraped(
-    ports[0]!,
-    (samples) =>
-      samples["pacioli_blocks_repaired_total"]! > 0 && !samples["pacioli_blocks_unrepaired"],
-  );
-  expect(repaired["pacioli_blocks_damaged_total"]).toBe(repaired["pacioli_blocks_repaired_total"]);
-  expect(repaired["pacioli_blocks_synced_total"]).toBe(0);
-  await cluster.stop();
-});
+    // Replica 2 misses more than its journal holds. A paused process would find the ops in its sockets instead.
+    await cluster.kill(2);
+    await send(150);
+    const { pacioli_executed_op: reached } = await scrape(ports[0]!);
+    await untilScraped(
+      ports[0]!,
+      (samples) =>
+        samples['pacioli_peer_reachable{peer="2"}'] === 0 && samples["pacioli_ready"] === 1,
+    );
+    const signalPeers = (name: NodeJS.Signals): void => {
+      for (const peer of cluster.servers.slice(0, 2)) {
+        peer!.assertAlive();
+        peer!.signal(name);
+      }
+    };
+    signalPeers("SIGSTOP");
+    await start(2);
+    let last = await scrape(ports[2]!);
+    expect(last["pacioli_reopenings_total"]).toBe(0);
+    const opened = last;
+    signalPeers("SIGCONT");
+    await untilScraped(ports[2]!, (samples) => {
+      expect(fallen(last, samples)).toEqual([]);
+      last = samples;
+      return samples["pacioli_ready"] === 1 && samples["pacioli_executed_op"]! >= reached!;
+    });
+    expect(last["pacioli_reopenings_total"]).toBeGreaterThan(0);
+    expect(last["pacioli_blocks_synced_total"]).toBeGreaterThan(0);
+    expect(last["pacioli_blocks_damaged_total"]).toBe(0);
+    // The connections that the first server closed at its end are still counted.
+    const shutdowns = 'pacioli_connections_closed_total{cause="shutdown"}';
+    expect(last[shutdowns]).toBeGreaterThan(opened[shutdowns]!);
+    await untilScraped(ports[0]!, (samples) => samples['pacioli_peer_lag_ops{peer="2"}'] === 0);
+
+    // One replica at a time, each waiting for readiness alone, in an idle cluster. The first has damaged blocks.
+    for (const replica of [0, 1]) {
+      await cluster.servers[replica]!.stop();
+      const options = { kind: "blocks", lazyBlocks: false } as const;
+      const random = new Prng(1);
+      while (replica === 0 && (await damage(cluster.files[0]!, options, random)) === null);
+      await start(replica);
+      await untilReady(ports[replica]!);
+    }
+    const repaired = await untilScraped(
+      ports[0]!,
+      (samples) =>
+        samples["pacioli_blocks_repaired_total"]! > 0 && !samples["pacioli_blocks_unrepaired"],
+    );
+    expect(repaired["pacioli_blocks_damaged_total"]).toBe(
+      repaired["pacioli_blocks_repaired_total"],
+    );
+    expect(repaired["pacioli_blocks_synced_total"]).toBe(0);
+    await cluster.stop();
+  },
+);
 
 test("the option takes one address, and a bare host gets its own default port", () => {
   const parse = (text: string) => metricsOption.parse(text, "metrics");

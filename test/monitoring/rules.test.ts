@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { operatingPath, promtool, rules } from "./files.ts";
 
 afterAll(cleanUp);
@@ -303,7 +304,7 @@ test("promtool accepts the rules and the configuration", () => {
   expect(promtool(["check", "config", operatingPath("prometheus.yml")])).toContain(found);
 });
 
-test("each problem fires its alerts and no others", () => {
+nightlyTest("each problem fires its alerts and no others", () => {
   const path = join(temporaryFolder(), "cases.yml");
   const file = { rule_files: [operatingPath("alerts.yml")], tests: cases.map(unitTest) };
   writeFileSync(path, JSON.stringify(file)); // JSON is YAML.

@@ -20,6 +20,7 @@ import { serveHttp } from "../gateway/command.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 
 let folder = "";
 
@@ -228,7 +229,7 @@ test("the marketplace compiles and runs as written", () => {
   expectMarketplace(marketplace(), "--file=shop.pacioli");
 });
 
-test("the marketplace runs on three replicas", async () => {
+nightlyTest("the marketplace runs on three replicas", async () => {
   const cluster = await ClusterProcesses.start(3, { main: installed("scripts", "pacioli.mjs") });
   const client = `createClient({ cluster_id: 0n, replica_addresses: ["${cluster.addresses}"] })`;
   const program = marketplace().replace('"shop.pacioli"', client);
@@ -287,11 +288,13 @@ const migrated = `
   const rest: [Event?, Result?, ResultCallback?, Context?] = [id()];
   export { open, imitation, row, message, numbers, rest, amount_max };`;
 
-test.each([
-  ["migrated.ts", "commonjs"],
-  ["migrated.cts", "node16"],
-  ["migrated.mts", "node16"],
-])("%s as %s: a program for the official client compiles with another import", (name, module) => {
+test.each(
+  firstInCi(1, [
+    ["migrated.ts", "commonjs"],
+    ["migrated.cts", "node16"],
+    ["migrated.mts", "node16"],
+  ]),
+)("%s as %s: a program for the official client compiles with another import", (name, module) => {
   for (const client of ["tigerbeetle-node", "pacioli/client"]) {
     const program = migrated.replace("CLIENT", client);
     expect(compile(name, program, module), client).toEqual({ stdout: "", status: 0 });

@@ -6,6 +6,7 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -75,7 +76,7 @@ class Load {
   }
 }
 
-test("a lost file is made anew under all the load that there can be", async () => {
+nightlyTest("a lost file is made anew under all the load that there can be", async () => {
   const cluster = await ClusterProcesses.start(3);
   const clients = new Load(cluster.ports.map(String));
   load = clients;
@@ -108,7 +109,7 @@ const loads = [
   { under: "under a steady load", everyMs: 250, stayed: requestsStayed },
 ];
 
-test.each(loads)(
+test.each(firstInCi(1, loads))(
   "a replica that was away for longer than the journals reach follows again, $under",
   async ({ everyMs, stayed }) => {
     const cluster = await ClusterProcesses.start(3);

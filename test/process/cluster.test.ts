@@ -25,7 +25,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
-import { releaseTest, sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, releaseTest, sized, sweep } from "../support/sweeps.ts";
 
 /** It asks for its own address for a while, which the other tests need not wait for. */
 let nameless: ServerProcess;
@@ -245,7 +245,7 @@ describe("mistakes are named", () => {
     );
   });
 
-  test("two processes with data files of the same index", async () => {
+  nightlyTest("two processes with data files of the same index", async () => {
     const cluster = await ClusterProcesses.format(3);
     const [copy, another] = ["copy", "another"].map((name) => join(temporaryFolder(), name));
     copyDataFile(cluster.files[1]!, copy!);
@@ -267,7 +267,7 @@ describe("mistakes are named", () => {
     await cluster.stop();
   });
 
-  test("the data file of another cluster", async () => {
+  nightlyTest("the data file of another cluster", async () => {
     const cluster = await ClusterProcesses.format(2);
     const foreign = join(temporaryFolder(), "foreign.pacioli");
     format(foreign, { cluster: 77n, replica: 1, replicaCount: 2 });

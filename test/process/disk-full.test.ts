@@ -17,7 +17,7 @@ import {
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, nightlyTest, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -95,77 +95,83 @@ test.each(cases)(
   },
 );
 
-test("a server that is started on the full disk again and again, while a client repeats its change, uses nothing up", async () => {
-  const path = freshDataFile();
-  const fileSizeMax = statSync(path).size + 30 * mebibyte;
-  const server = await ServerProcess.start(path, { fileSizeMax });
-  const writer = await RawSession.register(server.port);
-  await writer.call(Operation.createAccounts, [
-    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-  ]);
-  let sent = 0;
-  const fill = async (): Promise<void> => {
-    for (; ; sent += 1) await writer.roundTrip(batch(writer, sent));
-  };
-  await expect(fill()).rejects.toThrow(NoReplyError);
-  await server.untilEnded();
+nightlyTest(
+  "a server that is started on the full disk again and again, while a client repeats its change, uses nothing up",
+  async () => {
+    const path = freshDataFile();
+    const fileSizeMax = statSync(path).size + 30 * mebibyte;
+    const server = await ServerProcess.start(path, { fileSizeMax });
+    const writer = await RawSession.register(server.port);
+    await writer.call(Operation.createAccounts, [
+      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+    ]);
+    let sent = 0;
+    const fill = async (): Promise<void> => {
+      for (; ; sent += 1) await writer.roundTrip(batch(writer, sent));
+    };
+    await expect(fill()).rejects.toThrow(NoReplyError);
+    await server.untilEnded();
 
-  let log = "";
-  for (let start = 0; start < 12; start += 1) {
-    const full = await ServerProcess.start(path, { fileSizeMax });
-    const session = await RawSession.register(full.port);
-    await postedDebits(session);
-    // Answered, or the end of this server, or left waiting.
-    await session.roundTrip(batch(session, sent + 1 + start), 1000).catch((error: unknown) => {
-      if (!(error instanceof NoReplyError)) throw error;
-    });
-    log = full.log;
-    if (full.exit === null) await full.kill();
-  }
-  expect(log).toContain("this server still serves reads");
-
-  const roomy = await ServerProcess.start(path);
-  const last = await RawSession.register(roomy.port);
-  const before = await postedDebits(last);
-  await last.roundTrip(batch(last, sent + 100));
-  expect(await postedDebits(last)).toBe(before + BigInt(batchSize));
-  await roomy.stop();
-});
-
-test("on the full disk no pending transfer expires, which would need room as well", async () => {
-  const path = freshDataFile();
-  const fileSizeMax = statSync(path).size + 30 * mebibyte;
-  const server = await ServerProcess.start(path, { fileSizeMax });
-  const writer = await RawSession.register(server.port);
-  await writer.call(Operation.createAccounts, [
-    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-  ]);
-  const timeout = 8;
-  const fill = async (): Promise<void> => {
-    for (let sent = 0; ; sent += 1) {
-      await writer.roundTrip(batch(writer, sent, { flags: TransferFlags.pending, timeout }));
+    let log = "";
+    for (let start = 0; start < 12; start += 1) {
+      const full = await ServerProcess.start(path, { fileSizeMax });
+      const session = await RawSession.register(full.port);
+      await postedDebits(session);
+      // Answered, or the end of this server, or left waiting.
+      await session.roundTrip(batch(session, sent + 1 + start), 1000).catch((error: unknown) => {
+        if (!(error instanceof NoReplyError)) throw error;
+      });
+      log = full.log;
+      if (full.exit === null) await full.kill();
     }
-  };
-  await expect(fill()).rejects.toThrow(NoReplyError);
-  await server.untilEnded();
-  const overMs = Date.now() + (timeout + 1) * 1000;
+    expect(log).toContain("this server still serves reads");
 
-  /** What is reserved at the start of a server, which then goes on until this moment. */
-  const reserved = async (untilMs: number): Promise<bigint> => {
-    const full = await ServerProcess.start(path, { fileSizeMax });
-    const { debits_pending } = await payer(await RawSession.register(full.port));
-    while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
-    await full.kill();
-    return debits_pending;
-  };
-  const before = await reserved(overMs);
-  expect(before).toBeGreaterThan(0n);
-  expect(await reserved(0)).toBe(before);
+    const roomy = await ServerProcess.start(path);
+    const last = await RawSession.register(roomy.port);
+    const before = await postedDebits(last);
+    await last.roundTrip(batch(last, sent + 100));
+    expect(await postedDebits(last)).toBe(before + BigInt(batchSize));
+    await roomy.stop();
+  },
+);
 
-  const roomy = await ServerProcess.start(path);
-  const last = await RawSession.register(roomy.port);
-  while ((await payer(last)).debits_pending > 0n) {
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  await roomy.stop();
-});
+nightlyTest(
+  "on the full disk no pending transfer expires, which would need room as well",
+  async () => {
+    const path = freshDataFile();
+    const fileSizeMax = statSync(path).size + 30 * mebibyte;
+    const server = await ServerProcess.start(path, { fileSizeMax });
+    const writer = await RawSession.register(server.port);
+    await writer.call(Operation.createAccounts, [
+      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+    ]);
+    const timeout = 8;
+    const fill = async (): Promise<void> => {
+      for (let sent = 0; ; sent += 1) {
+        await writer.roundTrip(batch(writer, sent, { flags: TransferFlags.pending, timeout }));
+      }
+    };
+    await expect(fill()).rejects.toThrow(NoReplyError);
+    await server.untilEnded();
+    const overMs = Date.now() + (timeout + 1) * 1000;
+
+    /** What is reserved at the start of a server, which then goes on until this moment. */
+    const reserved = async (untilMs: number): Promise<bigint> => {
+      const full = await ServerProcess.start(path, { fileSizeMax });
+      const { debits_pending } = await payer(await RawSession.register(full.port));
+      while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
+      await full.kill();
+      return debits_pending;
+    };
+    const before = await reserved(overMs);
+    expect(before).toBeGreaterThan(0n);
+    expect(await reserved(0)).toBe(before);
+
+    const roomy = await ServerProcess.start(path);
+    const last = await RawSession.register(roomy.port);
+    while ((await payer(last)).debits_pending > 0n) {
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+    await roomy.stop();
+  },
+);

@@ -10,6 +10,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -33,7 +34,7 @@ async function counted(port: number): Promise<{ port: number; made: () => number
   };
 }
 
-test.each(["uring", "portable"] as const)("idle clients make room (%s)", async (backend) => {
+test.each(firstInCi(1, ["uring", "portable"]))("idle clients make room (%s)", async (backend) => {
   // Two sessions and 66 connections.
   const path = join(temporaryFolder(), "0.pacioli");
   format(path, { args: ["--clients-max=2"] });

@@ -19,6 +19,7 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 let oldMain = "";
 beforeAll(() => {
@@ -62,59 +63,62 @@ async function inspected(path: string): Promise<string> {
   return stdout;
 }
 
-test("a single server moves between the releases until it is raised on request", async () => {
-  const file = new Visits(freshDataFile({ args: ["--level-max=1"] }));
-  const { path } = file;
-  const hint = /to raise it, restart with --level-max=5/g;
-  await file.visit({ main: oldMain }, 1, 30);
-  const unraised = await file.visit({}, 1, 30);
-  expect(unraised.log.match(hint)).toHaveLength(1);
-  expect(unraised.status).toMatch(/ primary .* 1 +ready .*\n.* level max 1, supports 1 to 5$/m);
-  expect(await inspected(path)).toMatch(/^level +1\nopens with +every release$/m);
-  expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(
-    / primary .* 1 +unknown .*\n.* level max 1, supports 1$/m,
-  );
+nightlyTest(
+  "a single server moves between the releases until it is raised on request",
+  async () => {
+    const file = new Visits(freshDataFile({ args: ["--level-max=1"] }));
+    const { path } = file;
+    const hint = /to raise it, restart with --level-max=5/g;
+    await file.visit({ main: oldMain }, 1, 30);
+    const unraised = await file.visit({}, 1, 30);
+    expect(unraised.log.match(hint)).toHaveLength(1);
+    expect(unraised.status).toMatch(/ primary .* 1 +ready .*\n.* level max 1, supports 1 to 5$/m);
+    expect(await inspected(path)).toMatch(/^level +1\nopens with +every release$/m);
+    expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(
+      / primary .* 1 +unknown .*\n.* level max 1, supports 1$/m,
+    );
 
-  // Few ops, so that only the journal has the raise.
-  const raising = await file.visit({ args: ["--level-max=2"] }, 2, 1);
-  expect(raising.log).toContain("stays at format level 2");
-  expect(raising.status).toMatch(/ primary .* 2 +ready .*\n.* level max 2, supports 1 to 5$/m);
-  const journaled = await levelsInFile(path);
-  expect(journaled).toMatchObject({ level: 2, checkpointLevel: 1, levelNeeded: 2 });
-  const text = await inspected(path);
-  expect(text).toContain(
-    `2 from op ${journaled.raiseOp} in the journal; the checkpoint has level 1`,
-  );
-  expect(text).toMatch(/^opens with +releases that support level 2$/m);
+    // Few ops, so that only the journal has the raise.
+    const raising = await file.visit({ args: ["--level-max=2"] }, 2, 1);
+    expect(raising.log).toContain("stays at format level 2");
+    expect(raising.status).toMatch(/ primary .* 2 +ready .*\n.* level max 2, supports 1 to 5$/m);
+    const journaled = await levelsInFile(path);
+    expect(journaled).toMatchObject({ level: 2, checkpointLevel: 1, levelNeeded: 2 });
+    const text = await inspected(path);
+    expect(text).toContain(
+      `2 from op ${journaled.raiseOp} in the journal; the checkpoint has level 1`,
+    );
+    expect(text).toMatch(/^opens with +releases that support level 2$/m);
 
-  copyDataFile(path, `${path}.before`);
-  await expect(ServerProcess.start(path, { main: oldMain })).rejects.toThrow(
-    "The data file has format version 2, this program reads 1.",
-  );
-  execFileSync("cmp", [path, `${path}.before`]);
+    copyDataFile(path, `${path}.before`);
+    await expect(ServerProcess.start(path, { main: oldMain })).rejects.toThrow(
+      "The data file has format version 2, this program reads 1.",
+    );
+    execFileSync("cmp", [path, `${path}.before`]);
 
-  // A restored file keeps the raise, and the option does not take it back.
-  file.path = `${path}.restored`;
-  expect((await pacioliHere(["restore", `--from=${path}`, file.path])).status).toBe(0);
-  expect(await levelsInFile(file.path)).toEqual(journaled);
-  const args = ["--level-max=1", "--changed-accounts=8MiB"];
-  const lowered = await file.visit({ args }, 2, 50);
-  expect(lowered.log).toContain("a level is never lowered");
-  expect(await levelsInFile(file.path)).toEqual({
-    level: 2,
-    checkpointLevel: 2,
-    raiseOp: null,
-    levelNeeded: 2,
-    changedAccountsBytes: 8 * 2 ** 20,
-    levelMaxDefault: 1,
-  });
-  expect(await inspected(file.path)).toMatch(/^level +2\nchanged accounts +up to 8MiB$/m);
+    // A restored file keeps the raise, and the option does not take it back.
+    file.path = `${path}.restored`;
+    expect((await pacioliHere(["restore", `--from=${path}`, file.path])).status).toBe(0);
+    expect(await levelsInFile(file.path)).toEqual(journaled);
+    const args = ["--level-max=1", "--changed-accounts=8MiB"];
+    const lowered = await file.visit({ args }, 2, 50);
+    expect(lowered.log).toContain("a level is never lowered");
+    expect(await levelsInFile(file.path)).toEqual({
+      level: 2,
+      checkpointLevel: 2,
+      raiseOp: null,
+      levelNeeded: 2,
+      changedAccountsBytes: 8 * 2 ** 20,
+      levelMaxDefault: 1,
+    });
+    expect(await inspected(file.path)).toMatch(/^level +2\nchanged accounts +up to 8MiB$/m);
 
-  const latest = await file.visit({ args: ["--level-max=5"] }, 5, 50);
-  expect(latest.log).not.toMatch(hint);
-  expect(await levelsInFile(file.path)).toMatchObject({ checkpointLevel: 5, levelNeeded: 5 });
-  await assertIntact([file.path]);
-});
+    const latest = await file.visit({ args: ["--level-max=5"] }, 5, 50);
+    expect(latest.log).not.toMatch(hint);
+    expect(await levelsInFile(file.path)).toMatchObject({ checkpointLevel: 5, levelNeeded: 5 });
+    await assertIntact([file.path]);
+  },
+);
 
 test("a new file gets the latest level at its first start, unless that start postpones it", async () => {
   const file = new Visits(freshDataFile());

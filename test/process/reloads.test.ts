@@ -24,6 +24,7 @@ import {
 import { Way } from "../support/processes/fault-proxy.ts";
 import { cleanUp, type FormatOptions } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { FaultCluster, replicaCount } from "./fault-cluster.ts";
 import { type Call, type Create, Writers } from "./fault-writers.ts";
 
@@ -179,7 +180,7 @@ const failed = ({ outcome }: Call): boolean => outcome !== "created";
  */
 const longJournals = { development: false };
 
-test("all certificates are replaced under load without a failed call", () =>
+nightlyTest("all certificates are replaced under load without a failed call", () =>
   Scene.run(async (scene) => {
     const { cluster, credentials, writers } = scene;
     const old = credentials.read("own");
@@ -214,9 +215,10 @@ test("all certificates are replaced under load without a failed call", () =>
     expect(writers.calls.filter((call) => failed(call) && call.writer !== "outdated")).toEqual([]);
     expect(cluster.logs.match(/TLS connection to .* failed: .*certificate.*/)).toBe(null);
     await writers.verify();
-  }, longJournals));
+  }, longJournals),
+);
 
-test("a state sync keeps the reloaded files and the identities of sessions", () =>
+nightlyTest("a state sync keeps the reloaded files and the identities of sessions", () =>
   Scene.run(async (scene) => {
     const { cluster, credentials, writers } = scene;
     const old = credentials.read("own");
@@ -260,7 +262,8 @@ test("a state sync keeps the reloaded files and the identities of sessions", () 
     await scene.allow(2, [1, 2]);
     expect(await writers.call("own", 2, create)).toMatchObject({ outcome: "created" });
     await writers.verify();
-  }));
+  }),
+);
 
 /** Each takes ledger 2 from "own" on all replicas, with a failover while their files differ. */
 const orders = [
@@ -300,7 +303,7 @@ const orders = [
   },
 ];
 
-test.each(orders)(
+test.each(firstInCi(1, orders))(
   "outcomes stay true while rights differ between replicas, with the primary $primary",
   ({ revoke }) =>
     Scene.run(async (scene) => {

@@ -46,7 +46,7 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, nightlyTest, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -111,53 +111,56 @@ async function contentOf(file: string): Promise<Content> {
   return { superblock: { checkpointOp, checkpointId }, journal: { opHead: journal.opHead } };
 }
 
-test("three replicas come back from a copy that was made while the others went on", async () => {
-  sent = 0;
-  const cluster = await ClusterProcesses.start(3);
-  connect(cluster.ports);
-  await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  await transfer(50);
-  const copies: { readonly path: string; readonly sent: number }[] = [];
-  // The primary, and when another one leads, a follower.
-  for (const replica of [0, 2]) {
-    await cluster.untilCaughtUp(replica);
-    await cluster.servers[replica]!.stop();
-    const path = `${cluster.files[replica]!}.copy`;
-    copyDataFile(cluster.files[replica]!, path);
-    copies.push({ path, sent });
-    await transfer(15);
-    await cluster.startReplica(replica);
-  }
-  expect(cluster.logs).toMatch(/replica 1 is the primary now/);
-  await cluster.stop();
-
-  for (const copy of copies) {
-    await restoreAll(cluster.files, copy.path);
-    const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
-    for (const other of others) expect(other).toEqual(first);
-    await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+nightlyTest(
+  "three replicas come back from a copy that was made while the others went on",
+  async () => {
+    sent = 0;
+    const cluster = await ClusterProcesses.start(3);
     connect(cluster.ports);
-    expect(await debits(), cluster.logs).toBe(copy.sent);
-    if (copy === copies[0]) await cluster.stop();
-  }
-  // Without one of them, and after all have been stopped.
-  sent = copies.at(-1)!.sent;
-  await cluster.kill(1);
-  await transfer(30);
-  await cluster.startReplica(1);
-  await cluster.untilCaughtUp(1);
-  await cluster.stop();
-  await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
-  expect(await debits(), cluster.logs).toBe(sent);
-  await transfer(20);
-  for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
-  await cluster.stop();
-  const checkpoints = cluster.files.map((file) => checkpointOf(file));
-  for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
-  cluster.remove();
-});
+    await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
+    await transfer(50);
+    const copies: { readonly path: string; readonly sent: number }[] = [];
+    // The primary, and when another one leads, a follower.
+    for (const replica of [0, 2]) {
+      await cluster.untilCaughtUp(replica);
+      await cluster.servers[replica]!.stop();
+      const path = `${cluster.files[replica]!}.copy`;
+      copyDataFile(cluster.files[replica]!, path);
+      copies.push({ path, sent });
+      await transfer(15);
+      await cluster.startReplica(replica);
+    }
+    expect(cluster.logs).toMatch(/replica 1 is the primary now/);
+    await cluster.stop();
 
-test("a standby's copy will do", async () => {
+    for (const copy of copies) {
+      await restoreAll(cluster.files, copy.path);
+      const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
+      for (const other of others) expect(other).toEqual(first);
+      await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+      connect(cluster.ports);
+      expect(await debits(), cluster.logs).toBe(copy.sent);
+      if (copy === copies[0]) await cluster.stop();
+    }
+    // Without one of them, and after all have been stopped.
+    sent = copies.at(-1)!.sent;
+    await cluster.kill(1);
+    await transfer(30);
+    await cluster.startReplica(1);
+    await cluster.untilCaughtUp(1);
+    await cluster.stop();
+    await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+    expect(await debits(), cluster.logs).toBe(sent);
+    await transfer(20);
+    for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
+    await cluster.stop();
+    const checkpoints = cluster.files.map((file) => checkpointOf(file));
+    for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
+    cluster.remove();
+  },
+);
+
+nightlyTest("a standby's copy will do", async () => {
   sent = 0;
   const folder = temporaryFolder();
   const ports = await freePorts(3);
@@ -397,34 +400,37 @@ async function rewriteSuperblock(path: string, edit: (words: Uint32Array) => voi
   closeDataFile(file);
 }
 
-test("a reply that rotted in the copy keeps nobody from the books: clients begin anew", async () => {
-  const { server, path } = await startOnReservedPort();
-  connect([server.port]);
-  await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  sent = 0;
-  connect([server.port]);
-  // The last reply of the first client lies below the checkpoint: no replay makes it again.
-  await transfer(60);
-  await server.stop();
-  const layout = new DataFileLayout({
-    ...developmentPreset,
-    cluster: new Uint32Array(4),
-    replica: 0,
-    replicaCount: 1,
-  });
-  const file = openSync(path, "r+");
-  writeSync(file, "rot", layout.replyAt(0) + 300);
-  closeSync(file);
-  await expect(ServerProcess.start(path, { port: server.port })).rejects.toThrow(/reply slot 0/);
-  expect((await pacioliHere(["restore", `--from=${path}`, `${path}.restored`])).status).toBe(0);
-  const restored = await ServerProcess.start(`${path}.restored`, { port: server.port });
-  connect([restored.port]);
-  expect(await debits()).toBe(60);
-  // Over the next checkpoints, and another start.
-  await transfer(60);
-  await restored.stop();
-  const again = await ServerProcess.start(`${path}.restored`, { port: server.port });
-  connect([again.port]);
-  expect(await debits()).toBe(120);
-  await again.stop();
-});
+nightlyTest(
+  "a reply that rotted in the copy keeps nobody from the books: clients begin anew",
+  async () => {
+    const { server, path } = await startOnReservedPort();
+    connect([server.port]);
+    await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
+    sent = 0;
+    connect([server.port]);
+    // The last reply of the first client lies below the checkpoint: no replay makes it again.
+    await transfer(60);
+    await server.stop();
+    const layout = new DataFileLayout({
+      ...developmentPreset,
+      cluster: new Uint32Array(4),
+      replica: 0,
+      replicaCount: 1,
+    });
+    const file = openSync(path, "r+");
+    writeSync(file, "rot", layout.replyAt(0) + 300);
+    closeSync(file);
+    await expect(ServerProcess.start(path, { port: server.port })).rejects.toThrow(/reply slot 0/);
+    expect((await pacioliHere(["restore", `--from=${path}`, `${path}.restored`])).status).toBe(0);
+    const restored = await ServerProcess.start(`${path}.restored`, { port: server.port });
+    connect([restored.port]);
+    expect(await debits()).toBe(60);
+    // Over the next checkpoints, and another start.
+    await transfer(60);
+    await restored.stop();
+    const again = await ServerProcess.start(`${path}.restored`, { port: server.port });
+    connect([again.port]);
+    expect(await debits()).toBe(120);
+    await again.stop();
+  },
+);

@@ -7,14 +7,17 @@ import { afterAll, describe, expect, test } from "vitest";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
-import { releaseTest } from "../support/sweeps.ts";
+import { isNightly, nightlyTest, releaseTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
+
+/** Without one, the soak draws its own. */
+const seed = isNightly ? [] : ["--seed=1"];
 
 function soak(...args: string[]) {
   const folder = temporaryFolder();
   const script = join(projectRoot, "scripts", "soak.mjs");
-  const child = spawn(process.execPath, [script, ...args], {
+  const child = spawn(process.execPath, [script, ...seed, ...args], {
     env: { ...process.env, TMPDIR: folder },
   });
   killAtCleanUp(child);
@@ -50,15 +53,16 @@ async function expectToFind(bug: string, faults: string, verdict: RegExp): Promi
   }
 }
 
-test("a planted stale read is found, and the evidence is kept", () =>
-  expectToFind("stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/));
+nightlyTest("a planted stale read is found, and the evidence is kept", () =>
+  expectToFind("stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/),
+);
 
 // It waits for a failover to hit the right moment, and a group may lose any kind of write.
 releaseTest("a planted early acknowledgement is found", () =>
   expectToFind("early-ack", "failover", /soak: anomaly: lost write/),
 );
 
-test("an interrupt ends every process and removes every file", async () => {
+nightlyTest("an interrupt ends every process and removes every file", async () => {
   const { child, folder, ended } = soak();
   await until(
     () =>
@@ -73,43 +77,49 @@ test("an interrupt ends every process and removes every file", async () => {
 
 const isolation = ["--net", "--map-root-user", "sh", "-c", "ip link set lo up && : </dev/net/tun"];
 
-describe.runIf(spawnSync("unshare", isolation).status === 0)("--large, with a small book", () => {
-  const large = (...args: string[]) =>
-    soak("--large", "--entries=40000", "--minutes=0", "--rate=500", "--delays=10", ...args);
+if (isNightly) {
+  describe.runIf(spawnSync("unshare", isolation).status === 0)("--large, with a small book", () => {
+    const large = (...args: string[]) =>
+      soak("--large", "--entries=40000", "--minutes=0", "--rate=500", "--delays=10", ...args);
 
-  test("passes the upgrade, a silent crash and a lost file", async () => {
-    const { folder, ended } = large("--only=silent-crash,lost-file");
-    const { code, output, files } = await ended;
-    expect(code, output).toBe(0);
-    expect(output).toMatch(/5 faults.*timed holds expired.*every data file is intact/s);
-    expect(files).toEqual([]);
-    expect(processesIn(folder)).toEqual([]);
-  });
+    test("passes the upgrade, a silent crash and a lost file", async () => {
+      const { folder, ended } = large("--only=silent-crash,lost-file");
+      const { code, output, files } = await ended;
+      expect(code, output).toBe(0);
+      expect(output).toMatch(/5 faults.*timed holds expired.*every data file is intact/s);
+      expect(files).toEqual([]);
+      expect(processesIn(folder)).toEqual([]);
+    });
 
-  test("reports the signal and last output of a replica that vanishes", async () => {
-    const { child, folder, ended } = large();
-    await once(child.stdout, "data");
-    const run = join(folder, readdirSync(folder).find((name) => name.includes("soak"))!);
-    const log = join(run, "replica-1.log");
-    await until(
-      () =>
-        child.exitCode !== null || (existsSync(log) && readFileSync(log).includes("listening on")),
-      () => "the replica to start",
-    );
-    for (const id of processesIn(join(run, "1.pacioli"))) process.kill(Number(id), "SIGKILL");
-    const { code, output } = await ended;
-    expect(output).toMatch(/replica-1 ended with SIGKILL; its log ends:.*listening on/s);
-    expect(code).toBe(1);
-    expect(processesIn(folder)).toEqual([]);
-  });
+    test("reports the signal and last output of a replica that vanishes", async () => {
+      const { child, folder, ended } = large();
+      await once(child.stdout, "data");
+      const run = join(folder, readdirSync(folder).find((name) => name.includes("soak"))!);
+      const log = join(run, "replica-1.log");
+      await until(
+        () =>
+          child.exitCode !== null ||
+          (existsSync(log) && readFileSync(log).includes("listening on")),
+        () => "the replica to start",
+      );
+      for (const id of processesIn(join(run, "1.pacioli"))) process.kill(Number(id), "SIGKILL");
+      const { code, output } = await ended;
+      expect(output).toMatch(/replica-1 ended with SIGKILL; its log ends:.*listening on/s);
+      expect(code).toBe(1);
+      expect(processesIn(folder)).toEqual([]);
+    });
 
-  releaseTest("finds a planted early acknowledgement", async () => {
-    const { code, output } = await large("--plant=early-ack", "--only=cut-primary", "--minutes=10")
-      .ended;
-    expect(output).toMatch(/soak: anomaly/);
-    expect(code).toBe(1);
+    releaseTest("finds a planted early acknowledgement", async () => {
+      const { code, output } = await large(
+        "--plant=early-ack",
+        "--only=cut-primary",
+        "--minutes=10",
+      ).ended;
+      expect(output).toMatch(/soak: anomaly/);
+      expect(code).toBe(1);
+    });
   });
-});
+}
 
 /** A recursive listing would fail on a folder that the soak removes meanwhile. */
 function hasStarted(run: string): boolean {

@@ -3,7 +3,7 @@
  * a return and, from a lower level, a raise. CI runs one from the latest release. The whole sweep adds one each from
  * c05a9a5 and 29dae8f3, and two from the first release, one with a standby. In CI, first-release.test.ts and
  * levels.test.ts in test/consensus/ cover those cases without processes. test/interop/client-releases.test.ts raises a
- * cluster of c05a9a5, and test/releases/book-upgrade.test.ts one of 29dae8f3.
+ * cluster of c05a9a5, and each night test/releases/book-upgrade.test.ts one of 29dae8f3.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.

@@ -15,6 +15,7 @@ import { makeAccount } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -80,7 +81,7 @@ function allLanded(path: string): boolean {
   }
 }
 
-describe.each(["uring", "portable"] as const)("on the %s backend", (backend) => {
+describe.each(firstInCi(1, ["uring", "portable"]))("on the %s backend", (backend) => {
   test("a header lands though no other request comes", async () => {
     const path = freshDataFile();
     const server = await ServerProcess.start(path, { backend });

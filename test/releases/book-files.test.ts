@@ -23,6 +23,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import {
   askCursors,
   askFigures,
@@ -96,20 +97,20 @@ test("a server gives the same answers from the file", async () => {
   await expectAnswers((await serve(copyOfFile())).open);
 });
 
-test("an embedded ledger gives the same answers from the file", async () => {
+nightlyTest("an embedded ledger gives the same answers from the file", async () => {
   const ledger = await openLedger(copyOfFile());
   onTestFinished(() => ledger.close());
   await expectAnswers((book) => openBooks(ledger, { book }));
 });
 
-test("the backup gives the same answers after a restore", async () => {
+nightlyTest("the backup gives the same answers after a restore", async () => {
   const path = join(temporaryFolder(), "0.pacioli");
   const restored = pacioli(["restore", `--from=${join(folder, "backup")}`, "--replica=0", path]);
   expect(restored).toMatchObject({ status: 0 });
   await expectAnswers((await serve(path)).open, false);
 });
 
-test("the export gives the same figures after an import", async () => {
+nightlyTest("the export gives the same figures after an import", async () => {
   const { port, open } = await serve(freshDataFile());
   const file = (what: string): string => join(folder, `${what}.jsonl`);
   const files = [`--books=${file("books")}`, file("accounts"), file("transfers")];

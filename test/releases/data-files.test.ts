@@ -13,6 +13,7 @@ import { assertIntact } from "../support/processes/file-damage.ts";
 import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
 import { cleanUp, pacioli, removeDataFile, ServerProcess } from "../support/processes/server.ts";
 import { watchedClient } from "../support/processes/server-watch.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { ask, comparable } from "./questions.ts";
 import { type DataSet, releasedData } from "./released.ts";
 
@@ -122,12 +123,14 @@ async function raise(set: DataSet, open: Open): Promise<void> {
   removeDataFile(set.files[0]!);
 }
 
-test.each([
-  { name: "single", open: serve },
-  { name: "killed", open: serve },
-  { name: "cluster", open: serve },
-  { name: "embedded", open: embed },
-])("$name: the same answers before and after the raise", async ({ name, open }) => {
+test.each(
+  firstInCi(1, [
+    { name: "single", open: serve },
+    { name: "killed", open: serve },
+    { name: "cluster", open: serve },
+    { name: "embedded", open: embed },
+  ]),
+)("$name: the same answers before and after the raise", async ({ name, open }) => {
   const set = releasedData("feb387d", name);
   await visit(open(set, 1, false), set);
   for (const file of set.files) {
@@ -137,21 +140,24 @@ test.each([
   await raise(set, open);
 });
 
-test("killed: the same answers when the first start recovers the file and raises it", () =>
-  raise(releasedData("feb387d", "killed"), serve));
+nightlyTest("killed: the same answers when the first start recovers the file and raises it", () =>
+  raise(releasedData("feb387d", "killed"), serve),
+);
 
-test.each([
-  { name: "single", open: serve },
-  { name: "killed", open: serve },
-  { name: "cluster", open: serve },
-  { name: "embedded", open: embed },
-])("c05a9a5, $name: the same answers before and after the raise", async ({ name, open }) => {
+test.each(
+  firstInCi(1, [
+    { name: "single", open: serve },
+    { name: "killed", open: serve },
+    { name: "cluster", open: serve },
+    { name: "embedded", open: embed },
+  ]),
+)("c05a9a5, $name: the same answers before and after the raise", async ({ name, open }) => {
   const set = releasedData("c05a9a5", name);
   await visit(open(set, 3, false), set);
   await raise(set, open);
 });
 
-test("c05a9a5, level 2: the same answers before and after the raise", async () => {
+nightlyTest("c05a9a5, level 2: the same answers before and after the raise", async () => {
   const set = releasedData("c05a9a5", "single-level-2");
   await visit(serve(set, 2, false), set);
   await raise(set, serve);

@@ -22,6 +22,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import {
   askFigures,
   type Recorded,
@@ -89,10 +90,12 @@ test("an embedded ledger gives the same answers from the file", async () => {
 });
 
 // Replica 2 has none of the entries, so each of these quorums depends on the journal of one file.
-test.each([
-  ["killed", 0],
-  ["stopped", 1],
-])("a %s replica and one that lags give the same answers", async (_how, replica) => {
+test.each(
+  firstInCi(1, [
+    ["killed", 0],
+    ["stopped", 1],
+  ]),
+)("a %s replica and one that lags give the same answers", async (_how, replica) => {
   const ports = await freePorts(3);
   for (const member of [replica, 2]) {
     const server = ServerProcess.spawn(copyOf(`cluster-${member}`), { addresses: ports.join() });
@@ -109,7 +112,7 @@ test("the backup gives the same answers after a restore", async () => {
   await expectAnswers(await connect([await serve(path)]), released.killed);
 });
 
-test("the export gives the same figures after an import", async () => {
+nightlyTest("the export gives the same figures after an import", async () => {
   const port = await serve(freshDataFile());
   const file = (what: string): string => join(folder, `${what}.jsonl`);
   const files = [`--books=${file("books")}`, file("accounts"), file("transfers")];

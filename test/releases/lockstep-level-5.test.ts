@@ -15,6 +15,7 @@ import { TotalsFlag } from "../../src/protocol/books/items.ts";
 import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { byDifferences } from "../../src/storage/format.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { digestOf, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
 import { Level5Requests, maskRead, type Stage } from "./lockstep-level-5.ts";
@@ -133,7 +134,7 @@ describe("books that are raised from level 4", () => {
     expect(stages.get("idle")!.padding).toBeGreaterThan(stages.get("busy")!.padding);
   });
 
-  test("kernels and restarts do not show, even while the totals are built", () => {
+  nightlyTest("kernels and restarts do not show, even while the totals are built", () => {
     const { lines, restarts, kernelEntries } = run("all", "kernels and restarts");
     expect(lines).toEqual(twins.lines);
     if (loadAddon() !== null) expect(kernelEntries).toBeGreaterThan(600);

@@ -18,7 +18,7 @@ import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { Kind } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
-import { releaseTest } from "../support/sweeps.ts";
+import { nightlyTest, releaseTest } from "../support/sweeps.ts";
 import { digestOf, type LedgerCode, type LockstepOptions, transcript } from "./lockstep.ts";
 import { BookRequests, plainRequestsFirst } from "./lockstep-books.ts";
 import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
@@ -121,7 +121,7 @@ test("level 3 has its pinned digest for rows that are packed", () => {
   expect(digestOf(lines.join("\n"))).toBe("b9451eb1e7ed8759352f16c02a53e230");
 });
 
-test("29dae8f3 gives the digest that is pinned for level 4", () => {
+nightlyTest("29dae8f3 gives the digest that is pinned for level 4", () => {
   const options = { releases: [release4], restartCheckpoints: never, upgrades: upgradesTo(4) };
   expect([4, digestOf(transcript(requests, options).join("\n"))]).toEqual(pinned[3]);
 });
@@ -193,7 +193,7 @@ test("a changed layout shows", () => {
   expect(changed.filter((line) => !line.startsWith("root"))).toEqual([]);
 });
 
-test("restarts do not show at the latest level", () => {
+nightlyTest("restarts do not show at the latest level", () => {
   const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
   expect(transcript(requests, { ...options, restartCheckpoints: 9 })).toEqual(
     transcript(requests, { ...options, restartCheckpoints: never }),

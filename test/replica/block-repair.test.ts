@@ -15,7 +15,7 @@ import {
   writeNoBlock,
 } from "../../src/wire/replica-messages.ts";
 import { clusterId, type Load, type World } from "../storage/world.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, sized, sweep } from "../support/sweeps.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 import { lossy, RepairNet } from "./repair-net.ts";
 
@@ -89,17 +89,23 @@ function roundTrips(ticksOf: (trip: number) => number): number[] {
   return trips;
 }
 
-test("more blocks are in flight while answers are prompt, and fewer once they are late", () => {
-  const full = roundTrips(() => 3).indexOf(repairsMax);
-  expect(full).toBeGreaterThan(0);
-  const slowed = roundTrips((trip) => (trip < full ? 3 : 30));
-  expect(slowed[full]).toBe(repairsMax);
-  expect(Math.max(...slowed.slice(full + 1))).toBe(repairsMin);
-});
+nightlyTest(
+  "more blocks are in flight while answers are prompt, and fewer once they are late",
+  () => {
+    const full = roundTrips(() => 3).indexOf(repairsMax);
+    expect(full).toBeGreaterThan(0);
+    const slowed = roundTrips((trip) => (trip < full ? 3 : 30));
+    expect(slowed[full]).toBe(repairsMax);
+    expect(Math.max(...slowed.slice(full + 1))).toBe(repairsMin);
+  },
+);
 
-test("few blocks are in flight after a request has expired, although answers are prompt again", () => {
-  expect(Math.max(...roundTrips((trip) => (trip === 0 ? 60 : 3)))).toBe(repairsMin);
-});
+nightlyTest(
+  "few blocks are in flight after a request has expired, although answers are prompt again",
+  () => {
+    expect(Math.max(...roundTrips((trip) => (trip === 0 ? 60 : 3)))).toBe(repairsMin);
+  },
+);
 
 describe("blocks", () => {
   test("of a whole checkpoint come from the others, over a bad network", sweep, () => {

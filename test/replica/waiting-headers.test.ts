@@ -25,7 +25,7 @@ import {
 } from "../../src/wal/headers.ts";
 import { inspectSuperblock } from "../../src/wal/inspect.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, sized, sweep } from "../support/sweeps.ts";
 import type { MemoryFileIo } from "../wal/memory-file-io.ts";
 import { CrashRun } from "./crash-run.ts";
 import { readerOf } from "./file-map.ts";
@@ -207,7 +207,7 @@ describe(
       expect(tally.goneMaxOfSeveral).toBeLessThanOrEqual(tally.waitingMax);
     });
 
-    test("where headers follow their prepares at once", () => {
+    nightlyTest("where headers follow their prepares at once", () => {
       const tally = lead(sized(1, 4), false);
       expect(tally.refused).toBeGreaterThan(sized(30, 300));
       expect(tally.takenForTorn).toBeGreaterThan(0);

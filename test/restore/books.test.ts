@@ -15,6 +15,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { restore } from "./restoring.ts";
 
 afterAll(cleanUp);
@@ -100,26 +101,29 @@ test("across a gap, a backup refuses a ledger that has lost only a lock", async 
   await Promise.all([ledger.close(), behind.close()]);
 });
 
-test("a restore to an earlier moment lists later records of books, and not their lines", async () => {
-  const [path, backup] = [fresh(), fresh()];
-  const { ledger, books } = await openShop(fresh());
-  const { recorded } = (await books.entry("top-up"))!;
-  await books.post("later", { lines: [line(ada, bob, 1)] });
-  await books.lock({ through: "2024-01-31" });
-  await ledger.backup(backup);
-  const { stdout, stderr } = await pacioliHere([
-    "restore",
-    `--from=${backup}`,
-    `--until=${recorded}`,
-    path,
-  ]);
-  expect(stdout, stderr).toMatch(/wrote 0 later transfers.*\nwrote 2 later records of books/);
-  const rows = readFileSync(`${path}.later-transfers.csv.books.jsonl`, "utf8").split("\n", 2);
-  expect(rows.map((row) => JSON.parse(row))).toMatchObject([
-    { book: "main", key: "later" },
-    { type: "lock" },
-  ]);
-});
+nightlyTest(
+  "a restore to an earlier moment lists later records of books, and not their lines",
+  async () => {
+    const [path, backup] = [fresh(), fresh()];
+    const { ledger, books } = await openShop(fresh());
+    const { recorded } = (await books.entry("top-up"))!;
+    await books.post("later", { lines: [line(ada, bob, 1)] });
+    await books.lock({ through: "2024-01-31" });
+    await ledger.backup(backup);
+    const { stdout, stderr } = await pacioliHere([
+      "restore",
+      `--from=${backup}`,
+      `--until=${recorded}`,
+      path,
+    ]);
+    expect(stdout, stderr).toMatch(/wrote 0 later transfers.*\nwrote 2 later records of books/);
+    const rows = readFileSync(`${path}.later-transfers.csv.books.jsonl`, "utf8").split("\n", 2);
+    expect(rows.map((row) => JSON.parse(row))).toMatchObject([
+      { book: "main", key: "later" },
+      { type: "lock" },
+    ]);
+  },
+);
 
 /** Serves the ledger as it was. `without` deletes a line from the later records, and resubmits the rest. */
 async function goBack(ledger: Ledger, moment: string) {
@@ -171,22 +175,25 @@ test("resubmit writes the later records that are left in the file, once", async 
   expect(await books.balance(ada, "USD")).toMatchObject({ available: "99.00 USD" });
 });
 
-test("resubmit keeps an operator's freeze and lock that equal lines of its file", async () => {
-  const { ledger, books: old } = await openShop(fresh());
-  const { recorded } = (await old.entry("top-up"))!;
-  await old.update(ada, { frozen: true });
-  await old.update(ada, { frozen: false, title: "thawed" });
-  await old.lock({ through: "2024-02-29" });
-  await old.lock({ through: "2024-01-31", reopen: true });
-  const { books, without } = await goBack(ledger, recorded);
-  await books.update(ada, { frozen: true });
-  await books.lock({ through: "2024-02-29" });
-  const records = await all(books.records());
-  expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this would lift/);
-  expect(await without("thawed")).toMatch(/^1 .*lock of book main: this would lift/);
-  expect(await without("2024-01-31")).toMatch(/^0 /);
-  expect(await all(books.records())).toEqual(records);
-});
+nightlyTest(
+  "resubmit keeps an operator's freeze and lock that equal lines of its file",
+  async () => {
+    const { ledger, books: old } = await openShop(fresh());
+    const { recorded } = (await old.entry("top-up"))!;
+    await old.update(ada, { frozen: true });
+    await old.update(ada, { frozen: false, title: "thawed" });
+    await old.lock({ through: "2024-02-29" });
+    await old.lock({ through: "2024-01-31", reopen: true });
+    const { books, without } = await goBack(ledger, recorded);
+    await books.update(ada, { frozen: true });
+    await books.lock({ through: "2024-02-29" });
+    const records = await all(books.records());
+    expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this would lift/);
+    expect(await without("thawed")).toMatch(/^1 .*lock of book main: this would lift/);
+    expect(await without("2024-01-31")).toMatch(/^0 /);
+    expect(await all(books.records())).toEqual(records);
+  },
+);
 
 /** Each kind of change has a mistake, and then a harmless change that repeats it. */
 async function mistakenChanges() {
@@ -209,7 +216,7 @@ async function mistakenChanges() {
   return { ...restored, old, rewrite, deleteMistakes };
 }
 
-test("resubmit replays only what each chart, lock and settings changed", async () => {
+nightlyTest("resubmit replays only what each chart, lock and settings changed", async () => {
   const { books, without, deleteMistakes } = await mistakenChanges();
   deleteMistakes();
   expect(await without("nothing")).toMatch(/^0 /);
@@ -225,31 +232,40 @@ test("resubmit replays only what each chart, lock and settings changed", async (
   expect(await all(books.records())).toEqual(records);
 });
 
-test("in an edited file of 0.2.0, resubmit stops at a line that may repeat a deleted one", async () => {
-  const { books, without, rewrite, deleteMistakes } = await mistakenChanges();
-  rewrite((text) => text.replace(/,"(changed|reopen)":.*/g, "}"));
-  deleteMistakes();
-  const records = await all(books.records());
-  expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this may also repeat/);
-  expect(await without("Household")).toMatch(/^1 .*chart of book main: this may also repeat/);
-  expect(await without("EUR")).toMatch(/^1 .*lock of book main: this may also repeat/);
-  expect(await all(books.records())).toEqual(records);
-});
+nightlyTest(
+  "in an edited file of 0.2.0, resubmit stops at a line that may repeat a deleted one",
+  async () => {
+    const { books, without, rewrite, deleteMistakes } = await mistakenChanges();
+    rewrite((text) => text.replace(/,"(changed|reopen)":.*/g, "}"));
+    deleteMistakes();
+    const records = await all(books.records());
+    expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this may also repeat/);
+    expect(await without("Household")).toMatch(/^1 .*chart of book main: this may also repeat/);
+    expect(await without("EUR")).toMatch(/^1 .*lock of book main: this may also repeat/);
+    expect(await all(books.records())).toEqual(records);
+  },
+);
 
-test("resubmit books nothing if a captured hold has expired since, and points to undo", async () => {
-  const { ledger, books: old } = await openShop(fresh());
-  const { recorded } = await old.post("hold", { hold: { seconds: 3 }, lines: [line(ada, bob, 5)] });
-  await Promise.all([
-    old.post("pay", { lines: [line(ada, bob, 1)] }),
-    old.post("capture", { settles: "hold" }),
-  ]);
-  const { books, without } = await goBack(ledger, recorded);
-  await until(
-    async () => (await books.entry("hold"))!.state === "expired",
-    () => "an expiry",
-  );
-  expect(await without("nothing")).toMatch(
-    /^1 .*line 2: the hold .* has expired\n.*nothing was submitted.*restore --without/,
-  );
-  expect(await books.entry("pay")).toBeUndefined();
-});
+nightlyTest(
+  "resubmit books nothing if a captured hold has expired since, and points to undo",
+  async () => {
+    const { ledger, books: old } = await openShop(fresh());
+    const { recorded } = await old.post("hold", {
+      hold: { seconds: 3 },
+      lines: [line(ada, bob, 5)],
+    });
+    await Promise.all([
+      old.post("pay", { lines: [line(ada, bob, 1)] }),
+      old.post("capture", { settles: "hold" }),
+    ]);
+    const { books, without } = await goBack(ledger, recorded);
+    await until(
+      async () => (await books.entry("hold"))!.state === "expired",
+      () => "an expiry",
+    );
+    expect(await without("nothing")).toMatch(
+      /^1 .*line 2: the hold .* has expired\n.*nothing was submitted.*restore --without/,
+    );
+    expect(await books.entry("pay")).toBeUndefined();
+  },
+);

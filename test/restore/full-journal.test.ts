@@ -12,6 +12,7 @@ import {
 } from "../consensus/schedules.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";
@@ -70,7 +71,7 @@ function startIntoElection(cluster: Cluster): void {
 }
 
 // A journal has 32 slots.
-test.each([31, 32])(
+test.each(firstInCi(1, [32, 31]))(
   "a restored log of %i ops after its checkpoint gets a primary",
   async (length) => {
     const cluster = await restoredLong(length);

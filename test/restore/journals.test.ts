@@ -17,6 +17,7 @@ import {
   wait,
 } from "../consensus/schedules.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import { expectRestored, stopAll } from "./restored-cluster.ts";
 import { restore } from "./restoring.ts";
@@ -76,7 +77,7 @@ function farBehind(length: number) {
 }
 
 // A journal has 32 slots.
-test.each([32, 33])("a joined log may have %i ops after the checkpoint", async (length) => {
+nightlyTest.each([32, 33])("a joined log may have %i ops after the checkpoint", async (length) => {
   const { cluster, syncing, away, head } = farBehind(length);
   await expectRestored(cluster, [save(syncing), save(away)], head);
 });
@@ -134,19 +135,22 @@ test("damage to unused slots of two files loses nothing, and proves nothing", as
   expect(said).toContain("acknowledged ops may be missing");
 });
 
-test("files that are damaged at different ops repair each other, also for a resize", async () => {
-  const [cluster, primary, one] = begin(3, roomy);
-  cluster.askTimes(10);
-  wait(cluster, 0.3);
-  const head = headOf(primary);
-  stopAll(cluster);
-  for (const back of [9, 8, 2]) damage(primary, head.op - back, "prepare", "header");
-  for (const back of [7, 6, 0]) damage(one, head.op - back, "prepare");
-  const sources = [primary, one].map(save);
-  expect(await expectRestored(cluster, sources, head)).toContain(complete);
-  const resized = await restore(sources, 1, ["--replica-count=1"]);
-  expect(resized.stdout, resized.stderr).toContain(`up to op ${head.op}\n${complete}`);
-});
+nightlyTest(
+  "files that are damaged at different ops repair each other, also for a resize",
+  async () => {
+    const [cluster, primary, one] = begin(3, roomy);
+    cluster.askTimes(10);
+    wait(cluster, 0.3);
+    const head = headOf(primary);
+    stopAll(cluster);
+    for (const back of [9, 8, 2]) damage(primary, head.op - back, "prepare", "header");
+    for (const back of [7, 6, 0]) damage(one, head.op - back, "prepare");
+    const sources = [primary, one].map(save);
+    expect(await expectRestored(cluster, sources, head)).toContain(complete);
+    const resized = await restore(sources, 1, ["--replica-count=1"]);
+    expect(resized.stdout, resized.stderr).toContain(`up to op ${head.op}\n${complete}`);
+  },
+);
 
 test("a file whose newest op may be hidden is no witness of the log's end", async () => {
   const [cluster, primary, holder, behind] = begin();
@@ -245,7 +249,7 @@ function deposed(laterOps: number) {
   return { cluster, first, second, before, kept, header, head };
 }
 
-test("an op below a gap that a view may have discarded is left out", async () => {
+nightlyTest("an op below a gap that a view may have discarded is left out", async () => {
   const { cluster, first, second, before, kept, head } = deposed(14);
   const survivor = save(first);
   const leftOut = `a later view may have discarded op ${kept.op + 1}, so it is left out`;

@@ -19,6 +19,7 @@ import {
   freshDataFile,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { inspect, restore } from "./restoring.ts";
 
 afterAll(cleanUp);
@@ -39,7 +40,7 @@ async function use(path: string, backup?: string): Promise<number> {
   return count;
 }
 
-test("a running ledger, a backup alone and an outdated copy prove nothing", async () => {
+nightlyTest("a running ledger, a backup alone and an outdated copy prove nothing", async () => {
   const [path, copy, backup] = [freshDataFile(), newPath(), newPath()];
   await use(path);
   copyDataFile(path, copy);
@@ -60,7 +61,7 @@ test("a running ledger, a backup alone and an outdated copy prove nothing", asyn
   expect(await use((await resize(rescued.files, 1)).files[0]!)).toBe(3);
 });
 
-test("no release serves or restores the old file, until that is undone", async () => {
+nightlyTest("no release serves or restores the old file, until that is undone", async () => {
   const [path] = releasedData("c05a9a5", "embedded").files as [string];
   const main = releasedMain("c05a9a5");
   const released = (...args: string[]) =>

@@ -28,6 +28,7 @@ import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts"
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { cleanUp } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { attempt, fresh, undo } from "./undo-entries.ts";
 import { emptyPlan, type Request, writeLog } from "./written-log.ts";
 
@@ -83,7 +84,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
   );
 });
 
-test("imported entries with their own posters are undone, and keep them", async () => {
+nightlyTest("imported entries with their own posters are undone, and keep them", async () => {
   const { ledger } = await openShop(fresh());
   const channel = new Channel(senderOf(ledger)!, "main", "importer");
   const copy = (key: string, by: string, lines: ReturnType<typeof line>[]) =>
@@ -102,7 +103,7 @@ test("imported entries with their own posters are undone, and keep them", async 
   ]);
 });
 
-test("ids name entries, and the expiries that change are listed", async () => {
+nightlyTest("ids name entries, and the expiries that change are listed", async () => {
   const { ledger, books } = await openShop(fresh());
   const hold = (amount: number) => ({
     hold: { seconds: 1 },
@@ -132,7 +133,7 @@ test("ids name entries, and the expiries that change are listed", async () => {
   );
 });
 
-test("requests that were executed in part keep their entries and times", async () => {
+nightlyTest("requests that were executed in part keep their entries and times", async () => {
   const { ledger, books } = await openShop(fresh());
   await ledger.createAccounts([makeAccount(1n), makeAccount(2n)]);
   await ledger.createTransfers([makeTransfer(666n, 1n, 2n, 1n)]);
@@ -215,38 +216,47 @@ async function undoInGroups(...groups: Request[][]) {
   return { ledger, books: await openBooks(ledger), times, ...result };
 }
 
-test("in a group with plain transfers, an entry gets the room to open the accounts of a removed one", async () => {
-  const { books, accounts } = await undoInGroups([
-    post(9, deposit("wrong", [ada])),
-    transfer(1n),
-    post(2, deposit("tight", [ada])),
-    post(1, deposit("unexecuted", [ada])),
-    transfer(2n),
-  ]);
-  expect(accounts).toBe(2);
-  expect(await all(books.entries())).toMatchObject([{ key: "wrong", lines: [] }, { key: "tight" }]);
-});
+nightlyTest(
+  "in a group with plain transfers, an entry gets the room to open the accounts of a removed one",
+  async () => {
+    const { books, accounts } = await undoInGroups([
+      post(9, deposit("wrong", [ada])),
+      transfer(1n),
+      post(2, deposit("tight", [ada])),
+      post(1, deposit("unexecuted", [ada])),
+      transfer(2n),
+    ]);
+    expect(accounts).toBe(2);
+    expect(await all(books.entries())).toMatchObject([
+      { key: "wrong", lines: [] },
+      { key: "tight" },
+    ]);
+  },
+);
 
-test("a group that needs more room than an op has is divided, and keeps its times", async () => {
-  // Names of this length take six cells to open.
-  const wallets = Array.from({ length: 640 }, (_, at) => `wallets:${`${at}`.padEnd(190, "x")}`);
-  const salaries = wallets.map((name, at) => deposit(`salary-${at}`, [name]));
-  const fillers = Array.from({ length: 1200 }, (_, at) => deposit(`filler-${at}`, [wallets[0]!]));
-  const { ledger, books, times, opsAdded } = await undoInGroups(
-    [post(8190, deposit("wrong", wallets.slice(0, 500)))],
-    [transfer(1n), post(3000, ...salaries), post(1), transfer(2n), post(5000, ...fillers)],
-  );
-  expect(opsAdded).toBeGreaterThan(4);
-  const entries = await all(books.entries());
-  expect(entries.filter(({ lines }) => lines.length === 1)).toHaveLength(1840);
-  expect(entries[640]).toMatchObject({ key: "salary-639", recorded: momentText(times[2]!) });
-  expect(await ledger.lookupTransfers([1n, 2n])).toMatchObject([
-    { timestamp: times[1] },
-    { timestamp: times[4] },
-  ]);
-});
+nightlyTest(
+  "a group that needs more room than an op has is divided, and keeps its times",
+  async () => {
+    // Names of this length take six cells to open.
+    const wallets = Array.from({ length: 640 }, (_, at) => `wallets:${`${at}`.padEnd(190, "x")}`);
+    const salaries = wallets.map((name, at) => deposit(`salary-${at}`, [name]));
+    const fillers = Array.from({ length: 1200 }, (_, at) => deposit(`filler-${at}`, [wallets[0]!]));
+    const { ledger, books, times, opsAdded } = await undoInGroups(
+      [post(8190, deposit("wrong", wallets.slice(0, 500)))],
+      [transfer(1n), post(3000, ...salaries), post(1), transfer(2n), post(5000, ...fillers)],
+    );
+    expect(opsAdded).toBeGreaterThan(4);
+    const entries = await all(books.entries());
+    expect(entries.filter(({ lines }) => lines.length === 1)).toHaveLength(1840);
+    expect(entries[640]).toMatchObject({ key: "salary-639", recorded: momentText(times[2]!) });
+    expect(await ledger.lookupTransfers([1n, 2n])).toMatchObject([
+      { timestamp: times[1] },
+      { timestamp: times[4] },
+    ]);
+  },
+);
 
-test("settings stay although an entry of their own op now opens their name", async () => {
+nightlyTest("settings stay although an entry of their own op now opens their name", async () => {
   const freeze = { kind: Kind.settings, content: [1, ...text(ada), ...text('{"frozen":true}')] };
   const { books } = await undoInGroups(
     [post(9, deposit("wrong", [ada]))],

@@ -8,6 +8,7 @@ import { makeAccount, makeTransfer as move } from "../reference/make.ts";
 import { TransferFlag } from "../reference/records.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 const home = temporaryFolder();
 const [file, backup, late] = [join(home, "books"), join(home, "backup"), join(home, "late")];
@@ -64,7 +65,7 @@ test("a difference stops the restore until exactly that list is accepted", async
   await ledger.close();
 });
 
-test("with --until, the later transfers do not bring the mistake back", async () => {
+nightlyTest("with --until, the later transfers do not bring the mistake back", async () => {
   const { status, stderr, path } = await restore(backup, "666", `--until=${afterMistake}`);
   expect(status, stderr).toBe(0);
   const rows = readFileSync(`${path}.later-transfers.csv`, "utf8").trimEnd().split("\n");

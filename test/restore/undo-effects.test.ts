@@ -9,6 +9,7 @@ import { makeAccount, makeSettling, makeTransfer } from "../reference/make.ts";
 import { TransferFlag } from "../reference/records.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, ServerProcess } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 import { attempt, fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -67,7 +68,7 @@ test("entries that now fail keep their keys used, and resubmit posts them once u
   });
 });
 
-test("what an undo drops is not posted where it is still booked", async () => {
+nightlyTest("what an undo drops is not posted where it is still booked", async () => {
   const oldPath = fresh();
   const { ledger, books: old } = await openShop(oldPath);
   await old.post("wrong", { lines: [line("bank", bob, 900)] });
@@ -92,25 +93,28 @@ test("what an undo drops is not posted where it is still booked", async () => {
   expect((await resubmitTo(path)).status).toBe(0);
 });
 
-test("resubmit fails while a hold whose capture was refused is open without its deadline", async () => {
-  const { ledger, books: old } = await openShop(fresh());
-  await old.post("wrong", { lines: [line("bank", bob, 900)] });
-  await old.post("hold", { hold: { seconds: 600 }, lines: [line(bob, fees, 7)] });
-  await old.post("capture", { settles: "hold", lines: [line(bob, fees, 500)] });
-  const { path, stdout } = await attempt(ledger, "key\nwrong", "--accept=all");
-  const file = /now fail are in '(.*?)'/.exec(stdout)![1]!;
-  const restored = await openBooks(path);
-  await restored.post("right", { lines: [line("bank", bob, 90)] });
-  await restored.close();
-  const { port } = await ServerProcess.start(path);
-  for (let run = 0; run < 2; run += 1) {
-    expect(await pacioliHere(["resubmit", `--addresses=${port}`, file])).toMatchObject({
-      status: 1,
-      stderr: expect.stringMatching(/line 1: the hold "hold~\w+" is open without its deadline/),
-    });
-    writeFileSync(file, readFileSync(file, "utf8").replace(/^.*"replaces":"capture".*\n/m, ""));
-  }
-});
+nightlyTest(
+  "resubmit fails while a hold whose capture was refused is open without its deadline",
+  async () => {
+    const { ledger, books: old } = await openShop(fresh());
+    await old.post("wrong", { lines: [line("bank", bob, 900)] });
+    await old.post("hold", { hold: { seconds: 600 }, lines: [line(bob, fees, 7)] });
+    await old.post("capture", { settles: "hold", lines: [line(bob, fees, 500)] });
+    const { path, stdout } = await attempt(ledger, "key\nwrong", "--accept=all");
+    const file = /now fail are in '(.*?)'/.exec(stdout)![1]!;
+    const restored = await openBooks(path);
+    await restored.post("right", { lines: [line("bank", bob, 90)] });
+    await restored.close();
+    const { port } = await ServerProcess.start(path);
+    for (let run = 0; run < 2; run += 1) {
+      expect(await pacioliHere(["resubmit", `--addresses=${port}`, file])).toMatchObject({
+        status: 1,
+        stderr: expect.stringMatching(/line 1: the hold "hold~\w+" is open without its deadline/),
+      });
+      writeFileSync(file, readFileSync(file, "utf8").replace(/^.*"replaces":"capture".*\n/m, ""));
+    }
+  },
+);
 
 test("entries that expected versions stay and replay, and are listed if the account changes", async () => {
   const { ledger, books } = await openShop(fresh());
@@ -135,7 +139,7 @@ test("entries that expected versions stay and replay, and are listed if the acco
   expect(await undone.books.balance(bob, "USD")).toMatchObject({ posted: "19.00 USD" });
 });
 
-test("a change within a lock needs --accept, and one after it does not", async () => {
+nightlyTest("a change within a lock needs --accept, and one after it does not", async () => {
   const { ledger, books } = await openShop(fresh());
   await books.post("filed", { date: "2024-12-31", lines: [line("bank", fees, 9)] });
   await books.post("open", { date: "2025-01-01", lines: [line("bank", bob, 9)] });
@@ -153,7 +157,7 @@ test("a change within a lock needs --accept, and one after it does not", async (
   expect(await attempt(ledger, "key\nfree")).toMatchObject({ status: 0 });
 });
 
-test("a hold that opens again needs --accept, unless it is removed too", async () => {
+nightlyTest("a hold that opens again needs --accept, unless it is removed too", async () => {
   const { ledger, books } = await openShop(fresh());
   await books.post("hold", { hold: {}, lines: [line(ada, bob, 5)] });
   await books.post("release", { settles: "hold", lines: [] });
@@ -172,20 +176,23 @@ test("a hold that opens again needs --accept, unless it is removed too", async (
   expect(await attempt(ledger, "id,key\n1,\n2,\n,hold\n,release")).toMatchObject({ status: 0 });
 });
 
-test("a key is removed from the only book that has it, and never guessed among several", async () => {
-  const { ledger, books } = await openShop(fresh());
-  const shop = await openBooks(ledger, { book: "shop" });
-  await shop.define(chart);
-  const sale = { lines: [line("bank", fees, 1)] };
-  for (const key of ["both", "'=twin", "=twin"]) await books.post(key, sale);
-  for (const key of ["both", "=only"]) await shop.post(key, sale);
+nightlyTest(
+  "a key is removed from the only book that has it, and never guessed among several",
+  async () => {
+    const { ledger, books } = await openShop(fresh());
+    const shop = await openBooks(ledger, { book: "shop" });
+    await shop.define(chart);
+    const sale = { lines: [line("bank", fees, 1)] };
+    for (const key of ["both", "'=twin", "=twin"]) await books.post(key, sale);
+    for (const key of ["both", "=only"]) await shop.post(key, sale);
 
-  const { status, stderr } = await attempt(ledger, "key\nboth", "--accept=all");
-  expect(status).toBe(1);
-  expect(stderr).toContain('entry "both" of book main or entry "both" of book shop; say which');
-  expect((await attempt(ledger, "key\n'=twin")).stderr).toContain("name it in a JSON file");
-  expect((await attempt(ledger, "key\n'=only")).rows).toMatchObject([{ book: "shop" }]);
-  const undone = await undo(ledger, "key\nboth", "--book=shop");
-  expect(undone.rows).toMatchObject([{ book: "shop", key: "both" }]);
-  expect(await all(undone.books.records())).toEqual(await all(books.records()));
-});
+    const { status, stderr } = await attempt(ledger, "key\nboth", "--accept=all");
+    expect(status).toBe(1);
+    expect(stderr).toContain('entry "both" of book main or entry "both" of book shop; say which');
+    expect((await attempt(ledger, "key\n'=twin")).stderr).toContain("name it in a JSON file");
+    expect((await attempt(ledger, "key\n'=only")).rows).toMatchObject([{ book: "shop" }]);
+    const undone = await undo(ledger, "key\nboth", "--book=shop");
+    expect(undone.rows).toMatchObject([{ book: "shop", key: "both" }]);
+    expect(await all(undone.books.records())).toEqual(await all(books.records()));
+  },
+);

@@ -37,7 +37,7 @@ import {
   TransferStatus,
 } from "../reference/records.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, sized, sweep } from "../support/sweeps.ts";
 import { changesIn, isBooked, UndoModel } from "./undo-model.ts";
 import { emptyPlan, type LogWriter, type Request, writeLog } from "./written-log.ts";
 
@@ -122,17 +122,20 @@ test("expired holds stay expired, so the payments after them move what they had 
   });
 });
 
-test("a hold that was posted in time stays posted with its fee, however late the restore is", async () => {
-  const plan = await story(
-    [move(1n, ann, shop, 100n, hold)],
-    [unrelated],
-    [makeSettling(2n, 1n, 100n, F.postPendingTransfer | F.linked), move(3n, shop, fees, 2n)],
-  );
-  await undo(plan, [666n], async ({ ledger, changes }) => {
-    expect(changes).toEqual(["removed 666"]);
-    expect(await received(ledger)).toEqual([100n, 2n]);
-  });
-});
+nightlyTest(
+  "a hold that was posted in time stays posted with its fee, however late the restore is",
+  async () => {
+    const plan = await story(
+      [move(1n, ann, shop, 100n, hold)],
+      [unrelated],
+      [makeSettling(2n, 1n, 100n, F.postPendingTransfer | F.linked), move(3n, shop, fees, 2n)],
+    );
+    await undo(plan, [666n], async ({ ledger, changes }) => {
+      expect(changes).toEqual(["removed 666"]);
+      expect(await received(ledger)).toEqual([100n, 2n]);
+    });
+  },
+);
 
 test("a payment that the mistake made fail is listed, and neither it nor a retry moves money", async () => {
   const mistake = move(666n, ann, bank, 100n);
@@ -159,7 +162,7 @@ test("a hold that has lost its void expires on time, although the log has no pul
   });
 });
 
-test("an expiry that only moves to the previous pulse is no difference", async () => {
+nightlyTest("an expiry that only moves to the previous pulse is no difference", async () => {
   const holds = Array.from({ length: 8200 }, (_, index) =>
     move(BigInt(1000 + index), bank, shop, 1n, hold),
   );
@@ -172,28 +175,31 @@ test("an expiry that only moves to the previous pulse is no difference", async (
   );
 });
 
-test("accounts that now end open or closed are listed, with the transfers that this affects", async () => {
-  const closing = { flags: F.pending | F.closingDebit };
-  const plan = await story(
-    [move(666n, ann, bank, 0n, closing), move(1n, bob, bank, 0n, closing)],
-    [
-      makeSettling(667n, 1n, 0n, F.voidPendingTransfer),
-      move(2n, ann, shop, 1n),
-      move(3n, bob, shop, 1n),
-    ],
-  );
-  await undo(plan, [666n, 667n], async ({ changes }) => {
-    expect(changes).toEqual([
-      "held_again 1",
-      `now_closed ${bob}`,
-      "now_fails 3 debit_account_already_closed",
-      `now_open ${ann}`,
-      "removed 666",
-      "removed 667",
-      "stays_rejected 2 debit_account_already_closed",
-    ]);
-  });
-});
+nightlyTest(
+  "accounts that now end open or closed are listed, with the transfers that this affects",
+  async () => {
+    const closing = { flags: F.pending | F.closingDebit };
+    const plan = await story(
+      [move(666n, ann, bank, 0n, closing), move(1n, bob, bank, 0n, closing)],
+      [
+        makeSettling(667n, 1n, 0n, F.voidPendingTransfer),
+        move(2n, ann, shop, 1n),
+        move(3n, bob, shop, 1n),
+      ],
+    );
+    await undo(plan, [666n, 667n], async ({ changes }) => {
+      expect(changes).toEqual([
+        "held_again 1",
+        `now_closed ${bob}`,
+        "now_fails 3 debit_account_already_closed",
+        `now_open ${ann}`,
+        "removed 666",
+        "removed 667",
+        "stays_rejected 2 debit_account_already_closed",
+      ]);
+    });
+  },
+);
 
 interface Logged extends Request {
   readonly time: bigint;
@@ -243,7 +249,7 @@ function feed(model: UndoModel, { operation, body, time }: Logged): void {
   }
 }
 
-test(
+nightlyTest(
   "random logs with groups, old operations, imports and level raises match the model",
   sweep,
   async () => {

@@ -16,11 +16,12 @@ import {
   type StartOptions,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { inspect, restore } from "./restoring.ts";
 
 afterAll(cleanUp);
 
-test.each([1, 2])("a cluster of %i", async (replicaCount) => {
+test.each(firstInCi(1, [1, 2]))("a cluster of %i", async (replicaCount) => {
   const ports = await freePorts(replicaCount);
   const addresses = ports.join();
   const backup = join(temporaryFolder(), "backup");

@@ -19,6 +19,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { firstInCi } from "../../../test/support/sweeps.ts";
 
 const built = pathToFileURL(resolve("dist/io/files.js")).href;
 
@@ -146,7 +147,7 @@ async function expectHandOver(first: Means, second: Means): Promise<void> {
   }
 }
 
-describe.each<Means>(["addon", "command", "none"])("with %s", (by) => {
+describe.each(firstInCi<Means>(1, ["addon", "command", "none"]))("with %s", (by) => {
   test("a process that has ended, but whose parent has not noticed, holds nothing", async () => {
     // The shell becomes a program that never asks for its children.
     const script = `import(${JSON.stringify(built)}).then(({ openDataFile }) => {

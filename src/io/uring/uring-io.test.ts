@@ -10,7 +10,7 @@ import { describe, expect, test } from "vitest";
 import { conformance } from "../../../test/io/conformance.ts";
 import { fileConformance } from "../../../test/io/conformance-files.ts";
 import { withDrive } from "../../../test/io/drive.ts";
-import { everyNth, sweep } from "../../../test/support/sweeps.ts";
+import { everyNth, firstInCi, sweep } from "../../../test/support/sweeps.ts";
 import { closeDataFile, openDataFile } from "../files.ts";
 import { createUringIo, type UringIo, type UringOptions } from "./uring-io.ts";
 
@@ -25,7 +25,7 @@ const built = (name: string): string => pathToFileURL(resolve(`dist/io/${name}`)
 const registering = (options: UringOptions) =>
   Object.assign(() => make(options), { registersFiles: true });
 
-/** CI takes every second one, so the order gives it both drives and all kernels. */
+/** The sample takes every second one, which gives it all kernels. Its first two, for CI, have both drives. */
 const variants: readonly (readonly [string, () => UringIo])[] = [
   // A submission ring far smaller than what is in flight: the rest waits its turn.
   ["owned, 2 entries", () => make({ drive: "owned", entries: 2 })],
@@ -45,7 +45,7 @@ const variants: readonly (readonly [string, () => UringIo])[] = [
 ];
 
 describe("variants of the ring", sweep, () => {
-  for (const [name, create] of everyNth(2, variants)) conformance(name, create);
+  for (const [name, create] of firstInCi(2, everyNth(2, variants))) conformance(name, create);
 });
 
 describe("without RWF_DSYNC", () => {
