@@ -1,5 +1,6 @@
 // Unpacks Debian's builds of nginx and Go into build/, for the tests in test/gateway/ that use other people's software.
-// Skips what is already available. With --java it also unpacks Jackson, which only `npm run test:release` needs.
+// Skips what is already available. Go needs --go, and is for `npm run test:nightly`. With --java it also unpacks
+// Jackson, which only `npm run test:release` needs.
 import { join } from "node:path";
 import { build, unpack, works } from "./debian-packages.mjs";
 
@@ -18,7 +19,9 @@ function goPackages(ask) {
 }
 
 provide("nginx", "-v", ".", (folder) => unpack(folder, ["nginx"], "usr/sbin"));
-provide("go", "version", "bin", (folder) => unpack(folder, goPackages, "usr"));
+if (process.argv.includes("--go")) {
+  provide("go", "version", "bin", (folder) => unpack(folder, goPackages, "usr"));
+}
 
 if (process.argv.includes("--java")) {
   const jackson = () =>

@@ -35,10 +35,7 @@ jobs:
         with:
           node-version: "20.19"
           cache: npm
-      # For scripts/psql.mjs.
-      - uses: mamba-org/setup-micromamba@v2
-      - run: sudo apt-get update
-      # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
+      # Ubuntu restricts the namespaces in which tests mount small file systems.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.part }}
 
