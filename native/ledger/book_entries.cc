@@ -1,8 +1,10 @@
 // The second pass: judges each entry on its accounts, changes them, and writes the reply. New rows and index entries go
-// to `Work`, from where TypeScript appends them. Twins: draft.ts, rules.ts, booking.ts, record-index.ts.
+// to `Work`, from where TypeScript appends them. Twins: draft.ts, rules.ts, booking.ts, record-index.ts and
+// invariants.ts, which says what may be asserted.
 //
-// Invariant: an entry changes nothing before `Booking::write`, which cannot fail.
+// Invariant: an entry changes nothing before `Booking::write`, which only a broken invariant can stop.
 #include <algorithm>
+#include <string_view>
 
 #include "entries.h"
 
@@ -39,6 +41,12 @@ uint64_t term_of(const uint32_t* key) {
 
 enum class Verdict { book, unusual, prepare, run_ends };
 
+// As they lie in a plain account.
+struct Totals {
+  Wide debits_held, debits, credits_held, credits;
+};
+static_assert(sizeof(Totals) == 4 * (credit_posted + 4 - debit_pending));
+
 // An account of the entry in progress.
 struct Place {
   uint32_t* account;
@@ -60,7 +68,8 @@ class Booking {
     bool touched = true;
     for (size_t index = 0; index < moves_.account_count; index += 1) {
       const Place& place = places_[index];
-      if (!is_usable(place.account, moves_.currencies[index]) || !within_limits(place)) return Verdict::unusual;
+      if (!is_usable(place.account, moves_.currencies[index])) return Verdict::unusual;
+      if (!within_limits(place.account, after_[index] = totals_after(place))) return Verdict::unusual;
       if (posts(index) && day_ < place.account[account_last_day]) late_ |= 1U << index;
       touched = touched && is_touched(memory_.book_pages, place.row) &&
                 is_touched(memory_.plain_pages, place.plain_row);
@@ -81,11 +90,16 @@ class Booking {
     }
   }
 
-  void write() {
+  // Returns false if an invariant is broken.
+  bool write(bool prepared) {
+    const bool as_prepared = prepared ? late_ == *work_.late && day_ == *work_.late_day : late_ == 0;
+    if (!as_prepared) return report("an entry is written as it was prepared");
+    if (!check_balanced()) return false;
     const uint64_t row = next_row(of_cells);
     write_record();
     index_record(row);
     write_transfers();
+    if (!check_booked()) return false;
     uint32_t* result = memory_.reply.data() + used_[of_reply];
     result[0] = status_ok;
     result[1] = static_cast<uint32_t>(result_words() - 2);
@@ -98,6 +112,7 @@ class Booking {
       write_posting(index, row, moved + index * moved_words);
     }
     booked_ += 1;
+    return true;
   }
 
   size_t finish() {
@@ -181,19 +196,55 @@ class Booking {
            (account[account_flags] & flag_frozen) == 0;
   }
 
-  // An account that ends beyond a limit is unusual, even if the entry moves it back towards that limit.
-  bool within_limits(const Place& place) const {
-    const Wide debits_held = load(place.plain + debit_pending) + place.debit_held;
-    const Wide debits = load(place.plain + debit_posted) + place.debit;
-    const Wide credits_held = load(place.plain + credit_pending) + place.credit_held;
-    const Wide credits = load(place.plain + credit_posted) + place.credit;
+  static Totals totals_after(const Place& place) {
+    return {load(place.plain + debit_pending) + place.debit_held, load(place.plain + debit_posted) + place.debit,
+            load(place.plain + credit_pending) + place.credit_held, load(place.plain + credit_posted) + place.credit};
+  }
+
+  // An account that ends beyond a limit is unusual, even if the entry moves it back towards that limit. So is one that
+  // holds less than the entry releases: its total wraps around, and the twin's assertion names the fault.
+  static bool within_limits(const uint32_t* account, const Totals& after) {
+    const auto& [debits_held, debits, credits_held, credits] = after;
     if ((debits_held.high | debits.high | credits_held.high | credits.high) >> 61 != 0) return false;
-    const bool by_debit = grows_by_debit(place.account);
+    const bool by_debit = grows_by_debit(account);
     const Wide posted = by_debit ? debits - credits : credits - debits;
     const Wide available = posted - (by_debit ? credits_held : debits_held);
     const Wide highest = posted + (by_debit ? debits_held : credits_held);
-    return !is_below(available, load(place.account + account_min)) &&
-           !is_below(load(place.account + account_max), highest);
+    return !is_below(available, load(account + account_min)) && !is_below(load(account + account_max), highest);
+  }
+
+  [[gnu::cold]] bool report(std::string_view invariant) const {
+    work_.broken[invariant.copy(work_.broken, sizeof(work_.broken) - 1)] = 0;
+    return false;
+  }
+
+  // Before money moves.
+  bool check_balanced() const {
+    // A bit for each place whose currency has not been added up.
+    for (uint64_t left = (uint64_t{1} << moves_.account_count) - 1; left != 0;) {
+      const uint32_t currency = places_[std::countr_zero(left)].account[account_currency];
+      Wide held = zero, posted = zero;
+      for (uint64_t others = left; others != 0; others &= others - 1) {
+        const Place& place = places_[std::countr_zero(others)];
+        if (place.account[account_currency] != currency) continue;
+        if ((place.plain[code_flags_word] & closed_bit) == 0) return report("the accounts of books are closed");
+        held += place.debit_held - place.credit_held;
+        posted += place.debit - place.credit;
+        left ^= others & -others;
+      }
+      if (held != zero) return report("each currency holds equal debits and credits");
+      if (posted != zero) return report("each currency posts equal debits and credits");
+    }
+    return true;
+  }
+
+  // After the transfers have changed the plain accounts, line by line.
+  bool check_booked() const {
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
+      if (std::memcmp(places_[index].plain + debit_pending, &after_[index], sizeof(Totals)) == 0) continue;
+      return report("an account has the totals that the rules have judged");
+    }
+    return true;
   }
 
   bool fits_request(size_t node_cells) const {
@@ -353,6 +404,8 @@ class Booking {
   const Movements& moves_ = entry_.moves;
   const Lines& held_ = settlement_.held;
   Place places_[entry_accounts_max];
+  // By place: the totals that the limits have judged.
+  Totals after_[entry_accounts_max];
   size_t first_term_ = 0;
   size_t term_count_ = 0;
   uint64_t time_ = 0;
@@ -386,12 +439,11 @@ void find_run(const Work& work, size_t first, size_t end, Run* run) {
 size_t book_entries(Work& work, const Run& run, const RunMemory& memory, bool prepared) {
   Booking booking(work, run, memory);
   *work.must_prepare = 0;
+  *work.broken = 0;
   for (size_t item = run.first; item < run.end; item += 1) {
-    const Verdict verdict = booking.judge(item, prepared && item == run.first);
-    if (verdict == Verdict::book) {
-      booking.write();
-      continue;
-    }
+    const bool is_prepared = prepared && item == run.first;
+    const Verdict verdict = booking.judge(item, is_prepared);
+    if (verdict == Verdict::book && booking.write(is_prepared)) continue;
     if (verdict == Verdict::unusual) work.state[item] = for_twin;
     if (verdict == Verdict::prepare) {
       *work.must_prepare = 1;

@@ -2,7 +2,8 @@
 // or breaks a rule, and TypeScript executes that one.
 //
 // Nothing here knows Node or allocates. What lasts from one call to the next is in `Work`, which JavaScript can change.
-// So each position that is read from it is checked before it is used.
+// So each position that is read from it is checked before it is used. For the same reason, a broken invariant does not
+// abort the process: the kernel names it in `broken` and returns, and TypeScript throws.
 #pragma once
 
 #include <cstddef>
@@ -62,7 +63,7 @@ struct IndexEntry {
   X(IndexEntry, times, run_entries_max) X(IndexEntry, terms, run_terms_max)                                          \
   X(IndexEntry, posting_terms, 3 * run_accounts_max)                                                                 \
   X(uint32_t, must_prepare, 1) X(uint32_t, late, 1) X(uint32_t, late_day, 1)                                         \
-  X(uint32_t, changes, entry_accounts_max * 8) X(uint64_t, trees, entry_accounts_max)
+  X(uint32_t, changes, entry_accounts_max * 8) X(uint64_t, trees, entry_accounts_max) X(char, broken, 64)
 
 struct Work {
 #define PACIOLI_FIELD(Type, name, count) Type name[count];

@@ -19,6 +19,8 @@ constexpr size_t debit_word = 4, credit_word = 8, amount_word = 12, pending_id_w
 constexpr size_t user_128_word = 20, user_64_word = 24, user_32_word = 26, timeout_word = 27;
 constexpr size_t ledger_word = 28, code_flags_word = 29, timestamp_word = 30;
 constexpr uint32_t linked_flag = 1, pending_flag = 2, post_flag = 4, void_flag = 8;
+// In an account's `code_flags_word`.
+constexpr uint32_t closed_bit = 32 << 16;
 
 struct Wide {
   uint64_t low;

@@ -8,7 +8,7 @@
 namespace pacioli {
 namespace {
 
-constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16, closed = 32 << 16;
+constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16;
 constexpr uint32_t resolve_flags = post_flag | void_flag;
 constexpr uint32_t closing_flags = 64 | 128;
 constexpr uint8_t status_pending = 1, status_posted = 2, status_voided = 3;
@@ -63,7 +63,7 @@ bool is_sound(const Step& step) {
   const Wide id = load(event);
   if (id == zero || id == wide_max || load_64(event + timestamp_word) != 0) return false;
   if (debit == nullptr || credit == nullptr || debit == credit) return false;
-  if (((debit[code_flags_word] | credit[code_flags_word]) & closed) != 0) return false;
+  if (((debit[code_flags_word] | credit[code_flags_word]) & closed_bit) != 0) return false;
   const uint32_t tops = debit[debit_pending + 3] | debit[debit_posted + 3] |
                         credit[credit_pending + 3] | credit[credit_posted + 3];
   return tops >> top_word_safe_shift == 0;

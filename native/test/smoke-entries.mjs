@@ -35,6 +35,7 @@ function sample(addon, work) {
   for (const row of [0, 1]) {
     book[row].set([...field("account_keys").subarray(4 * row, 4 * row + 4), row]);
     book[row].set([0, 0, 0, 2 ** 31, 0, 0, 0, 2 ** 30], 12);
+    plain[row][29] = 32 << 16; // Closed.
   }
   plain[0][4] = 5;
   plain[1][12] = 5;

@@ -4,7 +4,8 @@
  *
  * Invariant: a line never gets more than it asked for, and never takes an account's available balance below its floor.
  */
-import { u128Compare, u128Copy, u128Subtract } from "../../core/u128.ts";
+import { assert } from "../../core/assert.ts";
+import { u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
 import type { EntryView } from "../../protocol/books/entry.ts";
 import { Ask, askLayout, upToFlags } from "../../protocol/books/extensions.ts";
 import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
@@ -24,9 +25,10 @@ export class AskedAmounts {
   private readonly figures = new Uint32Array(16);
 
   /** Writes the amount into the entry's line. @param totals - Of the entry's accounts. */
-  workOut({ extensions, moves, memory }: EntryView, line: number, totals: Uint32Array): void {
-    const { rest, spare, figures } = this;
-    const { words } = memory;
+  workOut(entry: EntryView, line: number, totals: Uint32Array): void {
+    const { rest, spare } = this;
+    const { extensions, moves } = entry;
+    const { words } = entry.memory;
     const flags = extensions.askOf(line);
     const at = extensions.askAt(line);
     const amountAt = moves.amountAt(line);
@@ -34,14 +36,32 @@ export class AskedAmounts {
     else if ((flags & Ask.rest) === 0) u128Copy(rest, 0, words, at + askLayout.amount);
     u128Copy(words, amountAt, rest, 0);
     if ((flags & upToFlags) !== 0) {
-      const debits = (flags & Ask.upToDebit) !== 0;
-      const place = debits ? moves.debit(line) : moves.credit(line);
-      const type = debits ? loweredByDebit : loweredByCredit;
-      writeFigures(figures, type, totals, place * balanceWords);
-      u128Subtract(spare, 0, figures, Figure.available, words, at + askLayout.floor);
-      if (spare[3]! >>> 31 !== 0) spare.fill(0);
+      if (!this.findSpare(entry, line, totals)) spare.fill(0);
       if (u128Compare(spare, 0, rest, 0) < 0) u128Copy(words, amountAt, spare, 0);
     }
-    u128Subtract(rest, 0, rest, 0, words, amountAt);
+    const borrow = u128Subtract(rest, 0, rest, 0, words, amountAt);
+    assert(borrow === 0, "a line gets no more than it asked for");
+  }
+
+  /** After the line was applied to the totals. */
+  assertFloor(entry: EntryView, line: number, totals: Uint32Array): void {
+    if ((entry.extensions.askOf(line) & upToFlags) === 0) return;
+    if (u128IsZero(entry.memory.words, entry.moves.amountAt(line))) return;
+    assert(this.findSpare(entry, line, totals), "a line takes no account below its floor");
+  }
+
+  /** What the account of a line with `upTo` has available above its floor. Returns false if that is negative. */
+  private findSpare(
+    { extensions, moves, memory }: EntryView,
+    line: number,
+    totals: Uint32Array,
+  ): boolean {
+    const { spare, figures } = this;
+    const debits = (extensions.askOf(line) & Ask.upToDebit) !== 0;
+    const place = debits ? moves.debit(line) : moves.credit(line);
+    writeFigures(figures, debits ? loweredByDebit : loweredByCredit, totals, place * balanceWords);
+    const floorAt = extensions.askAt(line) + askLayout.floor;
+    u128Subtract(spare, 0, figures, Figure.available, memory.words, floorAt);
+    return spare[3]! >>> 31 === 0;
   }
 }

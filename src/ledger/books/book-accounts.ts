@@ -5,6 +5,7 @@
  * A row's key is its name's with the currency added to word 0. Its limits are a copy: its own from its settings, and
  * otherwise those of the chart as of `chartVersion`.
  */
+import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { defineLayout } from "../../core/layout.ts";
 import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
@@ -142,8 +143,9 @@ export class BookAccounts {
     return this.search.table.findRow(key, at);
   }
 
-  /** Adds the row at source[at], whose key is known to be absent. */
+  /** Adds the row at source[at]. */
   append(source: Uint32Array, at: number): number {
+    assert(this.find(source, at) === none, "an account is opened once");
     const row = this.table.append();
     this.write(row, source, at);
     this.search.insert(this.search.table.hash(source, at), source, at, row);

@@ -4,6 +4,7 @@
  *
  * The entry has the last nanosecond of its span. Its transfers end there, and the accounts that it opens precede them.
  */
+import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import {
   u64CompareAt,
@@ -26,7 +27,8 @@ import { applySettings, bookAccountLayout, bookAccountWords } from "./book-accou
 import { nodeCellsMax, sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
-import type { Draft } from "./draft.ts";
+import { type Draft, Stage } from "./draft.ts";
+import { Invariants } from "./invariants.ts";
 import { Domain } from "./keys.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
@@ -38,16 +40,20 @@ const posting = postingLayout.word;
 
 export class Booking {
   private readonly change = new Uint32Array(sumWords);
+  private readonly invariants: Invariants;
 
   constructor(
     private readonly parts: BookParts,
     private readonly draft: Draft,
-  ) {}
+  ) {
+    this.invariants = new Invariants(draft, parts.disk.state);
+  }
 
   /** A name may have settings before it is used with a currency. */
   *loadUnopened(book: Book): Work {
     const { draft, parts } = this;
     const { moves } = draft;
+    assert(draft.stage === Stage.applied, "settings reach a draft before the rules judge it");
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.rows[place] !== none) continue;
       const { version } = yield* loadSettings(parts, book, moves.memory, moves.nameAt(place));
@@ -88,9 +94,11 @@ export class Booking {
     return (yield* plain.freeIds()) === transfers;
   }
 
-  /** The first part. A draft that opens nothing and is not late needs none. */
+  /** The first part, if the draft `mustPrepare`. */
   *prepare(book: Book): Work {
     const { draft, change } = this;
+    assert(draft.stage === Stage.accepted, "only an accepted draft is prepared");
+    draft.stage = Stage.prepared;
     let back = draft.transfers + draft.opens;
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.isOpened(place)) {
@@ -145,6 +153,9 @@ export class Booking {
     const { draft } = this;
     const { entry, link, moves } = draft;
     const { record, disk } = this.parts;
+    const ready = draft.mustPrepare ? Stage.prepared : Stage.accepted;
+    assert(draft.stage === ready, "a draft is written once, after it was accepted and prepared");
+    this.invariants.assertBalanced();
     let postings = 0;
     for (let place = 0; place < draft.count; place += 1) if (draft.uses[place] !== 0) postings += 1;
     record.begin(kind, book.number, draft.time);
@@ -165,10 +176,12 @@ export class Booking {
     }
     const row = record.append(draft);
     this.writeTransfers();
+    this.invariants.assertBooked();
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.uses[place] !== 0) this.writePosting(place, row);
     }
     if (entry.memory.words[entry.secondsAt] !== 0) this.expectExpiry();
+    draft.stage = Stage.booked;
   }
 
   private expectExpiry(): void {
@@ -201,6 +214,7 @@ export class Booking {
     }
     for (let line = 0; line < link.renewed; line += 1, back -= 1)
       this.writeHeldLine(line, back, TransferFlag.pending, link.left);
+    assert(back === -1, "the transfers end at the entry's time");
   }
 
   private writeHeldLine(line: number, back: number, flags: number, amounts: Uint32Array): void {

@@ -2,7 +2,12 @@
  * The entry in progress, with copies of its accounts as they would be after it. Every rule is judged on these copies
  * (rules.ts), and the tables change only afterwards (booking.ts). So a refusal and a dry run have nothing to undo.
  *
- * Invariant: an account has one *place* in a draft. With two, each copy would see only a part of the entry.
+ *     begin ─▶ placing ─ apply ─▶ applied ─ accept ─▶ accepted ─┬─ Booking.prepare ─▶ prepared ─┬─ Booking.write ─▶ booked
+ *                                                               └───────────────────────────────┘
+ *
+ * Invariants:
+ * - The stages run in this order. A draft may be dropped at any of them, unless it is prepared and so has changed a table.
+ * - An account has one *place* in a draft. With two, each copy would see only a part of the entry.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -10,7 +15,7 @@ import { copy16, copyWords } from "../../core/copy-words.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
 import { EntryView, Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
 import { Action, absent } from "../../protocol/books/extensions.ts";
-import { bookLimits, EntryFlag, Outcome } from "../../protocol/books/format.ts";
+import { bookLimits, EntryFlag, linkFlags, Outcome } from "../../protocol/books/format.ts";
 import { allocateWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import type { LedgerState } from "../ledger-state.ts";
@@ -27,6 +32,8 @@ const field = bookAccountLayout.word;
 
 /** How an entry uses an account: in a line of its own, or in one of the hold that it settles. One with neither bit occurs only in an expectation. */
 export const Use = { line: 1, hold: 2 } as const;
+
+export const Stage = { placing: 0, applied: 1, accepted: 2, prepared: 3, booked: 4 } as const;
 
 /** What an entry has to do with the one that it settles or reverses: see links.ts. */
 export class Link {
@@ -54,6 +61,7 @@ export class Link {
 }
 
 export class Draft {
+  stage: number = Stage.booked;
   readonly entry = new EntryView();
   readonly link = new Link();
   /** The entry's own, or those of its link. */
@@ -87,6 +95,8 @@ export class Draft {
   /** After `entry` was opened. */
   begin(accountsMax: number): void {
     const { link } = this;
+    assert(this.stage !== Stage.prepared, "a draft that was prepared is booked");
+    this.stage = Stage.placing;
     if (this.entry.extensions.asksAt !== absent) this.copyContent();
     this.moves = this.entry.moves;
     this.count = 0;
@@ -109,6 +119,7 @@ export class Draft {
 
   /** The place of the account with this key. It is `count` as it was, if the account is new to the draft. */
   place(key: Uint32Array, at: number): number {
+    assert(this.stage === Stage.placing, "a draft has all its accounts before it is applied");
     // Keys that share these 52 bits try the next number.
     for (let short = (key[at + 2]! >>> 12) * 2 ** 32 + key[at]!; ; short += 1) {
       const place = this.places.claim(short, this.count);
@@ -151,9 +162,18 @@ export class Draft {
     return this.rows[place] === none && this.uses[place] !== 0;
   }
 
+  /** It opens an account or is late, so it needs `Booking.prepare`. */
+  get mustPrepare(): boolean {
+    return this.opens + this.late > 0;
+  }
+
   /** Copies the accounts, which are in memory, and applies the whole entry to the copies. */
   apply(accounts: BookAccounts, state: LedgerState): void {
-    const { link } = this;
+    const { link, moves } = this;
+    assert(this.stage === Stage.placing, "a draft is applied once");
+    assert(this.entry.has(linkFlags) === (moves === link.moves), "a link is resolved first");
+    assert(this.count === moves.accounts, "each account has one place");
+    this.stage = Stage.applied;
     this.unopened = 0;
     for (let place = 0; place < this.count; place += 1) this.copyAccount(place, accounts, state);
     this.moveHold(link.released, TransferFlag.voidPendingTransfer, link.held);
@@ -165,6 +185,12 @@ export class Draft {
       if (this.isOpened(place)) this.opens += 1;
       if (this.isLate(place)) this.late += 1;
     }
+  }
+
+  /** No rule refuses the entry. */
+  accept(): void {
+    assert(this.stage === Stage.applied, "a draft is accepted after it was applied");
+    this.stage = Stage.accepted;
   }
 
   private copyAccount(place: number, accounts: BookAccounts, state: LedgerState): void {
@@ -206,11 +232,13 @@ export class Draft {
     for (let line = 0; line < moves.lines; line += 1) {
       const debit = moves.debit(line);
       const credit = moves.credit(line);
-      if (worksOut && entry.extensions.askOf(line) !== 0) {
+      const asks = worksOut && entry.extensions.askOf(line) !== 0;
+      if (asks) {
         this.asked.workOut(entry, line, this.after);
         u128Copy(words, moves.amountAt(line), entry.memory.words, entry.moves.amountAt(line));
       }
       if (line < bookedLines) this.move(debit, credit, lineFlags, words, moves.amountAt(line));
+      if (asks) this.asked.assertFloor(entry, line, this.after);
       this.use(debit, credit, Use.line);
     }
   }

@@ -7,11 +7,11 @@
  *
  * Invariant: after each call of the kernel, and so before every wait, the state is what the twin would have left.
  */
-import { assert } from "../../core/assert.ts";
+import { assert, unreachable } from "../../core/assert.ts";
 import type { EntryKernels } from "../../core/entry-kernels.ts";
 import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { BookStatus, cellWords } from "../../protocol/books/format.ts";
-import { PendingStatus, TransferFlag } from "../../protocol/records.ts";
+import { TransferFlag } from "../../protocol/records.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { AppendTable } from "../store.ts";
 import { bookAccountLayout } from "./book-accounts.ts";
@@ -23,7 +23,7 @@ import { allocateKernelMemory, Counted, ItemState, type KernelMemory } from "./k
 import { KernelSettlements } from "./kernel-settlements.ts";
 import { Chain, keyWords, writeChainKey } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
-import { writeTime } from "./plain-rows.ts";
+import { markVoided, writeTime } from "./plain-rows.ts";
 import { checkDate } from "./rules.ts";
 
 const { recordWords, codeFlagsWord, timestampWord } = recordConstants;
@@ -115,13 +115,15 @@ export class EntryKernel {
   /** Books and answers the next items, below `end`, until one needs the twin. */
   *book(end: number): Work {
     const { reply, room } = this.parts;
-    const { counts, mustPrepare } = this.memory;
+    const { counts, mustPrepare, broken } = this.memory;
     for (
       let prepared = false;
       reply.results < end && !room.isSpent && this.takes(reply.results);
     ) {
       const first = reply.results;
       const booked = this.call(first, end, prepared);
+      if (broken[0] !== 0)
+        unreachable(String.fromCharCode(...broken.subarray(0, broken.indexOf(0))));
       assert(booked > 0 || !prepared, "an entry that was prepared is booked");
       if (booked > 0) {
         this.appendRecords(first, booked);
@@ -238,8 +240,7 @@ export class EntryKernel {
       state.creditRows[inRequest + index] = creditRows[index]!;
       const flags = transfers[at + codeFlagsWord]! >>> 16;
       if ((flags & TransferFlag.pending) !== 0) state.beginPending(first + index, false);
-      if ((flags & TransferFlag.voidPendingTransfer) !== 0)
-        state.setPendingStatus(voidedRows[index]!, PendingStatus.voided);
+      if ((flags & TransferFlag.voidPendingTransfer) !== 0) markVoided(state, voidedRows[index]!);
     }
     const last = (count - 1) * recordWords + timestampWord;
     state.lastTransferTime[0] = transfers[last]!;

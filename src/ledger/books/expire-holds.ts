@@ -102,6 +102,7 @@ export class ExpireHolds {
     const { draft, booking, links } = this;
     const { accounts, disk, directory } = this.parts;
     const { target } = draft.link;
+    assert(target.has(EntryFlag.hold), "only a hold has a deadline");
     const writer = this.writer.open(this.content);
     writeEmptyEntry(writer, EntryFlag.settles, 0, target.memory.words, none, target.keyAt);
     assert(draft.entry.open(this.content, 0, writer.at), "an expiry has the form of a release");
@@ -109,6 +110,8 @@ export class ExpireHolds {
     draft.day = 0;
     yield* links.endHold(Outcome.expired);
     draft.apply(accounts, disk.state);
+    // No rule may keep a hold from expiring.
+    draft.accept();
     if (!booking.fits(noPoster.length) || !(yield* booking.idsAreFree())) return false;
     const book = directory.numbered(links.record.word(recordLayout.word.book));
     booking.write(RecordKind.expiry, book, noPoster, 0);

@@ -35,17 +35,19 @@ function divertedPlaces({ entry, moves, link }: Draft): Set<number> {
   return diverted;
 }
 
-/** For a draft that ends a forced hold, after its amounts were worked out. */
-export function releaseBeforeDiverting(draft: Draft): void {
+/** For an applied draft that ends a forced hold: the totals that its limits compare with, in place of `draft.before`. */
+export function beforeDiverting(draft: Draft): Uint32Array {
+  const totals = draft.before.slice(0, draft.count * balanceWords);
   const { places, target, held, released } = draft.link;
   const diverted = divertedPlaces(draft);
   const release = (account: number, side: number, line: number): void => {
     const at = places[account]! * balanceWords + side;
     if (diverted.has(places[account]!))
-      moveSide(draft.before, at, TransferFlag.voidPendingTransfer, held, 4 * line);
+      moveSide(totals, at, TransferFlag.voidPendingTransfer, held, 4 * line);
   };
   for (let line = 0; line < released; line += 1) {
     release(target.moves.debit(line), Total.debitsHeld, line);
     release(target.moves.credit(line), Total.creditsHeld, line);
   }
+  return totals;
 }

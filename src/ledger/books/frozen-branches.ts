@@ -6,12 +6,13 @@
  * The record of settings has `detail` 1 while it freezes its branch. If it changes that, `row` is its number among the
  * book's freezes.
  */
+import { assert } from "../../core/assert.ts";
 import { colon } from "../../protocol/books/entry.ts";
 import { recordLayout } from "../../protocol/books/format.ts";
 import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
 import type { Book } from "./directory.ts";
 import type { Work } from "./disk.ts";
-import { type Draft, Use } from "./draft.ts";
+import { type Draft, Stage, Use } from "./draft.ts";
 import { type BookParts, findSettings } from "./parts.ts";
 
 const field = bookAccountLayout.word;
@@ -31,6 +32,7 @@ function isBehind(draft: Draft, book: Book, place: number): boolean {
 export function* followFreezes(parts: BookParts, draft: Draft, book: Book): Work {
   const { loaded, room } = parts;
   const { memory } = draft.moves;
+  assert(draft.stage === Stage.applied, "freezes reach a draft before the rules judge it");
   for (let place = 0; place < draft.count; place += 1) {
     if (!isBehind(draft, book, place)) continue;
     const nameAt = draft.moves.nameAt(place);

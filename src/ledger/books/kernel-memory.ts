@@ -99,5 +99,8 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     // By place: what to add to the day tree, and then its new root plus one.
     changes: words("changes"),
     trees: words("trees"),
+
+    // The text of an invariant that the second pass has found broken, up to a zero byte.
+    broken: new Uint8Array(buffer, ...place("broken", 1)),
   };
 }

@@ -157,6 +157,10 @@ export class Links {
     yield* this.loadLeft(last.row, left);
     if (last.row !== none && loaded.word(head.detail) === Outcome.reversed)
       return BookStatus.alreadyReversed;
+    for (let line = 0; line < target.moves.lines; line += 1) {
+      const order = u128Compare(left, 4 * line, target.memory.words, target.moves.amountAt(line));
+      assert(order <= 0, "no more is left to reverse than a line has moved");
+    }
     link.sequence = last.length + 1;
     link.leftWords = 4 * target.moves.lines;
     this.writeAccounts();
@@ -184,6 +188,7 @@ export class Links {
       return;
     }
     yield* loaded.load(row);
+    assert(loaded.row(head.target) === this.draft.link.row, "a chain has one target");
     const end = loaded.word(head.words);
     room.spend(cellsFor(end));
     copyWords(left, 0, loaded.memory.words, end - 4 * moves.lines, 4 * moves.lines);

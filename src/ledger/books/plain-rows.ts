@@ -5,6 +5,7 @@
  * The upper half of an id is the row's timestamp, so ids rise with time. A plain client may have taken such an id in
  * advance. The entry then waits for another request, which has other timestamps.
  */
+import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { u128Add, u128Copy, u128Subtract } from "../../core/u128.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
@@ -17,7 +18,7 @@ import {
   transferDebitClosed,
 } from "../../protocol/records.ts";
 import { IdSearch } from "../id-search.ts";
-import type { LedgerState } from "../ledger-state.ts";
+import { accountClosedBit, type LedgerState } from "../ledger-state.ts";
 import { recordConstants } from "../record-constants.ts";
 import { Total } from "./amounts.ts";
 import { type Disk, none, type Work } from "./disk.ts";
@@ -60,11 +61,18 @@ export function moveSide(
   amountAt: number,
 ): void {
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) {
-    u128Subtract(totals, at, totals, at, amount, amountAt);
+    const borrow = u128Subtract(totals, at, totals, at, amount, amountAt);
+    assert(borrow === 0, "an account holds the lines of its open holds");
     return;
   }
   const to = (flags & TransferFlag.pending) !== 0 ? at : at + Total.debits;
   u128Add(totals, to, totals, to, amount, amountAt);
+}
+
+/** The transfer's status is in memory. */
+export function markVoided(state: LedgerState, row: number): void {
+  assert(state.pendingStatusOf(row) === PendingStatus.pending, "an open hold's lines are pending");
+  state.setPendingStatus(row, PendingStatus.voided);
 }
 
 export class PlainRows {
@@ -123,10 +131,10 @@ export class PlainRows {
     return row;
   }
 
-  /** The next transfer voids the one in this row, which has this time. Its status is in memory. */
+  /** The next transfer voids the one in this row, which has this time. */
   voids(row: number, time: Uint32Array, back: number): void {
     writeId(this.transfer, pendingIdWord, time, back);
-    this.state.setPendingStatus(row, PendingStatus.voided);
+    markVoided(this.state, row);
   }
 
   /** The transfers of an entry form one chain, which ends at the entry's time. They have that time as `user_data_64`. */
@@ -161,6 +169,10 @@ export class PlainRows {
     state.changeAccount(row);
     const words = state.accountWords(row);
     const at = state.accountAt(row);
+    assert(
+      (words[at + codeFlagsWord]! & accountClosedBit) !== 0,
+      "the accounts of books are closed",
+    );
     u128Copy(transfer, idWord, words, at);
     transfer[ledgerWord] = words[at + ledgerWord]!;
     moveSide(words, at + accountBalancesWord + side, flags, transfer, amountWord);

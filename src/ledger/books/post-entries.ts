@@ -8,6 +8,7 @@
  * Key and content are compared before any rule, so a retry succeeds whatever has changed since.
  */
 
+import { assert } from "../../core/assert.ts";
 import type { EntryKernels } from "../../core/entry-kernels.ts";
 import { u128Copy } from "../../core/u128.ts";
 import { movedAccountsMax } from "../../protocol/books/entry.ts";
@@ -122,6 +123,7 @@ export class PostEntries {
       const linked = draft.entry.has(linkFlags);
       if (status === ok && linked) status = yield* this.links.resolve(this.target);
       if (status === ok) {
+        assert(this.existing === none, "a key is booked once");
         draft.apply(accounts, disk.state);
         if (draft.unopened > 0) yield* booking.loadUnopened(book);
         if (hasMissedFreezes(draft, book)) yield* followFreezes(this.parts, draft, book);
@@ -133,7 +135,7 @@ export class PostEntries {
       if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree())) return;
       if (!this.answer(book, status)) return;
       if (status !== ok || words[at] === ItemKind.dryRun) continue;
-      if (draft.opens + draft.late > 0) yield* booking.prepare(book);
+      if (draft.mustPrepare) yield* booking.prepare(book);
       booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
     }
   }

@@ -6,6 +6,7 @@
  * thus be topped up, and its holds can be captured or released.
  */
 
+import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u128Copy } from "../../core/u128.ts";
 import { expectWords } from "../../protocol/books/entry.ts";
@@ -30,8 +31,8 @@ import {
 } from "./book-accounts.ts";
 import type { Book } from "./directory.ts";
 import { none } from "./disk.ts";
-import { type Draft, Use } from "./draft.ts";
-import { releaseBeforeDiverting } from "./forced-holds.ts";
+import { type Draft, Stage, Use } from "./draft.ts";
+import { beforeDiverting } from "./forced-holds.ts";
 
 const field = bookAccountLayout.word;
 const expect = expectLayout.word;
@@ -67,11 +68,13 @@ export class EntryRules {
 
   constructor(private readonly draft: Draft) {}
 
-  /** After `Draft.apply`. */
+  /** With `ok`, the draft is accepted. */
   check(book: Book): number {
-    const { count, entry, link } = this.draft;
+    const { draft } = this;
+    const { count, entry, link } = draft;
+    assert(draft.stage === Stage.applied, "the rules judge a draft that was applied");
     const { expectationsAt, expectationsEnd: end } = entry;
-    if (link.isForced && link.renewed === 0) releaseBeforeDiverting(this.draft);
+    const earlier = link.isForced && link.renewed === 0 ? beforeDiverting(draft) : draft.before;
     let status: number = ok;
     for (let place = 0; place < count && status === ok; place += 1)
       status = this.checkUse(book, place);
@@ -79,9 +82,10 @@ export class EntryRules {
     for (let at = expectationsAt; at < end && status === ok; at += expectWords)
       status = this.checkVersion(at);
     for (let place = 0; place < count && status === ok; place += 1)
-      status = this.checkLimits(place);
+      status = this.checkLimits(place, earlier);
     for (let at = expectationsAt; at < end && status === ok; at += expectWords)
       status = this.checkBounds(at);
+    if (status === ok) draft.accept();
     return status;
   }
 
@@ -144,7 +148,8 @@ export class EntryRules {
     return this.refuse(BookStatus.versionChanged, place, true);
   }
 
-  private checkLimits(place: number): number {
+  /** @param earlier - The totals that the entry must not make worse. */
+  private checkLimits(place: number, earlier: Uint32Array): number {
     const { draft, before, after } = this;
     const { accounts } = draft;
     const { available, highest } = Figure;
@@ -155,7 +160,7 @@ export class EntryRules {
     const below = signedCompare(after, available, accounts, at + field.min) < 0;
     const above = signedCompare(after, highest, accounts, at + field.max) > 0;
     if ((!below && !above) || this.isForced(place, Past.limits)) return ok;
-    writeFigures(before, accounts[at + field.type]!, draft.before, place * balanceWords);
+    writeFigures(before, accounts[at + field.type]!, earlier, place * balanceWords);
     if (below && signedCompare(after, available, before, available) < 0) {
       this.noteAmounts(available, accounts, at + field.min);
       return this.refuse(BookStatus.belowMinimum, place, true);
