@@ -14,7 +14,6 @@ import { prepareHeader } from "../wire/header.ts";
 import { BackupError } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
 import { type Catalog, reachesEnd } from "./catalog.ts";
-import { CopyFailure, withHold } from "./hold.ts";
 import type { Folder } from "./host.ts";
 import { type Backup, formatOf } from "./identity.ts";
 import { holdsLastRows } from "./last-rows.ts";
@@ -24,6 +23,7 @@ import { type Head, readHead, type Witness } from "./notes.ts";
 import { planRestore } from "./plan.ts";
 import { type Position, positionOf } from "./prepares.ts";
 import { rebuild } from "./rebuild.ts";
+import { CopyFailure, withRemoteCheckpoint } from "./remote-checkpoint.ts";
 import { type BackupLink, outcomeOf } from "./replicas.ts";
 import { draftPath } from "./stored-files.ts";
 
@@ -51,14 +51,14 @@ export function provenCheckpoint(
   link: BackupLink,
   witness: Witness | null,
 ): Promise<Position> {
-  return withHold(backup, link, async (hold) => {
-    const checkpoint = positionOf(hold.state.words);
+  return withRemoteCheckpoint(backup, link, async (remote) => {
+    const checkpoint = positionOf(remote.state.words);
     if (witness === null) return checkpoint;
     // A lagging backup has a witness from ahead of its log. An op above the checkpoint is still in the journal.
     const continues =
       witness.op > checkpoint.op
         ? await hasOp(link, witness)
-        : await holdsLastRows(formatOf(backup.identity), hold.state, witness.rows, hold);
+        : await holdsLastRows(formatOf(backup.identity), remote.state, witness.rows, remote);
     if (typeof continues === "string") throw new CopyFailure(continues);
     if (!continues) throw new Diverged(backup.folder, witness.op <= checkpoint.op);
     return checkpoint;

@@ -16,7 +16,6 @@ import { BasePace } from "./base-pace.ts";
 import { type Base, readBase } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
 import { type BlockRead, type Visitor, walkCheckpoint } from "./checkpoint-walk.ts";
-import { CopyFailure, type Hold, withHold } from "./hold.ts";
 import { formatOf } from "./identity.ts";
 import {
   markUsed,
@@ -27,6 +26,7 @@ import {
   readPackIndex,
 } from "./packs.ts";
 import { momentOf } from "./prepares.ts";
+import { CopyFailure, type RemoteCheckpoint, withRemoteCheckpoint } from "./remote-checkpoint.ts";
 import type { ReplicaReport } from "./replicas.ts";
 
 export interface CopyBaseOptions {
@@ -42,11 +42,11 @@ export interface CopyBaseOptions {
 /** @throws {CopyFailure} or {BackupError} */
 export async function copyBase(options: CopyBaseOptions): Promise<Base> {
   const { catalog, from } = options;
-  // Before the hold, which ends if no question comes for a while.
+  // First, because the replica lets go of its checkpoint if no question comes for a while.
   const known = await KnownBlocks.read(catalog);
-  return withHold(catalog, from.link, async (hold) => {
-    const { state } = hold;
-    const packs = await new BlockCopy(options, hold, known).run(state);
+  return withRemoteCheckpoint(catalog, from.link, async (remote) => {
+    const { state } = remote;
+    const packs = await new BlockCopy(options, remote, known).run(state);
     return { ...momentOf(state.words), state, levelMax: from.levelMax, packs };
   });
 }
@@ -104,12 +104,12 @@ class BlockCopy implements Visitor {
 
   constructor(
     private readonly options: CopyBaseOptions,
-    private readonly hold: Hold,
+    private readonly remote: RemoteCheckpoint,
     private readonly known: KnownBlocks,
   ) {
     const writer = (): PackWriter => new PackWriter(options.catalog.folder, options.onWritten);
     this.writers = [writer(), writer()];
-    this.roundMax = hold.roundMax;
+    this.roundMax = remote.roundMax;
     this.pace = new BasePace(options.bytesPerSecond);
   }
 
@@ -141,7 +141,7 @@ class BlockCopy implements Visitor {
     const { signal } = this.options;
     const { host } = this.options.catalog.folder;
     const startMs = host.monotonicMs();
-    const failure = await this.hold.fetch(reads);
+    const failure = await this.remote.fetch(reads);
     const pauseMs = this.pace.pauseMs(reads.length * blockSize, host.monotonicMs() - startMs);
     const steps = [host.sleep(pauseMs, signal), ...this.writers.map((writer) => writer.flush())];
     for (const step of await Promise.allSettled(steps)) {

@@ -9,11 +9,11 @@ import { BaseBlocks } from "./base-blocks.ts";
 import { type Base, readBase, storeBase } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
 import { checksumAt, Diverged } from "./continuity.ts";
-import { CopyFailure } from "./hold.ts";
 import { SegmentWriter } from "./log-files.ts";
 import { LogReader } from "./log-reader.ts";
 import type { StoredMoment } from "./names.ts";
 import { packSize } from "./packs.ts";
+import { CopyFailure } from "./remote-checkpoint.ts";
 import type { BackupLink } from "./replicas.ts";
 import type { Hole } from "./runs.ts";
 

@@ -265,7 +265,7 @@ export interface BookStore {
   /** Those of books/totals/, with rows of 64, 256, 32 and 128 bytes. Empty unless the level `keepsTotals`. */
   readonly members: PagedTable;
   readonly groups: AppendTable;
-  readonly seals: AppendTable;
+  readonly rollups: AppendTable;
   readonly sums: AppendTable;
   /** Caches the cells or sums from `first` on, which this op has appended. Only speed depends on it. */
   keepNewest(table: AppendTable, first: number): void;

@@ -57,7 +57,7 @@ export class BookTables {
     readonly accounts: PagedTable,
     readonly members: PagedTable,
     readonly groups: AppendTable,
-    readonly seals: AppendTable,
+    readonly rollups: AppendTable,
     readonly sums: AppendTable,
     private readonly group: IndexGroup,
     fetcher: BlockFetcher,

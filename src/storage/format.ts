@@ -137,6 +137,7 @@ export const appendTableFormats = [
   { id: 10, name: "book cells", rowSize: 128, origin: "cells", packs: false },
   { id: 11, name: "postings", rowSize: 128, origin: "postings", packs: true },
   { id: 12, name: "groups", rowSize: 256, origin: null, packs: false },
+  // The rollups of books. `inspect` shows this name, so it stays.
   { id: 13, name: "group seals", rowSize: 32, origin: null, packs: false },
   { id: 14, name: "group sums", rowSize: 128, origin: null, packs: false },
 ] as const;

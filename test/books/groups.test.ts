@@ -124,7 +124,7 @@ test("books from level 4 are scanned while pulses build their totals, and entrie
   expect(catchUp(rig)).toBe(0);
 });
 
-test("entries on many days in many groups cut seals short, within the rows of an op", () => {
+test("entries on many days in many groups cut rollups short, within the rows of an op", () => {
   const rig = new Rig(1, { cutRows: 4000, level: 4 });
   const names = times(300, (at) => `costs:${at}`);
   rig.send(
@@ -145,7 +145,7 @@ test("entries on many days in many groups cut seals short, within the rows of an
     );
   rig.raise(5);
   catchUp(rig);
-  expect(rig.harness.store.books.seals.count).toBeGreaterThan(3);
+  expect(rig.harness.store.books.rollups.count).toBeGreaterThan(3);
   // After a start the groups are on disk, and the scan takes over from a read that waits too often.
   rig.restart();
   Object.assign(rig.harness.readBudgets, { waitsMax: 0 });

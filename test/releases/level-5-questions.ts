@@ -38,7 +38,7 @@ function repeat(length: number, make: (number: number) => Keyed): Keyed[] {
   return Array.from({ length }, (_, number) => make(number));
 }
 
-/** In the order of posting. There are enough postings for several seals of the totals. */
+/** In the order of posting. There are enough postings for several rollups of the totals. */
 const entries: readonly Keyed[] = [
   ...repeat(riderCount, (n) => [
     `deposit-${n}`,

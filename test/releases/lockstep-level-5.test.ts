@@ -6,7 +6,7 @@
  */
 import { beforeAll, describe, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
-import { sealRowsMin } from "../../src/ledger/books/totals/upkeep.ts";
+import { rollupRowsMin } from "../../src/ledger/books/totals/upkeep.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
@@ -35,7 +35,7 @@ function stateOf({ books, indexes }: StorageEngine, { hasBacklog, awaitsCopies }
     hasBacklog,
     awaitsCopies,
     unenrolled: books.accounts.count - books.members.count,
-    seals: books.seals.count,
+    rollups: books.rollups.count,
     uncoveredCells: books.uncoveredCells,
     padding: indexes.group.padding,
   };
@@ -140,7 +140,7 @@ describe("books that are raised from level 4", () => {
     if (loadAddon() !== null) expect(kernelEntries).toBeGreaterThan(600);
     const behind = restarts.filter(({ hasBacklog }) => hasBacklog);
     expect(behind.some(({ unenrolled }) => unenrolled > 0 && unenrolled < 2048)).toBe(true);
-    expect(behind.some(({ seals }) => seals > 0)).toBe(true);
+    expect(behind.some(({ rollups }) => rollups > 0)).toBe(true);
   });
 });
 
@@ -173,7 +173,7 @@ describe("a ledger that begins at level 5", () => {
   });
 });
 
-// Neither log has an op whose seals write so many sums, so the digests would not notice a change.
-test("the room that an op needs for another seal is pinned", () => {
-  expect(sealRowsMin).toBe(4095);
+// Neither log has an op whose rollups write so many sums, so the digests would not notice a change.
+test("the room that an op needs for another rollup is pinned", () => {
+  expect(rollupRowsMin).toBe(4095);
 });

@@ -147,7 +147,7 @@ export class Level5Requests extends BookRequests {
       yield* this.change(["ok", lockItem(day)]);
       yield* this.pulses(1);
     }
-    // The seals of a small ledger are close together.
+    // The rollups of a small ledger are close together.
     for (let request = 0; request < 40; request += 1)
       yield* this.entries(
         ...repeat<Case>(request + 1, (index) => [
@@ -155,7 +155,7 @@ export class Level5Requests extends BookRequests {
           post(`${request}-${index}`, { lines: sale }),
         ]),
       );
-    yield* this.manySeals();
+    yield* this.manyRollups();
     yield* this.manyGroups();
   }
 
@@ -193,7 +193,7 @@ export class Level5Requests extends BookRequests {
 
   // Scripted cases.
 
-  /** Leaves more accounts and postings than one pulse takes, and more days than one seal. */
+  /** Leaves more accounts and postings than one pulse takes, and more days than one rollup. */
   private *beforeRaise(): Steps {
     // Short holds expire now, so that their pulses do not build the totals.
     this.nowNs += 100n * second;
@@ -474,8 +474,8 @@ export class Level5Requests extends BookRequests {
     }
   }
 
-  /** Each request has more days than its four seals take, and leaves enough rows for a fifth. */
-  private *manySeals(): Steps {
+  /** Each request has more days than its four rollups take, and leaves enough rows for a fifth. */
+  private *manyRollups(): Steps {
     const lines = [usd, jpy].flatMap((currency) => [
       line("bank", "capital", 1n, currency),
       line("costs:rent", "income:rent", 1n, currency),

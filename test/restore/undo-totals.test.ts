@@ -44,7 +44,7 @@ test("a raise builds the totals by itself, and an undo leaves its entry out of t
     return requests;
   };
   await expect.poll(costOfTotal, { timeout: 60_000 }).toBe(1);
-  // It is large enough to be sealed.
+  // It is large enough to be rolled up.
   await books.post("wrong", { date: "2024-01-11", lines: topUps(1) });
 
   const undone = await undo(ledger, "key\nwrong\n");
@@ -61,7 +61,7 @@ test("a raise builds the totals by itself, and an undo leaves its entry out of t
 test("inspect finds totals that differ from their accounts", async () => {
   const path = fresh();
   const { ledger, books } = await openShop(path);
-  // Seals now skip what is posted.
+  // Rollups now skip what is posted.
   const span = vi.spyOn(PostingSpan.prototype, "posts").mockReturnValue(false);
   onTestFinished(() => span.mockRestore());
   await payFees(books);

@@ -1,7 +1,7 @@
 /**
  * Sums by day of an account's *late* postings: those dated before a day that the account already had. Postings in order
  * need nothing here, because their running totals answer for them (past-totals.ts). A group has such sums for all its
- * postings, in wider numbers (totals/seals.ts).
+ * postings, in wider numbers (totals/rollups.ts).
  *
  * The sums form a binary trie over the bits of the day, which is never changed in place. Each late posting appends one
  * *node*, which describes the whole path to its day: the day's own sums, and for each bit the subtree that branches off

@@ -1,6 +1,6 @@
 import type { Books } from "../../../src/ledger/books/books.ts";
 import { none } from "../../../src/ledger/books/disk.ts";
-import { groupTotals } from "../../../src/ledger/books/totals/seals.ts";
+import { groupTotals } from "../../../src/ledger/books/totals/rollups.ts";
 import { BookStatus, EntryFlag, recordLayout } from "../../../src/protocol/books/format.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
@@ -167,10 +167,10 @@ export const bookCanaries: readonly Canary[] = [
     },
   ),
   bookCanary(
-    "seal-ignores-dates",
-    "a seal adds every posting to the newest day of its group",
+    "rollup-ignores-dates",
+    "a rollup adds every posting to the newest day of its group",
     (books) => {
-      const { tree, totals } = books["parts"].sums.seals;
+      const { tree, totals } = books["parts"].sums.rollups;
       const add = tree.add.bind(tree);
       tree.add = (root, day, change, at) =>
         add(root, Math.max(day, totals[groupTotals.lastDay]!), change, at);

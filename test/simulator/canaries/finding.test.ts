@@ -59,7 +59,7 @@ const alone = [
   ["force-spreads", 2n],
   ["start-forgets-freezes", 15n],
   ["extends-before-raise", 4n],
-  ["seal-ignores-dates", 2n],
+  ["rollup-ignores-dates", 2n],
 ] as const;
 
 test.each(firstInCi(3, everyNth(5, alone)))(

@@ -1,5 +1,5 @@
 /**
- * Adds up groups for a period and a moment: their totals at the last seal before the moment, and the postings between
+ * Adds up groups for a period and a moment: their totals at the last rollup before the moment, and the postings between
  * the two. The work grows with the groups, and not with their accounts or their history.
  */
 import { copyWords } from "../../../core/copy-words.ts";
@@ -11,7 +11,7 @@ import { postingLayout, postingWords } from "../postings.ts";
 import { cellsFor } from "../records.ts";
 import { Groups } from "./groups.ts";
 import { PostingSpan, spanPostingsMax } from "./posting-span.ts";
-import { groupTotals, heldChange, type Seal, Seals } from "./seals.ts";
+import { groupTotals, heldChange, type Rollup, Rollups } from "./rollups.ts";
 import { addAmount, addWide, carryInto, wideWords } from "./wide-sums.ts";
 
 const posting = postingLayout.word;
@@ -47,7 +47,7 @@ export interface Sums {
 
 export class GroupSums {
   readonly groups: Groups;
-  readonly seals: Seals;
+  readonly rollups: Rollups;
   readonly span: PostingSpan;
   /** Of the query in progress. */
   private lanes = new Float64Array(0);
@@ -55,29 +55,29 @@ export class GroupSums {
 
   constructor(private readonly disk: Disk) {
     this.groups = new Groups(disk);
-    this.seals = new Seals(disk);
+    this.rollups = new Rollups(disk);
     this.span = new PostingSpan(disk, this.groups);
   }
 
   /** At a start. */
   *load(): Work {
     yield* this.groups.load();
-    yield* this.seals.load();
+    yield* this.rollups.load();
   }
 
   /** Null if the totals have not reached the moment yet, or take too many waits. */
   *run(query: SumQuery): Work<Sums | null> {
-    const [seal, next] = yield* this.seals.around(query.postings);
-    const count = query.postings - seal.postings;
+    const [rollup, next] = yield* this.rollups.around(query.postings);
+    const count = query.postings - rollup.postings;
     if (!this.groups.isComplete || count > spanPostingsMax) return null;
     const words = new Uint32Array(query.results * groupSum.words);
     this.lanes = new Float64Array(words.length);
     this.versions = new Uint32Array(2 * query.results);
     for (const [group, place] of query.places) {
       if (this.disk.waits > query.waitsMax) return null;
-      yield* this.addSealed(query, seal, group, place);
+      yield* this.addRolledUp(query, rollup, group, place);
     }
-    yield* this.span.load(seal.postings, count);
+    yield* this.span.load(rollup.postings, count);
     this.addSpan(query, count, next === null);
     if (next !== null) yield* this.addHeldChanges(query, count, next);
     if (query.withIncoming) yield* this.addIncoming(query, count);
@@ -85,11 +85,11 @@ export class GroupSums {
     return { words, versions: this.versions };
   }
 
-  private *addSealed(query: SumQuery, seal: Seal, group: number, place: number): Work {
-    const { lanes, versions, seals } = this;
-    const { totals, tree } = seals;
+  private *addRolledUp(query: SumQuery, rollup: Rollup, group: number, place: number): Work {
+    const { lanes, versions, rollups } = this;
+    const { totals, tree } = rollups;
     const at = place * groupSum.words;
-    yield* seals.loadTotals(seal, group);
+    yield* rollups.loadTotals(rollup, group);
     if (u64CompareAt(totals, groupTotals.version, versions, 2 * place) > 0)
       copyWords(versions, 2 * place, totals, groupTotals.version, 2);
     addWide(lanes, at + groupSum.held, totals, groupTotals.held, 2);
@@ -103,7 +103,7 @@ export class GroupSums {
     }
   }
 
-  /** @param isOpen - No seal has these postings yet. */
+  /** @param isOpen - No rollup has these postings yet. */
   private addSpan({ places, from, through }: SumQuery, count: number, isOpen: boolean): void {
     const { span, lanes, versions } = this;
     const { words } = span;
@@ -124,8 +124,8 @@ export class GroupSums {
     addAmount(this.lanes, to + wideWords, this.span.words, at + posting.credit);
   }
 
-  /** The members have moved on since, but the next seal has kept each change. */
-  private *addHeldChanges({ places }: SumQuery, count: number, next: Seal): Work {
+  /** The members have moved on since, but the next rollup has kept each change. */
+  private *addHeldChanges({ places }: SumQuery, count: number, next: Rollup): Work {
     const { disk, span } = this;
     const length = next.heldChanges * heldChange.words;
     const words = new Uint32Array(cellsFor(length) * cellWords);

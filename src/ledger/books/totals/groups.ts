@@ -43,7 +43,7 @@ const groupWords = 64;
 const chunkGroups = 256;
 
 export const memberLayout = defineLayout("Member", 64, [
-  /** As of the last seal. */
+  /** As of the last rollup. */
   ["held", 16],
   /** What its group's total counts for it: see posting-span.ts. */
   ["incoming", 16],

@@ -15,7 +15,7 @@ import { isNarrow, wideWords } from "./wide-sums.ts";
 
 /** Groups in one answer. Ops wait meanwhile. */
 const groupsReadMax = 4096;
-/** What a group costs, and the postings since the seal. */
+/** What a group costs, and the postings since the rollup. */
 const groupWork = 32;
 const spanWork = 2048;
 /** Times the waits of a page. The scan that takes over is slower, but lets ops pass between its pages. */

@@ -1,12 +1,12 @@
 /**
- * A run of postings in memory, with their members. A seal adds such a span to the totals, and a read adds the span
- * between a seal and its moment.
+ * A run of postings in memory, with their members. A rollup adds such a span to the totals, and a read adds the span
+ * between a rollup and its moment.
  *
- * A posting has what its account holds afterwards, but not the change. A span that begins at the last seal finds that
+ * A posting has what its account holds afterwards, but not the change. A span that begins at the last rollup finds that
  * from the account's previous posting within it, or else from the member.
  *
- * No posting has what is incoming. So the totals count for each member what it had when a seal last looked, and only the
- * present can be read. A posting that posts never raises the amount, so most postings need no look.
+ * No posting has what is incoming. So the totals count for each member what it had when a rollup last looked, and only
+ * the present can be read. A posting that posts never raises the amount, so most postings need no look.
  */
 import { u64ReadNumber, u128Equal, u128IsZero, u128Subtract } from "../../../core/u128.ts";
 import { recordConstants } from "../../record-constants.ts";
@@ -19,10 +19,10 @@ import { type Groups, memberLayout } from "./groups.ts";
 const posting = postingLayout.word;
 const member = memberLayout.word;
 
-/** The postings of one seal. It is part of the format. */
-export const sealPostingsMax = 8192;
-/** With room for seals that lag a little. */
-export const spanPostingsMax = 2 * sealPostingsMax;
+/** The postings of one rollup. It is part of the format. */
+export const rollupPostingsMax = 8192;
+/** With room for rollups that lag a little. */
+export const spanPostingsMax = 2 * rollupPostingsMax;
 
 export class PostingSpan {
   readonly words = new Uint32Array(spanPostingsMax * postingWords);
@@ -69,7 +69,7 @@ export class PostingSpan {
     return (this.words[index * postingWords + posting.flags]! & PostingFlag.posts) !== 0;
   }
 
-  /** Only in a span that begins at the last seal. */
+  /** Only in a span that begins at the last rollup. */
   changesHeld(index: number): boolean {
     const { words, groups } = this;
     const at = index * postingWords;

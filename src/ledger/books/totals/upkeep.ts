@@ -1,9 +1,9 @@
 /**
- * Decides when accounts are enrolled and postings are sealed. Totals follow the tables of books from behind, so a request
- * executes its entries exactly as it would without them.
+ * Decides when accounts are enrolled and postings are rolled up. Totals follow the tables of books from behind, so a
+ * request executes its entries exactly as it would without them.
  *
- * A request that posts keeps pace: it enrols as many accounts as it has opened, and seals if it has passed a *border*.
- * Whatever is left, such as all that was booked before the raise, the primary works off in pulses.
+ * A request that posts keeps pace: it enrols as many accounts as it has opened, and writes a rollup if it has passed a
+ * *border*. Whatever is left, such as all that was booked before the raise, the primary works off in pulses.
  *
  * Invariants:
  * - All of it follows from the log, and none of it from the caches or from a restart.
@@ -14,15 +14,15 @@ import { roomMax } from "../../../protocol/books/envelope.ts";
 import type { Work } from "../disk.ts";
 import type { BookParts } from "../parts.ts";
 import { Enrolment } from "./enrolment.ts";
-import { Sealing } from "./sealing.ts";
+import { RollupWriter } from "./rollup-writer.ts";
 
 /** What a pulse does: a few milliseconds, for which requests wait. */
 const pulseAccountsMax = 2048;
-const pulseSealsMax = 1;
-/** Entries on many different days cut seals short. */
-const requestSealsMax = 4;
-/** With less room left in its op, a seal would take too few postings. */
-export const sealRowsMin = roomMax / 2;
+const pulseRollupsMax = 1;
+/** Entries on many different days cut rollups short. */
+const requestRollupsMax = 4;
+/** With less room left in its op, a rollup would take too few postings. */
+export const rollupRowsMin = roomMax / 2;
 
 /** A read adds up to so many postings. Closer borders would write the same days more often. */
 const borderStepMax = 4096;
@@ -38,19 +38,19 @@ const lastBorder = (postings: number): number => postings - (postings % borderSt
 
 export class Upkeep {
   private readonly enrolment: Enrolment;
-  private readonly sealing: Sealing;
+  private readonly writer: RollupWriter;
 
   constructor(private readonly parts: BookParts) {
     const { sums } = parts;
     this.enrolment = new Enrolment(parts, sums.groups);
-    this.sealing = new Sealing(parts.disk, sums.groups, sums.seals, sums.span);
+    this.writer = new RollupWriter(parts.disk, sums.groups, sums.rollups, sums.span);
   }
 
   get isBehind(): boolean {
     const { disk } = this.parts;
-    const { groups, seals } = this.parts.sums;
+    const { groups, rollups } = this.parts.sums;
     if (!disk.store.settings.level.keepsTotals) return false;
-    return !groups.isComplete || seals.last.postings < lastBorder(disk.books.postings.count);
+    return !groups.isComplete || rollups.last.postings < lastBorder(disk.books.postings.count);
   }
 
   /** Runs a request that posts, and then does its share. */
@@ -61,23 +61,23 @@ export class Upkeep {
     yield* request;
     if (!this.isBehind) return;
     yield* this.enrolment.run(accounts.count - accountsBefore);
-    if (lastBorder(postings.count) > postingsBefore) yield* this.seal(requestSealsMax);
+    if (lastBorder(postings.count) > postingsBefore) yield* this.rollUp(requestRollupsMax);
   }
 
   *pulse(): Work {
     if (!this.isBehind) return;
     yield* this.enrolment.run(pulseAccountsMax);
-    yield* this.seal(pulseSealsMax);
+    yield* this.rollUp(pulseRollupsMax);
   }
 
-  private *seal(countMax: number): Work {
-    const { postings, sums, seals } = this.parts.disk.books;
+  private *rollUp(countMax: number): Work {
+    const { postings, sums, rollups } = this.parts.disk.books;
     if (!this.parts.sums.groups.isComplete) return;
     // Rows are counted by op, since an op may have many requests.
-    while (this.isBehind && seals.count - seals.opFirstRow < countMax) {
+    while (this.isBehind && rollups.count - rollups.opFirstRow < countMax) {
       const rows = roomMax - (sums.count - sums.opFirstRow);
-      if (rows < sealRowsMin) return;
-      yield* this.sealing.run(lastBorder(postings.count), rows);
+      if (rows < rollupRowsMin) return;
+      yield* this.writer.run(lastBorder(postings.count), rows);
     }
   }
 }

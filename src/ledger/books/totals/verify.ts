@@ -11,7 +11,7 @@ import { bookAccountLayout, bookAccountWords } from "../book-accounts.ts";
 import type { Disk, Work } from "../disk.ts";
 import { GroupSums, groupSum, type Sums } from "./group-sums.ts";
 import { type Group, type Groups, Reach } from "./groups.ts";
-import { groupTotals } from "./seals.ts";
+import { groupTotals } from "./rollups.ts";
 import { addAmount, carryInto, wideWords } from "./wide-sums.ts";
 
 const field = bookAccountLayout.word;
@@ -43,17 +43,17 @@ export function* verifyTotals(disk: Disk): Work<TotalsReport> {
   if (kept === null) return { ...counts, complete: false, wrong: [] };
   const wrong = new Set<Group>();
   const found = yield* sumAccounts(disk, sums.groups, wrong);
-  const { seals } = sums;
+  const { rollups } = sums;
   for (const group of all) {
     const { number } = group;
-    yield* seals.loadTotals(seals.last, number);
-    const days = yield* seals.tree.through(
-      u64ReadNumber(seals.totals, groupTotals.tree) - 1,
+    yield* rollups.loadTotals(rollups.last, number);
+    const days = yield* rollups.tree.through(
+      u64ReadNumber(rollups.totals, groupTotals.tree) - 1,
       dayMax,
     );
     const at = number * groupSum.words;
     const isRight =
-      days.every((word, index) => word === seals.totals[groupTotals.debits + index]) &&
+      days.every((word, index) => word === rollups.totals[groupTotals.debits + index]) &&
       u64CompareAt(kept.versions, 2 * number, found.versions, 2 * number) === 0 &&
       kept.words
         .subarray(at, at + groupSum.words)

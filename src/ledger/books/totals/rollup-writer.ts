@@ -1,7 +1,7 @@
 /**
- * Writes the next seal: sums the postings after the last one by group and day, and adds that to the groups' totals.
+ * Writes the next rollup: sums the postings after the last one by group and day, and adds that to the groups' totals.
  *
- * Invariant: a seal follows from the tables alone, and takes only as many postings as are sure to fit its rows.
+ * Invariant: a rollup follows from the tables alone, and takes only as many postings as are sure to fit its rows.
  */
 import { assert } from "../../../core/assert.ts";
 import { copyWords } from "../../../core/copy-words.ts";
@@ -11,19 +11,25 @@ import { type Disk, none, type Work } from "../disk.ts";
 import { Places } from "../places.ts";
 import { postingLayout, postingWords } from "../postings.ts";
 import { type Groups, groupsMax, memberLayout } from "./groups.ts";
-import { type PostingSpan, sealPostingsMax } from "./posting-span.ts";
-import { type Changed, directoryRowsMax, groupTotals, heldChange, type Seals } from "./seals.ts";
+import { type PostingSpan, rollupPostingsMax } from "./posting-span.ts";
+import {
+  type Changed,
+  directoryRowsMax,
+  groupTotals,
+  heldChange,
+  type Rollups,
+} from "./rollups.ts";
 import { addAmount, carryInto, wideWords } from "./wide-sums.ts";
 
 const posting = postingLayout.word;
 const member = memberLayout.word;
 
-/** Groups, and days of groups, in one seal. */
+/** Groups, and days of groups, in one rollup. */
 const placesMax = 1024;
 /** Held and incoming for a group, or debits and credits for one of its days. */
 const pairWords = 2 * wideWords;
 
-export class Sealing {
+export class RollupWriter {
   private readonly groupPlaces = new Places(placesMax);
   private readonly dayPlaces = new Places(placesMax);
   /** By the place of a group: its number, its newest posting in the span, and its changes. */
@@ -33,7 +39,7 @@ export class Sealing {
   private readonly dayLanes = new Float64Array(placesMax * pairWords);
   /** Of each day of a group: the group's number, the day and its place, as one number that sorts by them. */
   private readonly days = new Float64Array(placesMax);
-  private readonly held = new Uint32Array(sealPostingsMax * heldChange.words);
+  private readonly held = new Uint32Array(rollupPostingsMax * heldChange.words);
   private readonly change = new Uint32Array(pairWords);
   private groupCount = 0;
   private dayCount = 0;
@@ -42,29 +48,32 @@ export class Sealing {
   constructor(
     private readonly disk: Disk,
     private readonly groups: Groups,
-    private readonly seals: Seals,
+    private readonly rollups: Rollups,
     private readonly span: PostingSpan,
   ) {}
 
   /** @param end - It takes no posting from here on. @param rowsMax - Of the table of sums. */
   *run(end: number, rowsMax: number): Work {
-    const { span, seals } = this;
+    const { span, rollups } = this;
     const { sums } = this.disk.books;
-    const first = seals.last.postings;
+    const first = rollups.last.postings;
     const rowsEnd = sums.count + rowsMax;
-    const countMax = Math.min(sealPostingsMax, end - first);
+    const countMax = Math.min(rollupPostingsMax, end - first);
     yield* span.load(first, countMax);
     const count = this.sum(countMax, rowsMax);
-    assert(count > 0, "a seal makes progress");
+    assert(count > 0, "a rollup makes progress");
     const looks = yield* span.loadIncoming(count);
     for (let look = 0; look < looks; look += 1) {
       const index = span.looks[look]!;
       if (span.changesIncoming(index)) this.countChange(index, member.incoming, wideWords);
     }
     const changed = yield* this.writeGroups();
-    const heldRow = seals.appendWords(this.held, this.heldCount * heldChange.words);
-    yield* seals.append({ postings: first + count, heldRow, heldChanges: this.heldCount }, changed);
-    assert(sums.count <= rowsEnd, "a seal stays within its rows");
+    const heldRow = rollups.appendWords(this.held, this.heldCount * heldChange.words);
+    yield* rollups.append(
+      { postings: first + count, heldRow, heldChanges: this.heldCount },
+      changed,
+    );
+    assert(sums.count <= rowsEnd, "a rollup stays within its rows");
   }
 
   /** Returns how many postings it has taken. */
@@ -96,7 +105,7 @@ export class Sealing {
     const rows =
       directoryRowsMax.shared +
       (this.groupCount + 1) * (1 + directoryRowsMax.each) +
-      (this.dayCount + 1) * this.seals.tree.nodeCellsMax +
+      (this.dayCount + 1) * this.rollups.tree.nodeCellsMax +
       ((this.heldCount + 1) * heldChange.words) / cellWords;
     return rows <= rowsMax && this.groupCount < placesMax && this.dayCount < placesMax;
   }
@@ -136,8 +145,8 @@ export class Sealing {
   }
 
   private *writeGroups(): Work<Changed[]> {
-    const { seals } = this;
-    const { totals } = seals;
+    const { rollups } = this;
+    const { totals } = rollups;
     const days = this.days.subarray(0, this.dayCount).sort();
     const changed: Changed[] = [];
     let end = 0;
@@ -145,12 +154,12 @@ export class Sealing {
       const place = this.placeOf(group);
       const from = end;
       while (end < days.length && days[end]! < (group + 1) * 2 ** dayBits * placesMax) end += 1;
-      yield* seals.loadTotals(seals.last, group);
+      yield* rollups.loadTotals(rollups.last, group);
       yield* this.writeDays(days.subarray(from, end));
       const timeAt = this.newest[place]! * postingWords + posting.time;
       copyWords(totals, groupTotals.version, this.span.words, timeAt, 2);
       carryInto(totals, groupTotals.held, this.holdLanes, place * pairWords, 2);
-      changed.push({ group, row: seals.appendWords(totals, cellWords) });
+      changed.push({ group, row: rollups.appendWords(totals, cellWords) });
     }
     return changed;
   }
@@ -158,7 +167,7 @@ export class Sealing {
   /** Adds days to the totals that are loaded. */
   private *writeDays(days: Float64Array): Work {
     const { change } = this;
-    const { totals, tree } = this.seals;
+    const { totals, tree } = this.rollups;
     const dayAt = (index: number): number =>
       index < days.length ? Math.floor(days[index]! / placesMax) & dayMax : none;
     let root = u64ReadNumber(totals, groupTotals.tree) - 1;

@@ -1,11 +1,11 @@
 /**
- * A *seal* has the totals of all groups after a number of postings. Seals never change, so any past moment finds one
+ * A *rollup* has the totals of all groups after a number of postings. Rollups never change, so any past moment finds one
  * shortly before it. They are rows of a table of their own, in order, and refer to these rows in the table of sums:
  *
  *   directory ─▶ three more levels of 16 branches, by the group's number ─▶ its totals ─▶ its sums by day (day-tree.ts)
- *   the changes of what is held, since the seal before
+ *   the changes of what is held, since the rollup before
  *
- * A seal writes only the paths to the groups that have changed, and shares all others. References are a row plus one,
+ * A rollup writes only the paths to the groups that have changed, and shares all others. References are a row plus one,
  * or 0.
  */
 import { assert } from "../../../core/assert.ts";
@@ -19,15 +19,15 @@ import { cellsFor } from "../records.ts";
 import { groupsMax } from "./groups.ts";
 import { carryInto, wideWords } from "./wide-sums.ts";
 
-export interface Seal {
+export interface Rollup {
   readonly postings: number;
   readonly directory: number;
   /** The first row of its changes of what is held, and their number. */
   readonly heldRow: number;
   readonly heldChanges: number;
 }
-const sealFields = ["postings", "directory", "heldRow", "heldChanges"] as const;
-const beforeAll: Seal = { postings: 0, directory: 0, heldRow: 0, heldChanges: 0 };
+const rollupFields = ["postings", "directory", "heldRow", "heldChanges"] as const;
+const beforeAll: Rollup = { postings: 0, directory: 0, heldRow: 0, heldChanges: 0 };
 
 /** The totals of one group, in one row. `version` is the time of its newest posting. */
 export const groupTotals = defineWords({
@@ -41,7 +41,7 @@ export const groupTotals = defineWords({
   credits: wideWords,
 });
 
-/** `index` is the posting's position in the seal's span. */
+/** `index` is the posting's position in the rollup's span. */
 export const heldChange = defineWords({ index: 1, amount: 4 });
 
 const levels = 4;
@@ -49,14 +49,14 @@ const levelBits = 4;
 assert(groupTotals.words === cellWords, "the totals of a group fill a row");
 assert(2 ** (levels * levelBits) === groupsMax, "the directory has a place for each group");
 
-/** Rows of the directory that a seal writes at most: for each group, and for the two highest levels. */
+/** Rows of the directory that a rollup writes at most: for each group, and for the two highest levels. */
 export const directoryRowsMax = { each: levels - 2, shared: 1 + 2 ** levelBits } as const;
 
 /** Where a node of this level, counted from 0 at the bottom, has the group's branch. */
 const branchAt = (group: number, level: number): number =>
   2 * ((group >>> (level * levelBits)) & (2 ** levelBits - 1));
 
-export class Seals {
+export class Rollups {
   readonly tree: DayTree;
   /** What `loadTotals` has read. */
   readonly totals = new Uint32Array(cellWords);
@@ -64,7 +64,7 @@ export class Seals {
   /** For each level: the node that was used last, and its reference. */
   private readonly nodes = Array.from({ length: levels }, () => new Uint32Array(cellWords));
   private readonly references = new Float64Array(levels);
-  private readonly row = new Uint32Array(2 * sealFields.length);
+  private readonly row = new Uint32Array(2 * rollupFields.length);
 
   constructor(private readonly disk: Disk) {
     this.tree = new DayTree(disk, disk.books.sums, {
@@ -75,24 +75,24 @@ export class Seals {
 
   /** At a start. */
   *load(): Work {
-    this.last = yield* this.numbered(this.disk.books.seals.count);
+    this.last = yield* this.numbered(this.disk.books.rollups.count);
   }
 
-  /** The newest seal with at most so many postings, and the one after it. */
-  *around(postings: number): Work<readonly [Seal, Seal | null]> {
+  /** The newest rollup with at most so many postings, and the one after it. */
+  *around(postings: number): Work<readonly [Rollup, Rollup | null]> {
     if (this.last.postings <= postings) return [this.last, null];
     let [before, after] = [beforeAll, this.last];
-    for (let low = 0, high = this.disk.books.seals.count; low + 1 < high; ) {
+    for (let low = 0, high = this.disk.books.rollups.count; low + 1 < high; ) {
       const middle = Math.floor((low + high) / 2);
-      const seal = yield* this.numbered(middle);
-      if (seal.postings <= postings) [low, before] = [middle, seal];
-      else [high, after] = [middle, seal];
+      const rollup = yield* this.numbered(middle);
+      if (rollup.postings <= postings) [low, before] = [middle, rollup];
+      else [high, after] = [middle, rollup];
     }
     return [before, after];
   }
 
   /** A group that had no postings by then has zeros. Groups in the order of their numbers take the fewest reads. */
-  *loadTotals({ directory }: Seal, group: number): Work {
+  *loadTotals({ directory }: Rollup, group: number): Work {
     let reference = directory;
     for (let level = levels - 1; level >= 0; level -= 1) {
       if (this.references[level] !== reference) yield* this.loadNode(level, reference);
@@ -114,13 +114,13 @@ export class Seals {
   }
 
   /** @param changed - Groups with the rows of their new totals, in the order of their numbers. */
-  *append(seal: Omit<Seal, "directory">, changed: readonly Changed[]): Work {
-    const { seals } = this.disk.books;
+  *append(rollup: Omit<Rollup, "directory">, changed: readonly Changed[]): Work {
+    const { rollups } = this.disk.books;
     const directory = yield* this.writeNode(levels - 1, this.last.directory, changed);
-    this.last = { ...seal, directory };
-    seals.append();
-    for (const [index, name] of sealFields.entries())
-      u64WriteNumber(seals.tailWords, seals.tailAt + 2 * index, this.last[name]);
+    this.last = { ...rollup, directory };
+    rollups.append();
+    for (const [index, name] of rollupFields.entries())
+      u64WriteNumber(rollups.tailWords, rollups.tailAt + 2 * index, this.last[name]);
   }
 
   private *writeNode(level: number, old: number, changed: readonly Changed[]): Work<number> {
@@ -148,13 +148,14 @@ export class Seals {
   }
 
   /** From 1. */
-  private *numbered(number: number): Work<Seal> {
+  private *numbered(number: number): Work<Rollup> {
     if (number === 0) return beforeAll;
     const { disk, row } = this;
-    yield* disk.fetchRun(disk.books.seals, number - 1, 1, row);
-    const seal = { ...beforeAll };
-    for (const [index, name] of sealFields.entries()) seal[name] = u64ReadNumber(row, 2 * index);
-    return seal;
+    yield* disk.fetchRun(disk.books.rollups, number - 1, 1, row);
+    const rollup = { ...beforeAll };
+    for (const [index, name] of rollupFields.entries())
+      rollup[name] = u64ReadNumber(row, 2 * index);
+    return rollup;
   }
 }
 

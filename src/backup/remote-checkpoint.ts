@@ -1,4 +1,4 @@
-/** A checkpoint that a replica keeps readable for this backup. The hold ends if no question comes for a while. */
+/** A checkpoint that a replica keeps readable for this backup. It lets go if no question comes for a while. */
 import { blockSize, checkpointStateSize, headerSize, messageSizeMax } from "../core/limits.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { blocksAt, blocksPerAnswer, Outcome, Topic } from "../wire/backup-message.ts";
@@ -14,10 +14,10 @@ export class CopyFailure extends Error {}
 const questionsMax = 2;
 
 /** @throws {CopyFailure} or what `use` throws. */
-export async function withHold<T>(
+export async function withRemoteCheckpoint<T>(
   { folder, identity }: Backup,
   link: BackupLink,
-  use: (hold: Hold) => Promise<T>,
+  use: (remote: RemoteCheckpoint) => Promise<T>,
 ): Promise<T> {
   const id = folder.host.randomWords(4);
   try {
@@ -30,13 +30,13 @@ export async function withHold<T>(
     state.bytes.set(answer.bytes.subarray(headerSize, headerSize + checkpointStateSize));
     const fault = stateFault(state, formatOf(identity));
     if (fault !== null) throw new CopyFailure(`its checkpoint ${fault}`);
-    return await use(new Hold(link, id, state));
+    return await use(new RemoteCheckpoint(link, id, state));
   } finally {
     await link.ask({ topic: Topic.release, hold: id });
   }
 }
 
-export class Hold {
+export class RemoteCheckpoint {
   readonly roundMax = questionsMax * blocksPerAnswer;
   /** One for each question of a round. */
   private readonly rooms: Memory[] = [];
