@@ -201,11 +201,13 @@ const pages = Object.entries({
 
 test.each(
   firstInCi(1, [
-    [390, "dark"],
     [1280, "light"],
+    [390, "dark"],
   ]),
 )("every page at %i pixels, %s", async (width, scheme) => {
   await look(width, scheme);
+  // The other tests follow links that only the wide layout shows.
+  onTestFinished(() => look(1280, "light"));
   for (const [place, content] of pages) {
     expect.soft(await open(place), place).toMatch(content);
     if (place === "api") {

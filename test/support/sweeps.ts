@@ -50,11 +50,14 @@ export function firstInCi<const Case>(count: number, cases: readonly Case[]): re
   return isNightly ? cases : cases.slice(0, count);
 }
 
-type Body = () => unknown;
-type Declare = (name: string, ...rest: [Body, number?] | [typeof sweep, Body]) => void;
+interface Declare extends Pick<TestAPI, "each"> {
+  (name: string, body: () => unknown, timeoutMs?: number): void;
+  (name: string, options: typeof sweep, body: () => unknown): void;
+}
+
 const leaveOut = (): void => {};
 
 /** A test of nightly and release runs. CI does not declare it, so it does not count as skipped. */
-export const nightlyTest: Declare & Pick<TestAPI, "each"> = isNightly
+export const nightlyTest: Declare = isNightly
   ? test
   : Object.assign(() => {}, { each: () => leaveOut });
