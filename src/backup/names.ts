@@ -17,6 +17,7 @@
  * A file refers only to folders that sort after its own. A tool that lists them in alphabetical order therefore gets a
  * consistent backup even while it grows.
  */
+import { formatTimestamp } from "../core/format-timestamp.ts";
 
 export const identityName = "backup.json";
 export const notesName = "notes";
@@ -87,7 +88,7 @@ export function segmentName(
   size: number,
   digest: string,
 ): string {
-  const day = timeText(last.time).slice(0, 10);
+  const day = formatTimestamp(last.time).slice(0, 10);
   return `log/${day}/${prefix(id)}${opText(first)}-${momentText(last)}-${size}-${digest}.log`;
 }
 
@@ -131,13 +132,7 @@ export function earlier(a: bigint, b: bigint): bigint {
   return a < b ? a : b;
 }
 
-/** With all digits and the zone, so that `--until` accepts it. */
-export function timeText(time: bigint): string {
-  const milliseconds = new Date(Number(time / 1_000_000n)).toISOString().slice(0, -1);
-  return `${milliseconds}${String(time % 1_000_000n).padStart(6, "0")}Z`;
-}
-
 /** For sentences. The first moment of a ledger has no real time. */
 export function whenText(moment: Moment): string {
-  return isBeginning(moment) ? "the beginning" : timeText(moment.time);
+  return isBeginning(moment) ? "the beginning" : formatTimestamp(moment.time);
 }

@@ -8,7 +8,9 @@
  *   expires holds that were due at its timestamp, so it needs no such rule, but it does not date a raise either.
  * - Without a target, the restore goes to the latest moment only if nothing suggests that there was a later one.
  */
+
 import { formatLevel } from "../core/format-level.ts";
+import { formatTimestamp } from "../core/format-timestamp.ts";
 import { opGapNs } from "../protocol/books/format.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import type { Memory } from "../wal/headers.ts";
@@ -25,7 +27,6 @@ import {
   type Moment,
   type SegmentName,
   type StoredMoment,
-  timeText,
   whenText,
 } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
@@ -92,7 +93,7 @@ export async function planRestore(
   });
   if (isBeginning(last) && read.op > last.op && until !== null && "time" in until) {
     throw new BackupError(
-      `${timeText(until.time)} is before the ledger's first op, so the ledger would be empty; check the date and the zone, or give --until=0.`,
+      `${formatTimestamp(until.time)} is before the ledger's first op, so the ledger would be empty; check the date and the zone, or give --until=0.`,
     );
   }
   const end = read.op === last.op && read.op === run.last.op ? run.end : null;
@@ -177,11 +178,11 @@ function rangeOf(catalog: Catalog, until: Until): Range {
   if (range !== undefined) return range;
   if (ranges.length === 0) throw nothingError(catalog);
   const text = (moment: Moment): string =>
-    "op" in until || isBeginning(moment) ? `op ${moment.op}` : timeText(moment.time);
+    "op" in until || isBeginning(moment) ? `op ${moment.op}` : formatTimestamp(moment.time);
   const before = ranges.findLast(({ first }) => isUpTo(first, until))?.last;
   const after = ranges.find(reaches)?.first;
   const nearest = [before, after].filter((moment) => moment !== undefined).map(text);
-  const wanted = "op" in until ? `op ${until.op}` : timeText(until.time);
+  const wanted = "op" in until ? `op ${until.op}` : formatTimestamp(until.time);
   const reason =
     after === undefined
       ? "it ends before that"

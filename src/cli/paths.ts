@@ -23,3 +23,9 @@ export function userPath(path: string): string {
     throw new CommandError("the working directory no longer exists; change to another.");
   }
 }
+
+/** A path as one word of a shell, for a command that a message suggests. */
+export function quoted(path: string): string {
+  if (process.platform === "win32") return /^[\w\\.:-]+$/.test(path) ? path : `"${path}"`;
+  return /^[\w/.@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+}

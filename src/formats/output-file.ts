@@ -3,10 +3,11 @@
  * a draft in the same folder.
  */
 import { randomBytes } from "node:crypto";
-import { linkSync, renameSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "../io/files.ts";
+import { giveName } from "../io/give-name.ts";
 import { isTaken, writeError } from "../io/new-files.ts";
 import { endBy } from "../service/stop-signals.ts";
 import { Appender } from "./appender.ts";
@@ -66,20 +67,9 @@ export function writeOutput<Result>(
     } finally {
       await file.close();
     }
-    publish(draft, path);
+    giveName(draft, path);
+    rmSync(draft, { force: true });
     syncDirectory(dirname(path));
     return result;
   });
-}
-
-/** Unlike a rename, a link fails if the name was taken meanwhile. */
-function publish(draft: string, path: string): void {
-  try {
-    linkSync(draft, path);
-  } catch {
-    refuseExisting(path);
-    // Some file systems have no links.
-    renameSync(draft, path);
-  }
-  rmSync(draft, { force: true });
 }

@@ -5,16 +5,14 @@
  * `readTime` is the one reader for options, files and the shell. It never guesses: a text that could mean two moments
  * is an error. Date libraries do guess, and keep only milliseconds.
  */
+import { formatTimestamp } from "../core/format-timestamp.ts";
 import { dayMs, formatOffset, offsetsNamed, readOffset, readZone, type Zone } from "./zones.ts";
+
+export { formatTimestamp };
 
 const nsPerMs = 1_000_000n;
 /** Characters. It bounds the work of the patterns. */
 const textMax = 100;
-
-export function formatTimestamp(ns: bigint): string {
-  const text = new Date(Number(ns / nsPerMs)).toISOString().slice(0, -1);
-  return `${text}${String(ns % nsPerMs).padStart(6, "0")}Z`;
-}
 
 /** Its message continues a sentence that begins with the value, and has no full stop. */
 export class TimeError extends Error {}

@@ -7,7 +7,7 @@
  * was left by a crash, and the next process that creates the same file removes it.
  */
 import { randomBytes } from "node:crypto";
-import { closeSync, linkSync, openSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { DataFileError } from "../core/data-file-error.ts";
 import {
@@ -18,6 +18,7 @@ import {
   openDataFile,
   syncDirectory,
 } from "../io/files.ts";
+import { discard, giveName } from "../io/give-name.ts";
 
 /** Draws the id of a new file: a random low word, and the time in seconds since the Unix epoch as the high word. */
 export function drawFileId(): Uint32Array<ArrayBuffer> {
@@ -90,35 +91,5 @@ export function publishDraft(draft: string, path: string): DataFileError | null 
   } catch (error) {
     if (isNamed) discard(path);
     return fileError(path, codeOf(error));
-  }
-}
-
-function discard(path: string): void {
-  try {
-    rmSync(path, { force: true });
-  } catch {
-    // The caller reports the first failure.
-  }
-}
-
-/** Whether a file system may answer so to a call that it does not have. Network shares differ in that. */
-export function isUnsupported(code: string): boolean {
-  return ["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"].includes(code);
-}
-
-/** Uses a hard link, because a rename would replace a file that was created in the meantime. */
-function giveName(draft: string, path: string): void {
-  try {
-    linkSync(draft, path);
-  } catch (error) {
-    if (!isUnsupported(codeOf(error))) throw error;
-    // The file system has no hard links: claim the name with an empty file, then replace that file.
-    closeSync(openSync(path, "wx", 0o600));
-    try {
-      renameSync(draft, path);
-    } catch (failure) {
-      discard(path);
-      throw failure;
-    }
   }
 }

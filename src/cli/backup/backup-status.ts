@@ -2,7 +2,8 @@
 
 import { type Catalog, reachesEnd, troubleOf } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
-import { isBeginning, type Moment, timeText, whenText } from "../../backup/names.ts";
+import { isBeginning, type Moment, whenText } from "../../backup/names.ts";
+import { formatTimestamp } from "../../core/format-timestamp.ts";
 import { formatBytes, formatCount, formatFacts } from "../../formats/terminal/output.ts";
 import { visible } from "../../formats/terminal/visible.ts";
 
@@ -59,7 +60,7 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
       ? "nothing is restorable"
       : isBeginning(latest)
         ? "the beginning, when the ledger was empty"
-        : `${timeText(latest.time)}, ${ageText(latest.time)}`,
+        : `${formatTimestamp(latest.time)}, ${ageText(latest.time)}`,
   ]);
   const json = {
     ...identity,
@@ -78,7 +79,7 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
 }
 
 export function momentJson({ op, time }: Moment) {
-  return { op, time: timeText(time), timestamp: time };
+  return { op, time: formatTimestamp(time), timestamp: time };
 }
 
 function ageText(time: bigint): string {

@@ -10,7 +10,7 @@ import type { Made } from "../certificates/make-certificates.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { integer, text } from "../options.ts";
-import { userPath } from "../paths.ts";
+import { quoted, userPath } from "../paths.ts";
 
 const membersMax = replicasMax + standbysMax;
 const hostsMax = 64;
@@ -107,10 +107,4 @@ function report(folder: string, made: readonly Made[], client: string): string {
     `created in ${folder}:\n${formatTable(["certificate", "key", "expires", "for"], rows)}` +
     (next.length === 0 ? "" : `\nTo try them:\n${next.map((line) => `  ${line}\n`).join("")}`)
   );
-}
-
-/** For a shell. */
-function quoted(path: string): string {
-  if (process.platform === "win32") return /^[\w\\.:-]+$/.test(path) ? path : `"${path}"`;
-  return /^[\w/.@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

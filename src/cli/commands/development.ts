@@ -19,7 +19,7 @@ import { LocalGateway } from "../gateway/local-gateway.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { metricsOption } from "../metrics-option.ts";
 import { addresses, flag, integer, type Option, type OptionValues, text } from "../options.ts";
-import { isClone, userPath } from "../paths.ts";
+import { isClone, quoted, userPath } from "../paths.ts";
 import { commonOptions, commonSettings, oneAddress } from "../server-options.ts";
 
 const clientReleases = `${releaseText(clientReleaseMin)} to ${releaseText(clientReleaseMax)}`;
@@ -183,10 +183,6 @@ const isInUse = (text: string): boolean => text.includes("' is in use by ");
 function beside(options: string): string {
   const start = isClone ? "npm start --" : "pacioli development";
   return `To run another server at the same time, give it its own port and data: ${start} ${options}`;
-}
-
-function quoted(path: string): string {
-  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
 const developmentFormat = { cluster: 0n, development: true };

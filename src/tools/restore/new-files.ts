@@ -9,6 +9,7 @@
  * - Files that are created together know each other's ids from the start, so they reject every other file, even at a
  *   format level without histories.
  */
+
 import {
   constants,
   existsSync,
@@ -40,6 +41,7 @@ import {
   openDataFile,
   syncDirectory,
 } from "../../io/files.ts";
+import { isUnsupported } from "../../io/give-name.ts";
 import type { FileIo } from "../../io/io.ts";
 import { openIo } from "../../io/open-io.ts";
 import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
@@ -48,7 +50,6 @@ import {
   createDraft,
   draftOf,
   drawFileId,
-  isUnsupported,
   publishDraft,
   removeLeftDrafts,
 } from "../../server/draft-file.ts";

@@ -16,12 +16,12 @@ import { join } from "node:path";
 import { BackupError } from "../../../backup/backup-error.ts";
 import type { Catalog } from "../../../backup/catalog.ts";
 import { formatOf } from "../../../backup/identity.ts";
-import { timeText } from "../../../backup/names.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../../backup/plan.ts";
 import { momentOf, positionOf, readU64 } from "../../../backup/prepares.ts";
 import { logOf, type ReplayPlan, withReplay } from "../../../backup/rebuild.ts";
 import { assert } from "../../../core/assert.ts";
 import { formatCount } from "../../../core/count-text.ts";
+import { formatTimestamp } from "../../../core/format-timestamp.ts";
 import { u128Equal } from "../../../core/u128.ts";
 import { withTemporary } from "../../../formats/output-file.ts";
 import { recordConstants } from "../../../ledger/record-constants.ts";
@@ -101,7 +101,7 @@ class Undoing {
     const { ids, plan } = this.options;
     await this.walk("finding keys", (prepare) => ledger.replay.execute(prepare));
     for (const loose of ids.looseKeys.values())
-      ids.entries.add(await entryMeant(ledger, loose, timeText(plan.time)));
+      ids.entries.add(await entryMeant(ledger, loose, formatTimestamp(plan.time)));
     ids.looseKeys.clear();
   }
 
@@ -157,7 +157,7 @@ class Undoing {
       const where =
         range === catalog.ranges[0] ? "where the backup begins" : "where a gap in the backup ends";
       throw new BackupError(
-        `${what} cannot be removed, because it was booked by ${timeText(base.time)}, ${where}; ` +
+        `${what} cannot be removed, because it was booked by ${formatTimestamp(base.time)}, ${where}; ` +
           "book a correcting transfer instead, or use a backup that has the whole log since that transfer." +
           (catalog.problems.length === 0 ? "" : ` Also, ${catalog.problems[0]}`),
       );
@@ -195,7 +195,7 @@ class Undoing {
     await this.walk("comparing", (prepare) => rewriter.rewrite(prepare));
     for (const id of ids.entries) {
       if (!rewriter.books.removed.has(id))
-        throw noEntry(timeText(this.options.plan.time), entryOfId(id));
+        throw noEntry(formatTimestamp(this.options.plan.time), entryOfId(id));
     }
     if (rewriter.found < ids.size)
       await this.refuseUnknown(ledgers.before, ids.size - rewriter.found);
@@ -245,7 +245,7 @@ class Undoing {
     }
     const more = count > shown.length ? ` and ${formatCount(count - shown.length)} more` : "";
     throw new BackupError(
-      `the ledger up to ${timeText(this.options.plan.time)} has no transfer with the id ${shown.join(", ")}${more}; ` +
+      `the ledger up to ${formatTimestamp(this.options.plan.time)} has no transfer with the id ${shown.join(", ")}${more}; ` +
         "correct the list of ids, or restore a later moment once the backup has reached it.",
     );
   }
