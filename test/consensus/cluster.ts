@@ -11,6 +11,7 @@ import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica
 import { type Replica, Status } from "../../src/consensus/replica.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
+import type { LogCode } from "../../src/core/log.ts";
 import { composeReplica } from "../../src/server/compose.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
@@ -67,6 +68,8 @@ export class Node {
   parts: ReplicaParts | null = null;
   opened = false;
   readonly notes: string[] = [];
+  /** The notes that are warnings or errors. */
+  readonly problems: { code: LogCode; text: string }[] = [];
   /** For its next start. */
   release = thisRelease;
   levels: LevelOptions | undefined;
@@ -139,6 +142,10 @@ export class Node {
       extend: null,
       gridBlocksMax: Math.floor((memoryFileSize - gridAt) / this.format.blockSize),
       log: (text) => this.notes.push(text),
+      warn: (text, code) => {
+        this.notes.push(text);
+        this.problems.push({ code, text });
+      },
       onMoved: () => {
         if (starts === this.starts) this.restart();
       },

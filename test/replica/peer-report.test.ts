@@ -8,19 +8,23 @@ function start(replica: number) {
   const connected = new Set<number>();
   const silent = new Set<number>();
   const lines: string[] = [];
+  const codes: (string | undefined)[] = [];
   const report = new PeerReport({
     replica,
     replicaCount: 3,
     addresses: [1, 2, 3, 4].map((last) => ({ host: `10.0.0.${last}`, port: 3001 })),
     isConnected: (peer) => connected.has(peer),
     isHeard: (peer) => !silent.has(peer),
-    log: (level, text) => lines.push(`${level} ${text}`),
+    log: (level: string, text: string, code?: string) => {
+      lines.push(`${level} ${text}`);
+      codes.push(code);
+    },
   });
   const pass = (ticks: number): string[] => {
     for (let tick = 0; tick < ticks; tick += 1) report.tick();
     return lines.splice(0);
   };
-  return { connected, silent, report, pass };
+  return { connected, silent, report, pass, codes };
 }
 
 const tooFew = expect.stringMatching(
@@ -67,13 +71,14 @@ test("a name without an address is reported as that, not as the dial's error", (
 });
 
 test("one that is connected but silent is reported once, and again when it answers", () => {
-  const { connected, silent, pass } = start(0);
+  const { connected, silent, pass, codes } = start(0);
   connected.add(1).add(2);
   silent.add(2);
   expect(pass(second)).toEqual([]);
   expect(pass(90 * second)).toEqual([expect.stringMatching(/^warn replica 2 answers no ping/)]);
   silent.clear();
   expect(pass(second)).toEqual(["info replica 2 answers again"]);
+  expect(codes).toEqual(["peer_silent", undefined]);
 });
 
 test("a standby does not count replicas, since it does not count", () => {
