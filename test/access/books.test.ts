@@ -1,7 +1,7 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Channel } from "../../src/books/channel.ts";
-import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { post } from "../../src/books/writes/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
@@ -17,6 +17,7 @@ import { writeCredentials } from "../support/certificates.ts";
 import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { ConnectorProcess } from "../support/processes/connector.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { digestOf, reload, SecurityFolder, Visitor } from "./secured.ts";
 
 /** The name, its rights, and whether it may read, post to and change the book "main". */
@@ -283,13 +284,16 @@ test("a new cluster waits for its level, and verifies a certificate's name throu
     ServerProcess.start(cluster.files[replica]!, { addresses: cluster.addresses, args: files.tls });
   await Promise.all([start(0), start(1)]);
   const client = connect(cluster.ports, { tls });
-  // A call waits 10 s for the level, and a busy machine may take longer to start a replica.
-  const open = (sinceMs = performance.now()): Promise<Books> =>
-    openBooks(client).catch((error) => {
-      if (error.code === "ERR_FORMAT_LEVEL" && performance.now() - sinceMs > 9000) return open();
+  const opening = repeatIfDisturbed(() => {
+    const startMs = performance.now();
+    return openBooks(client).catch((error) => {
+      if (error.code === "ERR_FORMAT_LEVEL" && performance.now() - startMs > 9000)
+        throw new Disturbed(
+          "the last replica took longer to start than a call waits for the level",
+        );
       throw error;
     });
-  const opening = open();
+  });
   expect(await client.lookupAccounts([1n])).toEqual([]);
   await start(2);
   await (await opening).define(chart);

@@ -10,8 +10,9 @@ import { accountCodec, decodeArray, encodeArray, idCodec } from "../reference/co
 import { makeAccount } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
 import { type Authority, makeAuthority, writeCredentials } from "../support/certificates.ts";
-import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { cleanUp, ServerProcess } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { reload, SecurityFolder, untilLogged, Visitor } from "./secured.ts";
 
 let cluster: ClusterProcesses;
@@ -55,39 +56,35 @@ test("a forwarded request is checked where it arrives, and its reply where it le
   const created = encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n, { ledger: 2 })]);
   await visitor.roundTripRetrying(visitor.buildBatches(Operation.createAccounts, [created]));
   const { client } = visitor;
-  // A busy machine may elect another primary at any time; then this begins again.
-  await until(
-    async () => {
-      const primary = await primaryBy(visitor);
-      const follower = (primary + 1) % 3;
-      for (const [replica, files] of folders.entries()) {
-        files.withAccess(access(replica === follower ? [1, 2] : [1]));
-        await reload(servers[replica]!);
-      }
-      const atPrimary = await Visitor.open(cluster.ports[primary]!, app, { client });
-      await primaryBy(atPrimary);
-      visitor.connection = await RawConnection.open(cluster.ports[follower]!, app);
-      await primaryBy(visitor);
+  await repeatIfDisturbed(async () => {
+    const primary = await primaryBy(visitor);
+    const follower = (primary + 1) % 3;
+    for (const [replica, files] of folders.entries()) {
+      files.withAccess(access(replica === follower ? [1, 2] : [1]));
+      await reload(servers[replica]!);
+    }
+    const atPrimary = await Visitor.open(cluster.ports[primary]!, app, { client });
+    await primaryBy(atPrimary);
+    visitor.connection = await RawConnection.open(cluster.ports[follower]!, app);
+    await primaryBy(visitor);
 
-      const foreign = accountCodec.encode(makeAccount(3n, { ledger: 3 }));
-      const refused = await visitor.ask(Operation.createAccounts, foreign);
-      expect(refused).toEqual({ kind: "eviction", reason: 5 });
+    const foreign = accountCodec.encode(makeAccount(3n, { ledger: 3 }));
+    const refused = await visitor.ask(Operation.createAccounts, foreign);
+    expect(refused).toEqual({ kind: "eviction", reason: 5 });
 
-      const body = encodeArray(idCodec, [1n, 2n, 3n]);
-      const request = visitor.buildBatches(Operation.lookupAccounts, [body]);
-      const found = (reply: Uint8Array) =>
-        decodeArray(accountCodec, splitReply(Operation.lookupAccounts, reply.subarray(256))![0]!);
-      const throughFollower = await visitor.roundTripRetrying(request);
-      expect(found(throughFollower).map(({ id }) => id)).toEqual([1n, 2n]);
-      if (throughFollower[at.replica] !== primary) return false;
-      // The primary's connection never carried the request.
-      const throughPrimary = await atPrimary.await(request);
-      expect(isReply(throughPrimary)).toBe(true);
-      expect(found(throughPrimary).map(({ id }) => id)).toEqual([1n]);
-      return true;
-    },
-    () => "a stable primary",
-  );
+    const body = encodeArray(idCodec, [1n, 2n, 3n]);
+    const request = visitor.buildBatches(Operation.lookupAccounts, [body]);
+    const found = (reply: Uint8Array) =>
+      decodeArray(accountCodec, splitReply(Operation.lookupAccounts, reply.subarray(256))![0]!);
+    const throughFollower = await visitor.roundTripRetrying(request);
+    expect(found(throughFollower).map(({ id }) => id)).toEqual([1n, 2n]);
+    const leader = throughFollower[at.replica];
+    if (leader !== primary) throw new Disturbed(`replica ${leader} has become the primary`);
+    // The primary's connection never carried the request.
+    const throughPrimary = await atPrimary.await(request);
+    expect(isReply(throughPrimary)).toBe(true);
+    expect(found(throughPrimary).map(({ id }) => id)).toEqual([1n]);
+  });
 });
 
 /** A valid ping of this cluster from a replica. */

@@ -9,6 +9,7 @@ import { freePorts } from "../support/ports.ts";
 import { until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { digestOf, reload, SecurityFolder, untilLogged } from "./secured.ts";
 
 afterAll(cleanUp);
@@ -38,15 +39,15 @@ async function served({ onTestFinished }: TestContext, identity: object) {
 
 test.concurrent("a server is not ready from the expiry of its certificate until its renewal", async (context) => {
   const { files, metrics, server, connect, tls, counted } = await served(context, operator);
-  // On a busy machine, the certificate may expire before it is loaded.
-  await until(
-    async () => {
-      const wanted = { name: "brief", ips: ["127.0.0.1"], notAfter: fromNow(1) };
-      writeCredentials(files.folder, "replica", await files.authority.issue(wanted));
-      return !(await reload(server)).includes("nothing");
-    },
-    () => server.log,
-  );
+  await repeatIfDisturbed(async (repeats) => {
+    const notAfter = fromNow(3 ** repeats);
+    const wanted = { name: "brief", ips: ["127.0.0.1"], notAfter };
+    writeCredentials(files.folder, "replica", await files.authority.issue(wanted));
+    const outcome = await reload(server);
+    if (outcome.includes("expired") && Date.now() >= notAfter.getTime())
+      throw new Disturbed("the certificate expired before it was loaded");
+    expect(outcome).not.toContain("nothing");
+  });
   await untilScraped(metrics, (samples) => samples["pacioli_ready"] === 0);
   expect(await ask(metrics, "/readyz")).toEqual({
     status: 503,

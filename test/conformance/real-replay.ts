@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { Account } from "../reference/records.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { everyNth } from "../support/sweeps.ts";
 import { readRecording, recordingNames, type Step } from "./recording.ts";
 import { replayReference } from "./reference-client.ts";
@@ -27,7 +28,6 @@ export function recordingsFor(
 
 /** Where nothing sleeps nothing ever expires, and time may be stretched at will. */
 const stretchWithoutSleep = 1000;
-const stretches = [1, 4, 16, 64];
 
 /**
  * Lookups after which an expiry is late, and the next answers show it. A count instead of a time: a stalled machine
@@ -44,15 +44,13 @@ export interface Replayed {
 /** @returns How many steps were compared. */
 export async function replayReally(name: string, open: () => Promise<Replayed>): Promise<number> {
   const steps = readRecording(name);
-  const tries = sleeps(name) ? stretches : [stretchWithoutSleep];
-  for (const [index, stretch] of tries.entries()) {
-    try {
-      return await replayOnce(name, steps, open, stretch);
-    } catch (error) {
-      if (!(error instanceof TooSlowError) || index === tries.length - 1) throw error;
-    }
-  }
-  throw new Error("a recording is tried at least once");
+  if (!sleeps(name)) return replayOnce(name, steps, open, stretchWithoutSleep);
+  return repeatIfDisturbed((repeats) =>
+    replayOnce(name, steps, open, 4 ** repeats).catch((error) => {
+      if (!(error instanceof TooSlowError)) throw error;
+      throw new Disturbed(`a timeout passed between two steps: ${error.message}`);
+    }),
+  );
 }
 
 async function replayOnce(

@@ -142,7 +142,7 @@ test("a bulk has a result for each entry, in order", async () => {
 test("a bulk keeps its order when another gateway has just added a currency", async () => {
   const { api, book } = await shop();
   const other = await startGateway(server.port);
-  await other.api.insist("PUT", `${book}/chart`, { currencies: { EUR: 2 } });
+  await other.api.put(`${book}/chart`, { currencies: { EUR: 2 } });
   const entries = [
     { key: "cart", hold: {}, lines: [line("bank", ada, "5 EUR")] },
     { key: "typo", lines: [line("bank", ada, "5 ERU")] },
@@ -191,7 +191,7 @@ test("an entry that needs a higher format level says so, and leaves the rest of 
   onTestFinished(() => old.kill());
   const { api } = await startGateway(old.port);
   const book = "/v1/books/main";
-  await api.insist("PUT", `${book}/chart`, chart);
+  await api.put(`${book}/chart`, chart);
   const release = { settles: "k0", action: "release" };
   const problem = { code: "format_level", detail: expect.stringContaining("--level-max=5") };
   const entries = [...many(1).entries, { key: "end", ...release }];
@@ -310,7 +310,7 @@ test("a foreign page can neither read nor post", async () => {
 });
 
 test("a silent cluster gives 503, and a repetition finds the outcome", async () => {
-  const { api, book } = await shop({ timeoutMs: 300 });
+  const { api, book } = await shop({ timeoutMs: 1000 });
   await api.insist("GET", `${book}/chart`);
   await api.insist("PUT", `${book}/entries/first`, topUp);
   const thaw = freeze();
@@ -325,11 +325,10 @@ test("a silent cluster gives 503, and a repetition finds the outcome", async () 
 });
 
 test("a CSV download that fails halfway does not look complete", async () => {
-  const { api, book } = await shop({ timeoutMs: 1500 });
-  await api.insist("POST", `${book}/entries`, many(240, "m".repeat(4000)));
-  let response = await api.open("GET", `${book}/entries?format=csv`);
-  while (response.statusCode === 503)
-    response = await api.open("GET", `${book}/entries?format=csv`);
+  const { api: patient, book } = await shop();
+  await patient.send("POST", `${book}/entries`, many(240, "m".repeat(4000)));
+  const { api } = await startGateway(server.port, { timeoutMs: 1500 });
+  const response = await api.insistOnStream(`${book}/entries?format=csv`);
   freeze();
   let text = "";
   response.on("data", (chunk) => {

@@ -40,8 +40,7 @@ async function start(options = {}) {
 
 /** Returns a function that reads the next message, or undefined at the end. */
 async function listen(api: Api, path: string) {
-  let input = await api.open("GET", path);
-  while (input.statusCode === 503) input = await api.open("GET", path);
+  const input = await api.insistOnStream(path);
   expect(input.headers["content-type"]).toBe("text/event-stream");
   const lines = createInterface({ input })
     .on("error", () => {})
@@ -111,7 +110,7 @@ test.each([
 });
 
 test("an outage is reported, and the stream goes on after it", async () => {
-  const { owner, post } = await start({ timeoutMs: 500 });
+  const { owner, post } = await start({ timeoutMs: 1000 });
   const next = await listen(owner, fromNow);
   await next();
   server.signal("SIGSTOP");

@@ -3,11 +3,13 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect } from "node:net";
 import { text as textOf } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Compile } from "typebox/schema";
 import { onTestFinished } from "vitest";
 import { Gateway, type GatewayOptions } from "../../src/edges/gateway/gateway.ts";
 import { openApiOf } from "../../src/edges/gateway/openapi.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 
 const host = "127.0.0.1";
 const { paths, components } = JSON.parse(JSON.stringify(openApiOf(routes)));
@@ -37,12 +39,14 @@ export class Api {
   constructor(
     url: string,
     private readonly headers: Headers = {},
+    /** Of the gateway. */
+    private readonly timeoutMs = Number.POSITIVE_INFINITY,
   ) {
     this.port = Number(new URL(url).port);
   }
 
   with(headers: Headers): Api {
-    return new Api(`http://${host}:${this.port}`, { ...this.headers, ...headers });
+    return new Api(`http://${host}:${this.port}`, { ...this.headers, ...headers }, this.timeoutMs);
   }
 
   /** The path is sent as it is, and so is a body of bytes. */
@@ -86,12 +90,34 @@ export class Api {
     return this.send("PUT", path, body);
   }
 
-  /** For a gateway with a short timeout, on a busy machine. */
-  async insist(method: string, path: string, body?: unknown) {
-    for (;;) {
-      const answer = await this.send(method, path, body);
-      if (answer.status !== 503) return answer;
-    }
+  /** Like `send`, for a gateway whose short timeout a busy machine may exceed. */
+  insist(method: string, path: string, body?: unknown) {
+    return this.inTime(
+      () => this.send(method, path, body),
+      ({ status }) => status,
+    );
+  }
+
+  /** The same for the `open` of a GET. */
+  insistOnStream(path: string): Promise<IncomingMessage> {
+    return this.inTime(
+      () => this.open("GET", path),
+      ({ statusCode }) => statusCode,
+    );
+  }
+
+  private inTime<T>(call: () => Promise<T>, statusOf: (answer: T) => number | undefined) {
+    return repeatIfDisturbed(async (repeats) => {
+      // As `retry-after` asks.
+      if (repeats > 0) await sleep(1000);
+      const startMs = performance.now();
+      const answer = await call();
+      const tookMs = Math.round(performance.now() - startMs);
+      // A connection has a little less than the timeout.
+      if (statusOf(answer) === 503 && tookMs >= 0.8 * this.timeoutMs)
+        throw new Disturbed(`the gateway timed out after ${tookMs} ms`);
+      return answer;
+    });
   }
 
   /** Sends any bytes. `answer` has all that arrives until the connection closes. */
@@ -115,17 +141,18 @@ export class Api {
 /** It stops after the test. */
 export async function startGateway(port: number, options: Partial<GatewayOptions> = {}) {
   const logged: string[] = [];
+  const { timeoutMs = 60_000 } = options;
   const gateway = await Gateway.start({
     addresses: [{ host, port }],
     cluster: 0n,
     listen: { host, port: 0 },
     sessionsMax: 8,
-    timeoutMs: 60_000,
+    timeoutMs,
     log: (_level: string, text: string) => void logged.push(text),
     ...options,
   });
   onTestFinished(() => gateway.stop(0));
-  return { gateway, logged, api: new Api(gateway.url) };
+  return { gateway, logged, api: new Api(gateway.url, {}, timeoutMs) };
 }
 
 /** The head of a PUT whose body is still to come. */

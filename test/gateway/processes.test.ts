@@ -11,6 +11,7 @@ import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { tlsArguments } from "../support/processes/connector.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   freshDataFile,
@@ -117,7 +118,11 @@ test("two gateways and the primary are killed under retrying callers: each entry
     ]);
   const gateways = await Promise.all([0, 1].map(start));
   const apis = gateways.map(({ url }) => new Api(url));
-  await apis[0]!.insist("PUT", `${book}/chart`, chart);
+  // Only the callers retry. The test's own calls go through a gateway with a long timeout.
+  const addresses = cluster.ports.map((port) => ({ host: "127.0.0.1", port }));
+  const { api: patient } = await startGateway(cluster.ports[0]!, { addresses });
+  await untilLevel(cluster.ports, 5);
+  await patient.put(`${book}/chart`, chart);
   const recorded = new Map<string, string>();
   let [keys, retries, running] = [0, 0, true];
   async function post(number: number): Promise<void> {
@@ -165,13 +170,12 @@ test("two gateways and the primary are killed under retrying callers: each entry
   expect(retries).toBeGreaterThan(0);
   const booked: [string, string][] = [];
   for (let after = ""; after !== undefined; ) {
-    const { items, next } = (await apis[0]!.insist("GET", `${book}/entries?limit=1000${after}`))
-      .body;
+    const { items, next } = (await patient.get(`${book}/entries?limit=1000${after}`)).body;
     for (const { key, recorded } of items) booked.push([key, recorded]);
     after = next && `&after=${next}`;
   }
   expect(booked.sort()).toEqual([...recorded].sort());
-  expect(
-    (await apis[0]!.insist("GET", `${book}/accounts/${ada}/balance?currency=USD`)).body.posted,
-  ).toBe(`${keys}.00 USD`);
+  expect((await patient.get(`${book}/accounts/${ada}/balance?currency=USD`)).body.posted).toBe(
+    `${keys}.00 USD`,
+  );
 });

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { inspect, promisify } from "node:util";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { patienceMs } from "../../src/tools/status/cluster-status.ts";
 import { makeAccount } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
@@ -21,6 +22,7 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { watched, watchedClient } from "../support/processes/server-watch.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 
 afterAll(cleanUp);
@@ -188,18 +190,16 @@ describe("with an access file", () => {
   });
 
   test("status and the shell name the cause of a refused connection", async () => {
-    /** Repeats the command, which gives up after a few seconds on a busy machine. */
-    async function says(code: number, text: RegExp, ...args: Parameters<typeof command>) {
-      let said = "";
-      await until(
-        async () => {
-          const { status, stdout, stderr } = await command(...args);
-          said = stdout + stderr;
-          return status === code && text.test(said);
-        },
-        () => `${args.join(" ")} to say ${text}:\n${said}`,
-      );
-    }
+    const says = (code: number, text: RegExp, ...args: Parameters<typeof command>) =>
+      repeatIfDisturbed(async () => {
+        const startMs = performance.now();
+        const { status, stdout, stderr } = await command(...args);
+        const said = stdout + stderr;
+        // The shell waits longer than `status`.
+        if (!text.test(said) && performance.now() - startMs >= patienceMs)
+          throw new Disturbed(`${args[0]} gave up waiting for the server:\n${said}`);
+        expect({ status, said }).toEqual({ status: code, said: expect.stringMatching(text) });
+      });
     await says(0, / primary /, "status", "payments");
     await says(0, / primary /, "status", "nobody", `--token-file=${tokenFile}`);
     const causes: [string, string[], RegExp][] = [

@@ -10,6 +10,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { killAtCleanUp } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 
 export const suitePath = join(
   dirname(createRequire(import.meta.url).resolve("tigerbeetle-node")),
@@ -35,7 +36,6 @@ export interface SuiteResult {
 /** The one that depends on time. */
 export const timedTest = suiteTests.indexOf("cannot void an expired transfer");
 if (timedTest < 0) throw new Error("the official client's program has another test about time");
-const attemptsMax = 3;
 
 export interface SuiteOptions {
   /** Told how many tests have passed so far. */
@@ -48,15 +48,16 @@ export interface SuiteOptions {
 export type RunSuite = (addresses: string, options?: SuiteOptions) => Promise<SuiteResult>;
 
 /** @param attempt - Runs the program once, with a server that is as good as new. */
-export async function withSuite<Result extends SuiteResult>(
+export function withSuite<Result extends SuiteResult>(
   attempt: (runSuite: RunSuite) => Promise<Result>,
 ): Promise<Result> {
-  for (let attempts = 1; ; attempts += 1) {
+  return repeatIfDisturbed(async () => {
     const result = await attempt(run);
     // A program that was killed or aborted has no exit code. Another attempt would hide that.
-    const tooSlow = result.code !== null && result.code !== 0 && result.passed === timedTest;
-    if (!tooSlow || attempts === attemptsMax) return result;
-  }
+    if (result.code !== null && result.code !== 0 && result.passed === timedTest)
+      throw new Disturbed(`the official client's test about time failed:\n${result.output}`);
+    return result;
+  });
 }
 
 function run(

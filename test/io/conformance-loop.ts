@@ -7,6 +7,7 @@ import { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
 import { runKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
 import { freePorts } from "../support/ports.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { Drive, type MakeIo, withDrive } from "./drive.ts";
 
 const KiB = 1024;
@@ -28,23 +29,23 @@ function mergeTask(kernels: RunKernels): BuildTask {
 
 export function loopConformance(make: MakeIo): void {
   test("timeouts end in the order of their delays", () =>
-    withDrive(make, async (drive) => {
-      const delays = [60, 0, 30, 90, 10];
-      const inOrder = [0, 10, 30, 60, 90];
-      let order: number[] = [];
-      // A busy machine may stop this process between the starts of two of them. Then they are started once more.
-      for (let tries = 0; tries < 50 && order.join() !== inOrder.join(); tries += 1) {
-        order = [];
-        const timeouts = delays.map((delay) =>
-          drive.timeout(delay).then((result) => {
-            expect(result).toBe(0);
-            order.push(delay);
-          }),
-        );
+    withDrive(make, (drive) =>
+      repeatIfDisturbed(async () => {
+        const inOrder = [0, 50, 100, 150, 200];
+        const order: number[] = [];
+        const startMs = performance.now();
+        // All have reached the backend when the first one ends.
+        let startingMs = 0;
+        const timeouts = [150, 0, 100, 200, 50].map(async (delay) => {
+          expect(await drive.timeout(delay)).toBe(0);
+          if (order.push(delay) === 1) startingMs = performance.now() - startMs;
+        });
         await Promise.all(timeouts);
-      }
-      expect(order).toEqual(inOrder);
-    }));
+        if (order.join() !== inOrder.join() && startingMs >= 45)
+          throw new Disturbed(`starting the timeouts took ${Math.round(startingMs)} ms`);
+        expect(order).toEqual(inOrder);
+      }),
+    ));
 
   test("5,000 timeouts at once, with a delay and without", () =>
     withDrive(make, async (drive) => {

@@ -6,10 +6,11 @@ import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { Follower, filesOf, now } from "../backup/backups.ts";
 import { scrape, untilReady, untilScraped } from "../monitoring/scrape.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { untilLevel } from "../support/processes/levels.ts";
 import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 
 let cluster: ClusterProcesses;
@@ -42,24 +43,55 @@ function connect(options: Partial<ClientInitArgs> = {}) {
 const figures = (name: string): Promise<number[]> =>
   Promise.all(metrics.map(async (port) => (await scrape(port))[name] ?? 0));
 
-/** Repeats `work` until only one member, in this role, counts its requests. A busy machine may cause a fallback. */
-function untilServedBy(role: string, operation: string, work: () => Promise<void>): Promise<void> {
+/** A client uses another member only if one keeps it waiting this long, for a pong or an answer. Milliseconds. */
+const patienceMs = 100;
+
+type Timed = <T>(read: () => Promise<T>) => Promise<T>;
+
+/**
+ * Only one member, in this role, counts the requests of `work`.
+ * @param work - Makes its reads through `timed`. A repeat needs a new client: the old one avoids a slow member for 10 s.
+ */
+function expectServedBy(
+  role: string,
+  operation: string,
+  work: (timed: Timed, repeats: number) => Promise<void>,
+): Promise<void> {
   const name = `pacioli_requests_total{operation="${operation}"}`;
-  return until(
-    async () => {
-      const before = await figures(name);
-      await work();
-      const after = await figures(name);
-      const roles = (await figures("pacioli_primary")).map((leads) =>
-        leads ? "primary" : "follower",
-      );
-      return (
-        [...roles.slice(0, 3), "standby"].filter((_, at) => after[at] !== before[at]).join() ===
-        role
-      );
-    },
-    () => `a ${role} to answer alone`,
-  );
+  return repeatIfDisturbed(async (repeats) => {
+    // No request of an earlier run may still wait to be counted.
+    await untilExecuted();
+    const views = await figures("pacioli_view");
+    const before = await figures(name);
+    let slowestMs = 0;
+    await work(async (read) => {
+      const startMs = performance.now();
+      const result = await read();
+      slowestMs = Math.max(slowestMs, performance.now() - startMs);
+      return result;
+    }, repeats);
+    const after = await figures(name);
+    const roles = (await figures("pacioli_primary")).map((leads) =>
+      leads ? "primary" : "follower",
+    );
+    const served = [...roles.slice(0, 3), "standby"].filter((_, at) => after[at] !== before[at]);
+    if (served.join() !== role) {
+      const outcome = `${served} answered in place of a ${role}`;
+      const viewsNow = await figures("pacioli_view");
+      if (new Set([...views, ...viewsNow]).size > 1)
+        throw new Disturbed(`the views ${views} became ${viewsNow}, and ${outcome}`);
+      if (slowestMs >= patienceMs)
+        throw new Disturbed(`a read took ${Math.round(slowestMs)} ms, and ${outcome}`);
+    }
+    expect(served).toEqual([role]);
+  });
+}
+
+/** Every member has executed the whole log. */
+async function untilExecuted(): Promise<void> {
+  const head = Math.max(...(await figures("pacioli_head_op")));
+  for (const port of metrics)
+    await untilScraped(port, (all) => all["pacioli_executed_op"]! >= head);
 }
 
 test("reads of an idle cluster write nothing to journals or the backup", sweep, async () => {
@@ -67,9 +99,7 @@ test("reads of an idle cluster write nothing to journals or the backup", sweep, 
     connect({ readFrom: index % 4 === 0 ? "followers" : "primary" }),
   );
   await Promise.all(clients.map((client) => client.createAccounts([makeAccount(9n)])));
-  const head = Math.max(...(await figures("pacioli_head_op")));
-  for (const port of metrics)
-    await untilScraped(port, (all) => all["pacioli_executed_op"] === head);
+  await untilExecuted();
   const backup = new Follower(join(temporaryFolder(), "backup"), [
     `--addresses=${cluster.addresses}`,
   ]);
@@ -105,33 +135,41 @@ test("export reads from a standby", async () => {
   const run = (...args: string[]) =>
     pacioliHere(["export", ...from, ...args, "--what=accounts", join(temporaryFolder(), "a.csv")]);
   expect((await run()).stderr).toContain("--standbys needs --read-from=followers");
-  await untilServedBy("standby", "query_accounts", async () => {
-    expect(await run("--read-from=followers")).toMatchObject({ status: 0 });
+  await expectServedBy("standby", "query_accounts", async (timed) => {
+    expect(await timed(() => run("--read-from=followers"))).toMatchObject({ status: 0 });
   });
 });
 
 test("each kind of member shows another client's last write; a lost standby is left out", async () => {
   const writer = connect();
   await writer.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  const readers = {
-    primary: connect(),
-    follower: connect({ readFrom: "followers" }),
-    standby: connect({ readFrom: "followers", standbyAddresses: [standby.port] }),
-  };
+  const options = {
+    primary: {},
+    follower: { readFrom: "followers" },
+    standby: { readFrom: "followers", standbyAddresses: [standby.port] },
+  } satisfies Record<string, Partial<ClientInitArgs>>;
+  let reader = writer;
   let paid = 0n;
-  const payAndRead = async (reader: typeof writer): Promise<void> => {
+  const payAndRead = async (timed: Timed): Promise<void> => {
     for (let count = 0; count < 10; count += 1) {
       paid += 1n;
       await (count % 3 === 2 ? reader : writer).createTransfers([makeTransfer(paid, 1n, 2n, 1n)]);
-      expect(await reader.lookupAccounts([1n])).toMatchObject([{ debits_posted: paid }]);
+      const accounts = await timed(() => reader.lookupAccounts([1n]));
+      expect(accounts).toMatchObject([{ debits_posted: paid }]);
     }
   };
-  for (const [role, reader] of Object.entries(readers)) {
-    await untilServedBy(role, "lookup_accounts", () => payAndRead(reader));
+  for (const [role, own] of Object.entries(options)) {
+    await expectServedBy(role, "lookup_accounts", (timed) => {
+      reader = connect(own);
+      return payAndRead(timed);
+    });
   }
   metrics.pop();
   await standby.kill();
-  await untilServedBy("follower", "lookup_accounts", () => payAndRead(readers.standby));
+  await expectServedBy("follower", "lookup_accounts", (timed, repeats) => {
+    if (repeats > 0) reader = connect(options.standby);
+    return payAndRead(timed);
+  });
 });
 
 test.each([

@@ -11,6 +11,7 @@ import { freePorts, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { assertIntact } from "../support/processes/file-damage.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { sweep } from "../support/sweeps.ts";
 import { restore } from "./restoring.ts";
 
@@ -133,13 +134,16 @@ test("an embedded ledger with open holds gives the same answers at every size", 
   const five = await resize([three[0]!, three[1]!, backup], 5);
   await serve(five, 3n);
 
-  // A client whose list lacks the primary. On a busy machine, the primary may change meanwhile.
+  // A client whose list lacks the primary.
   const logs = () => servers.map(({ log }) => log).join("");
-  await until(async () => {
-    const views = [...logs().matchAll(/is the primary now \(view (\d+)/g)].map(([, view]) =>
-      Number(view),
+  const latestView = () =>
+    Math.max(
+      0,
+      ...[...logs().matchAll(/is the primary now \(view (\d+)/g)].map(([, view]) => Number(view)),
     );
-    const primary = Math.max(0, ...views) % ports.length;
+  await repeatIfDisturbed(async () => {
+    const view = latestView();
+    const primary = view % ports.length;
     const others = ports.filter((_, index) => index !== primary).slice(0, 3);
     const official = createOfficialClient({
       cluster_id: 0n,
@@ -147,8 +151,10 @@ test("an embedded ledger with open holds gives the same answers at every size", 
     });
     for (let calls = 0; calls < 3; calls += 1) await official.createTransfers([overdraft]);
     official.destroy();
-    return logs().includes("its address list has all 5 replicas");
-  }, logs);
+    const isLogged = () => logs().includes("its address list has all 5 replicas");
+    await until(() => isLogged() || latestView() > view, logs);
+    if (!isLogged()) throw new Disturbed(`view ${view} has ended`);
+  });
   const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const outdated = connect(ports.slice(0, 3));
   await outdated.lookupAccounts([1n]);
