@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { type ExtendedClient, TransferFlags } from "../../src/client/index.ts";
 import { balanceNames } from "../../src/tools/copy/history/balances.ts";
-import { closeAll, emptyLedger, move, open, rowsOf, send, untilReleased } from "./ledgers.ts";
+import { closeAll, move, open, rowsOf, send, stillLedger, untilReleased } from "./ledgers.ts";
 
 afterAll(closeAll);
 
@@ -10,7 +10,7 @@ const { pending, linked, imported, post_pending_transfer } = TransferFlags;
 const brief = { flags: pending, timeout: 1 };
 
 async function opened() {
-  const ledger = await emptyLedger();
+  const ledger = await stillLedger();
   await open(
     ledger,
     [1n, 2n, 3n, 4n, 8n, 9n].map((id) => ({ id, ledger: 1, code: 1 })),

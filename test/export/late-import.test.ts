@@ -16,7 +16,7 @@ interface Expired {
 }
 
 async function afterExpiries(): Promise<Expired> {
-  const ledger = await ledgers.emptyLedger();
+  const ledger = await ledgers.stillLedger();
   await ledgers.open(
     ledger,
     [1n, 2n, 3n, 4n, 5n, 6n].map((id) => ({ id, ledger: id < 5n ? 1 : 2, code: 1 })),
@@ -139,6 +139,5 @@ test("an import during the export is refused if it can change the result", async
   await send(ledger, [move(33n, 1n, 2n, 1n, { flags: pending, timeout: 1 })]);
   const afterExpiry = (): Promise<void> =>
     ledgers.untilReleased(ledger, 1n).then(() => importNext(34n));
-  // On a slow machine the hold expires before the export starts, and the other check refuses.
   await expect(exportWhile(afterExpiry)).rejects.toThrow(refusal);
 });

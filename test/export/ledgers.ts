@@ -28,6 +28,17 @@ export async function emptyLedger(): Promise<Ledger> {
   return ledgers.at(-1)!;
 }
 
+const clocks = new WeakMap<ExtendedClient, { ms: number }>();
+
+/** Its clock stands until `untilReleased` moves it. It begins in the past, so that other ledgers can import its rows. */
+export async function stillLedger(): Promise<Ledger> {
+  const clock = { ms: Date.now() - 60_000 };
+  const ledger = await openLedger(":memory:", { now: () => clock.ms });
+  ledgers.push(ledger);
+  clocks.set(ledger, clock);
+  return ledger;
+}
+
 export async function closeAll(): Promise<void> {
   await Promise.all(ledgers.splice(0).map((ledger) => ledger.close()));
   await cleanUp();
@@ -87,16 +98,22 @@ export function move(id: bigint, from: bigint, to: bigint, amount: bigint, more 
   return { id, debit_account_id: from, credit_account_id: to, amount, ledger: 1, code: 1, ...more };
 }
 
+/** Until the account's holds have expired. In a `stillLedger`, a second passes at once, which must be enough. */
 export async function untilReleased(client: ExtendedClient, account: bigint): Promise<void> {
-  while ((await client.lookupAccounts([account]))[0]!.debits_pending > 0n) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  const held = async () => (await client.lookupAccounts([account]))[0]!.debits_pending;
+  const clock = clocks.get(client);
+  if (clock === undefined) {
+    while ((await held()) > 0n) await new Promise((resolve) => setTimeout(resolve, 20));
+  } else {
+    clock.ms += 1000;
+    expect(await held()).toBe(0n);
   }
 }
 
 export const bigId = amount_max - 1n;
 
 /**
- * Creates every kind of account, transfer and expiry, with the largest values. It takes a second, for the expiries.
+ * Creates every kind of account, transfer and expiry, with the largest values. The expiries take a second.
  * @param afterStep - Called after each request, and after the expiries.
  */
 export async function fillBooks(client: ExtendedClient, afterStep = async () => {}): Promise<void> {

@@ -22,7 +22,7 @@ const { emptyLedger, exported, move, newPath, rowsOf } = ledgers;
 let ledger: Ledger;
 const moments: { until: bigint; accounts: Account[] }[] = [];
 beforeAll(async () => {
-  ledger = await emptyLedger();
+  ledger = await ledgers.stillLedger();
   await ledgers.fillBooks(ledger, async () => {
     moments.push({
       until: await latestTimestamp(ledger),
@@ -96,7 +96,7 @@ test("writes between any two requests of an export do not show", async () => {
 });
 
 test("expiries appear wherever they are: between batches, among single transfers, by thousands, and last", async () => {
-  const held = await emptyLedger();
+  const held = await ledgers.stillLedger();
   await ledgers.open(
     held,
     [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
