@@ -103,7 +103,7 @@ const promises = [
   ["ack-before-header", 2n, "before its redundant header is durable"],
   ["header-beside-prepare", 1n, "at the same time"],
   ["nack-outranks-copy", 2n, "offers intact"],
-  ["sync-skips-vote", 10n, "because it is syncing"],
+  ["sync-skips-vote", 37n, "because it is syncing"],
   ["truncated-is-head", 65n, "went bad now it is certain that its log ends"],
   ["stop-records-nothing", 4n, "after this clean stop"],
   ["sync-acks-ahead", 46n, "while it syncs"],

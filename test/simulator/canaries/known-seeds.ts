@@ -67,7 +67,7 @@ export const knownSeeds: Readonly<Record<string, bigint>> = {
   "start-forgets-freezes": 15n,
   "stop-records-nothing": 4n,
   "sync-acks-ahead": 46n,
-  "sync-skips-vote": 10n,
+  "sync-skips-vote": 37n,
   "truncated-is-head": 65n,
   "trust-hidden-head": 97n,
   "trust-stale-headers": 11n,
