@@ -24,7 +24,6 @@ import { mainScript } from "../src/cli/paths.ts";
 import { startTemporaryServer, type TemporaryServer } from "../src/cli/temporary-server.ts";
 import { Prng } from "../src/core/prng.ts";
 import { formatCount, formatJson, formatMilliseconds } from "../src/formats/terminal/output.ts";
-import { openIo } from "../src/io/open-io.ts";
 import { processUsage, processWrittenBytes } from "../src/tools/benchmark/process-usage.ts";
 import { complaint } from "../src/tools/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../src/tools/benchmark/runner.ts";
@@ -148,7 +147,7 @@ async function drive(server: TemporaryServer, minutes: number | null): Promise<L
     showSample,
   );
   let before: Probe | undefined;
-  const runner = new Runner(openIo({ backend: "auto", drive: "owned" }).io, options, {
+  const runner = new Runner(options, {
     onPhase(phase) {
       if (phase === "transfers") before = probeOf(server);
       if (phase === "balances") sampler.finish();

@@ -15,7 +15,6 @@ import { tmpdir } from "node:os";
 import { parseArgs } from "node:util";
 import { startTemporaryServer } from "../src/cli/temporary-server.ts";
 import { formatCount, formatMilliseconds, formatTable } from "../src/formats/terminal/output.ts";
-import { openIo } from "../src/io/open-io.ts";
 import { processUsage } from "../src/tools/benchmark/process-usage.ts";
 import { Runner } from "../src/tools/benchmark/runner.ts";
 
@@ -44,7 +43,6 @@ const server = await startTemporaryServer({
 });
 try {
   const runner = new Runner(
-    openIo({ backend: "auto", drive: "owned" }).io,
     {
       addresses: [server.address],
       cluster: 0n,

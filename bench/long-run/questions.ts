@@ -4,10 +4,8 @@
  * wrong answers would mean nothing.
  */
 
-import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
+import { headerSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { Io } from "../../src/io/io.ts";
-import { openIo } from "../../src/io/open-io.ts";
 import { recordConstants } from "../../src/ledger/record-constants.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import {
@@ -19,7 +17,7 @@ import {
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import { processReadBytes, processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import { RequestBuffer } from "../../src/tools/benchmark/request-buffer.ts";
-import { Session } from "../../src/tools/benchmark/session.ts";
+import { LoadSession } from "../../src/tools/benchmark/session.ts";
 import type { SocketAddress } from "../../src/wire/addresses.ts";
 import type { IdSample } from "./id-sample.ts";
 
@@ -51,30 +49,25 @@ export interface QuestionFigures {
 
 /** A session of its own with a server, for one question at a time. */
 class Asker {
-  private readonly session: Session;
+  private readonly session: LoadSession;
   private readonly timer: NodeJS.Timeout;
   private readonly registered: Promise<void>;
   private answered: () => void = () => {};
   private failed: (error: Error) => void = () => {};
 
-  constructor(
-    readonly io: Io,
-    address: SocketAddress,
-  ) {
+  constructor(address: SocketAddress) {
     let resolveRegistered: () => void = () => {};
     this.registered = new Promise((resolve, reject) => {
       resolveRegistered = resolve;
       this.failed = reject;
     });
-    this.session = new Session(0, io, [address], new Uint32Array(4), messageSizeMax, {
+    const target = { addresses: [address], cluster: 0n };
+    this.session = new LoadSession(0, target, {
       onRegistered: () => resolveRegistered(),
-      onSent: () => {},
       onReply: () => this.answered(),
       onFailure: (sentence) => this.failed(new Error(sentence)),
     });
-    io.start(() => {});
-    this.timer = setInterval(() => this.session.tick(performance.now()), tickMs);
-    this.session.start();
+    this.timer = setInterval(() => this.session.checkWait(performance.now()), tickMs);
   }
 
   ready(): Promise<void> {
@@ -104,7 +97,7 @@ class Asker {
       this.answered = () => {
         latencies.add(session.latencyMs);
         const elements = session.replyElements();
-        if (elements < 0 || !check(index, elements, session.replyWords, bodyWord)) {
+        if (elements < 0 || !check(index, elements, session.reply.words, bodyWord)) {
           reject(new Error(`the answer to question ${index} of ${count} is wrong.`));
           return;
         }
@@ -117,10 +110,9 @@ class Asker {
     });
   }
 
-  async close(): Promise<void> {
+  close(): void {
     clearInterval(this.timer);
     this.session.close();
-    await new Promise<void>((resolve) => this.io.stop(resolve));
   }
 }
 
@@ -151,14 +143,14 @@ export class Questions {
     server: { readonly address: SocketAddress; readonly pid: number },
     whens: readonly QuestionFigures["when"][],
   ): Promise<QuestionFigures[]> {
-    const asker = new Asker(openIo({ backend: "auto", drive: "owned" }).io, server.address);
+    const asker = new Asker(server.address);
     try {
       await asker.ready();
       const all: QuestionFigures[] = [];
       for (const when of whens) all.push(...(await this.askAll(asker, when, server.pid)));
       return all;
     } finally {
-      await asker.close();
+      asker.close();
     }
   }
 
@@ -215,7 +207,7 @@ export class Questions {
   }
 
   private askAccounts(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io.files, Operation.getAccountTransfers, 1);
+    const buffer = new RequestBuffer(Operation.getAccountTransfers, 1);
     const { word } = accountFilterRecord;
     return asker.ask(
       this.count,
@@ -241,7 +233,7 @@ export class Questions {
   }
 
   private askUserData(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io.files, Operation.queryTransfers, 1);
+    const buffer = new RequestBuffer(Operation.queryTransfers, 1);
     const { word } = queryFilterRecord;
     return asker.ask(
       this.count,
@@ -265,7 +257,7 @@ export class Questions {
 
   /** All transfers of the load's ledger and code, from that of a random transfer on. */
   private askQueries(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io.files, Operation.queryTransfers, 1);
+    const buffer = new RequestBuffer(Operation.queryTransfers, 1);
     const { word } = queryFilterRecord;
     return asker.ask(
       this.count,
@@ -293,7 +285,7 @@ export class Questions {
   }
 
   private askLookups(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io.files, Operation.lookupTransfers, lookupIds);
+    const buffer = new RequestBuffer(Operation.lookupTransfers, lookupIds);
     const { lookups, ids, timestamps, count } = this;
     // Each asks for ids from everywhere in the load.
     const idAt = (index: number, position: number): number =>

@@ -11,7 +11,6 @@ import {
   createClient,
 } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { openIo } from "../../src/io/open-io.ts";
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import { Runner } from "../../src/tools/benchmark/runner.ts";
 import type { WorkloadOptions } from "../../src/tools/benchmark/workload.ts";
@@ -116,7 +115,6 @@ export async function withClient<T>(
 /** The generator of `pacioli benchmark`. It checks every status, and the totals of all balances. */
 export const ownGenerator: Generator = async (ports, load, number, withQueries) => {
   const result = await new Runner(
-    openIo({ backend: "auto", drive: "owned" }).io,
     {
       ...workloadOptions(load, number),
       addresses: ports.map((port) => ({ host, port })),

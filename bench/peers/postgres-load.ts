@@ -7,7 +7,6 @@ import type pg from "pg";
 import { writeTransfer } from "../../src/client/codec.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
-import { PortableIo } from "../../src/io/portable/portable-io.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import { RequestBuffer } from "../../src/tools/benchmark/request-buffer.ts";
@@ -174,7 +173,7 @@ async function sendTransfers(
   workload: Workload,
   load: Load,
 ): Promise<Figure> {
-  const buffer = new RequestBuffer(new PortableIo().files, Operation.createTransfers, load.batch);
+  const buffer = new RequestBuffer(Operation.createTransfers, load.batch);
   const latencies = new Latencies();
   const startMs = performance.now();
   await Promise.all(

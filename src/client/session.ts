@@ -77,6 +77,8 @@ interface Request {
   readonly memory: Memory;
   readonly operation: number;
   readonly bodySize: number;
+  /** An owner may compute it while the previous request is in flight. */
+  readonly bodyChecksum?: Uint8Array;
 }
 
 export interface SessionOwner {
@@ -270,6 +272,7 @@ export class Session implements LinkOwner {
     fields.view = this.view;
     fields.operation = operation;
     fields.bodySize = bodySize;
+    fields.bodyChecksum = request.bodyChecksum;
     this.sentAtMs = this.platform.nowMs();
     const reads = isRead(operation);
     const primary = this.primary === -1 ? this.view % this.links.length : this.primary;

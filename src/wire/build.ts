@@ -70,6 +70,8 @@ export class RequestFields {
   operation = 0;
   previousRequestLatencyUs = 0;
   bodySize = 0;
+  /** If it is known already. */
+  bodyChecksum: Uint8Array | undefined = undefined;
 }
 
 export function writeRequest(
@@ -88,7 +90,12 @@ export function writeRequest(
   words[word + requestHeader.word.request] = fields.request;
   bytes[at + requestHeader.at.operation] = fields.operation;
   words[word + requestHeader.word.previousRequestLatency] = fields.previousRequestLatencyUs;
-  sealHeader(bytes, words, at);
+  if (fields.bodyChecksum === undefined) {
+    sealHeader(bytes, words, at);
+  } else {
+    bytes.set(fields.bodyChecksum, at + frame.at.checksumBody);
+    resealHeader(bytes, at);
+  }
 }
 
 export class ReplyFields {

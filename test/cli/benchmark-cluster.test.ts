@@ -1,9 +1,9 @@
 /** The benchmark's load on a cluster whose primary changes: it goes on, and nothing happens twice. */
 import { afterEach, expect, test, vi } from "vitest";
-import { openIo } from "../../src/io/open-io.ts";
 import { complaint } from "../../src/tools/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../../src/tools/benchmark/runner.ts";
 import {
+  type Misbehaviour,
   ReferenceCluster,
   type ReferenceServer,
   startReferenceServer,
@@ -17,11 +17,14 @@ afterEach(async () => {
   await Promise.all(servers.splice(0).map((server) => server.close()));
 });
 
-async function startCluster(view: number): Promise<ReferenceCluster> {
+async function startCluster(
+  view: number,
+  misbehaviour: Misbehaviour = {},
+): Promise<ReferenceCluster> {
   const cluster = new ReferenceCluster(3);
   cluster.view = view;
   for (let replica = 0; replica < 3; replica += 1) {
-    servers.push(await startReferenceServer({}, cluster, replica));
+    servers.push(await startReferenceServer(misbehaviour, cluster, replica));
   }
   return cluster;
 }
@@ -30,7 +33,6 @@ async function startCluster(view: number): Promise<ReferenceCluster> {
 async function load(
   cluster: ReferenceCluster,
   changes: Partial<RunOptions> = {},
-  backend: "auto" | "portable" = "auto",
 ): Promise<RunResult> {
   const options: RunOptions = {
     addresses: servers.map(({ port }) => ({ host: "127.0.0.1", port })),
@@ -46,9 +48,8 @@ async function load(
     idSpace: 0,
     ...changes,
   };
-  const { io } = openIo({ backend, drive: "guest" });
   const hooks = { onPhase: () => {}, onProgress: () => {}, onBatch: () => {} };
-  const result = await new Runner(io, options, hooks).run();
+  const result = await new Runner(options, hooks).run();
   expect(complaint({ options, result, server: undefined })).toBeUndefined();
   expect(cluster.ledger.transfers.size).toBe(options.transfers);
   return result;
@@ -68,14 +69,14 @@ test("does without replicas that are not there", async () => {
   expect((await load(cluster)).retries).toBe(0);
 });
 
-test.each(["auto", "portable"] as const)("goes on when the primary ends (%s)", async (backend) => {
+test("goes on when the primary ends", async () => {
   const cluster = await startCluster(0);
   cluster.onRequest = (requests) => {
     if (requests !== 20) return;
     void servers[0]!.close();
     cluster.view = 1;
   };
-  expect((await load(cluster, {}, backend)).retries).toBeGreaterThan(0);
+  expect((await load(cluster)).retries).toBeGreaterThan(0);
 });
 
 test("goes on when the primary stands still, even in the middle of a request", async () => {
@@ -122,4 +123,23 @@ test("says so when nobody is there", async () => {
   const text = servers.map(({ port }) => `127.0.0.1:${port}`).join(", ");
   await Promise.all(servers.map((server) => server.close()));
   await expect(load(cluster)).rejects.toThrow(`nothing is listening on ${text}; start a server`);
+});
+
+test("says so when all replicas serve another cluster", async () => {
+  const cluster = await startCluster(0);
+  await expect(load(cluster, { cluster: 9n })).rejects.toThrow(/another cluster; give --cluster=N/);
+});
+
+test("an invalid reply ends it, although other replicas remain", async () => {
+  const cluster = await startCluster(0, { corrupt: (message) => message.fill(1, 260, 261) });
+  await expect(load(cluster)).rejects.toThrow("sent a body with a wrong checksum");
+});
+
+test("gives up after a minute without a reply", async () => {
+  const cluster = await startCluster(0);
+  stopTime();
+  cluster.onRequest = (requests) => {
+    if (requests === 20) vi.advanceTimersByTime(61_000);
+  };
+  await expect(load(cluster)).rejects.toThrow(/^no reply came from \S+ \S+ \S+ for a minute\.$/);
 });

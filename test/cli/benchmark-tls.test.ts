@@ -105,16 +105,16 @@ test("a rejection ends it with the server's text, without control characters", a
     socket.resume().write(message.bytes.subarray(0, message.words[frame.word.size]));
   });
   const { code, text } = await benchmark(address, ...named, "--clients=2", "--batch=1");
-  expect(text).toMatch(/^pacioli: \S+ rejected the benchmark: the token \[2J is unknown\.\n$/);
+  expect(text).toMatch(/^pacioli: \S+ refused this client: the token \[2J is unknown\.\n$/);
   expect(code).toBe(1);
 });
 
 test.each([
-  [certified, "its certificate is for another name"],
-  [[`--tls-ca=${ca}`, "--tls-server-name=ledger.example"], "it requires a certificate"],
+  [certified, "has a certificate for the wrong name"],
+  [[`--tls-ca=${ca}`, "--tls-server-name=ledger.example"], "requires a client certificate"],
 ])("a TLS failure names its cause: %#", async (args, reason) => {
   const { code, text } = await benchmark(await secureServer(() => {}), ...args);
-  expect(text).toContain(`failed: ${reason};`);
+  expect(text).toContain(reason);
   expect(code).toBe(1);
 });
 

@@ -3,8 +3,6 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
-import type { Io } from "../../src/io/io.ts";
-import { openIo } from "../../src/io/open-io.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { BatchLog } from "../../src/tools/benchmark/batch-log.ts";
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
@@ -26,11 +24,6 @@ afterEach(async () => {
 });
 
 const hooks = { onPhase: () => {}, onProgress: () => {}, onBatch: () => {} };
-
-type Backend = "auto" | "portable";
-
-/** Whatever this machine has, or what every machine has; the loop is the test runner's. */
-const guestIo = (backend: Backend = "auto"): Io => openIo({ backend, drive: "guest" }).io;
 
 async function prepare(
   misbehaviour: Misbehaviour,
@@ -55,17 +48,13 @@ async function prepare(
   return { server, options };
 }
 
-async function benchmark(
-  misbehaviour: Misbehaviour,
-  changes: Partial<RunOptions>,
-  backend: Backend = "auto",
-) {
+async function benchmark(misbehaviour: Misbehaviour, changes: Partial<RunOptions>) {
   const { server, options } = await prepare(misbehaviour, changes);
-  const result = await new Runner(guestIo(backend), options, hooks).run();
+  const result = await new Runner(options, hooks).run();
   return { server, options, result, report: { options, result, server: undefined } };
 }
 
-describe.each(["auto", "portable"] as const)("a run over the backend '%s'", (backend) => {
+describe("a run", () => {
   test.each<[string, Partial<RunOptions>, Misbehaviour]>([
     ["one client", {}, {}],
     ["a batch that does not divide the transfers", { batch: 300, transfers: 1001 }, {}],
@@ -82,7 +71,7 @@ describe.each(["auto", "portable"] as const)("a run over the backend '%s'", (bac
     ["dropped requests", { transfers: 320 }, { dropEvery: 5 }],
   ])("%s", async (_, changes, misbehaviour) => {
     if (misbehaviour.dropEvery === undefined) stopTime();
-    const { server, options, result, report } = await benchmark(misbehaviour, changes, backend);
+    const { server, options, result, report } = await benchmark(misbehaviour, changes);
     expect(complaint(report)).toBe(undefined);
     expect(server.ledger.accounts.size).toBe(options.accounts);
     expect(server.ledger.transfers.size).toBe(options.transfers);
@@ -161,7 +150,7 @@ test("the longest gap is the longest time between replies, or before the first",
   for (const clients of [1, 3]) {
     const { options } = await prepare({ dropEvery: 7 }, { clients, batch: 50 });
     const repliesMs = [0];
-    const result = await new Runner(guestIo(), options, {
+    const result = await new Runner(options, {
       ...hooks,
       onBatch: (_, sentMs, latencyMs) => repliesMs.push(sentMs + latencyMs),
     }).run();
@@ -178,7 +167,7 @@ test.each([1, 3])(
     const { server, options } = await prepare({}, { clients, transfers: 100_000 });
     const made: [number, number, number][] = [];
     let answered = 0;
-    const runner = new Runner(guestIo(), options, {
+    const runner = new Runner(options, {
       ...hooks,
       onBatch(_client, _sentMs, _latencyMs, events) {
         answered += events;
@@ -207,9 +196,9 @@ describe("what must not pass for a result", () => {
       {},
       { addresses: [{ host: "127.0.0.1", port: server.port }] },
     );
-    await new Runner(guestIo(), options, hooks).run();
+    await new Runner(options, hooks).run();
     // The same ids again: every account and every transfer exists.
-    const result = await new Runner(guestIo(), options, hooks).run();
+    const result = await new Runner(options, hooks).run();
     const report = { options, result, server: undefined };
     expect(result.refused).toEqual(
       new Map([
@@ -250,11 +239,7 @@ describe("what must not pass for a result", () => {
   });
 
   test.each<[string, Misbehaviour, RegExp]>([
-    [
-      "a wrong header checksum",
-      { corrupt: (m) => m.fill(1, 130, 131) },
-      /header with a wrong checksum/,
-    ],
+    ["a wrong header checksum", { corrupt: (m) => m.fill(1, 130, 131) }, /sent an invalid message/],
     [
       "a wrong body checksum",
       { corrupt: (m) => m.fill(1, 260, 261) },
@@ -266,7 +251,7 @@ describe("what must not pass for a result", () => {
         alterReply: (m, operation) =>
           void (operation !== Operation.register && m.fill(9, 128, 144)),
       },
-      /does not belong to the request in flight/,
+      /does not belong to its request/,
     ],
     [
       "a result too few",
@@ -281,13 +266,13 @@ describe("what must not pass for a result", () => {
     ["a smaller limit", { batchSizeLimit: 4096 }, /at most 31 transfers .* --batch=31 or less/],
   ])("%s", async (_, misbehaviour, expected) => {
     const { options } = await prepare(misbehaviour, {});
-    await expect(new Runner(guestIo(), options, hooks).run()).rejects.toThrow(expected);
+    await expect(new Runner(options, hooks).run()).rejects.toThrow(expected);
   });
 
   test("no server", async () => {
     const { server, options } = await prepare({}, {});
     await server.close();
-    await expect(new Runner(guestIo(), options, hooks).run()).rejects.toThrow(
+    await expect(new Runner(options, hooks).run()).rejects.toThrow(
       `nothing is listening on 127.0.0.1:${server.port}`,
     );
   });
@@ -319,7 +304,7 @@ describe("the file of all batches", () => {
     const log = new BatchLog(path);
     const { options } = await prepare({}, { batch: 300, clients: 2 });
     const latencies: number[] = [];
-    await new Runner(guestIo(), options, {
+    await new Runner(options, {
       ...hooks,
       onBatch(client, sentMs, latencyMs, events) {
         latencies.push(latencyMs);

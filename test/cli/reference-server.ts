@@ -115,6 +115,7 @@ export async function startReferenceServer(
     request.copy(message, frame.at.release, frame.at.release, frame.at.release + 4);
     writeInteger(message, frame.at.view, 4, BigInt(cluster.view));
     message[frame.at.command] = Command.reply;
+    message[frame.at.replica] = replica;
     request.copy(message, replyHeader.at.requestChecksum, 0, 16);
     client.copy(message, replyHeader.at.client);
     message.fill(0x5a, replyHeader.at.context, replyHeader.at.context + 16);

@@ -2,9 +2,9 @@
 
 import { randomInt } from "node:crypto";
 import { tmpdir } from "node:os";
+import { securityOf } from "../../client/security.ts";
 import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
-import { openIo } from "../../io/open-io.ts";
 import { eventMax, Operation } from "../../protocol/operations.ts";
 import { BatchLog } from "../../tools/benchmark/batch-log.ts";
 import { processUsage } from "../../tools/benchmark/process-usage.ts";
@@ -16,7 +16,6 @@ import {
   type ServerFigures,
 } from "../../tools/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../../tools/benchmark/runner.ts";
-import { type SecureTarget, secureIo } from "../../tools/benchmark/secure-io.ts";
 import { idOrders } from "../../tools/benchmark/workload.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
@@ -24,7 +23,7 @@ import { CommandError } from "../command-error.ts";
 import { addresses, choice, flag, integer, type OptionValues, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
-import { commonOptions, numericAddress } from "../server-options.ts";
+import { commonOptions } from "../server-options.ts";
 import { startTemporaryServer, type TemporaryServer } from "../temporary-server.ts";
 
 const batchMax = eventMax(Operation.createTransfers, messageBodySizeMax);
@@ -158,15 +157,11 @@ export const benchmarkCommand = defineCommand({
         `--${misplaced} configures the temporary server and cannot be used with --addresses.`,
       );
     }
-    const security = readClientSecurity(values);
-    const addresses = await Promise.all(values.addresses.map(numericAddress));
+    const security = securityOf(readClientSecurity(values) ?? {});
     // Ids that no earlier run against this server can have used.
     const idSpace = Date.now() * 1000 + randomInt(1000);
-    const runOptions = { ...load, addresses, idSpace };
-    const target = security && { tls: security.tls, given: values.addresses, resolved: addresses };
-    const withToken =
-      security === null ? runOptions : { ...runOptions, token: security.token ?? "" };
-    const report = await measure(withToken, undefined, values, terminal, target);
+    const runOptions = { ...load, addresses: values.addresses, security, idSpace };
+    const report = await measure(runOptions, undefined, values, terminal);
     return finish(report, values.json, terminal);
   },
 });
@@ -208,17 +203,13 @@ async function measure(
   server: TemporaryServer | undefined,
   values: Values,
   terminal: Terminal,
-  target: SecureTarget | null = null,
 ): Promise<Report> {
   const log = values.latencies === undefined ? null : new BatchLog(userPath(values.latencies));
   const progress = new Progress(terminal);
   let phaseStartMs = 0;
   let cpuBeforeS = 0;
   let figures: ServerFigures | undefined;
-  // This process has nothing else to do than to wait for replies.
-  const { io: plain } = openIo({ backend: "auto", drive: "owned" });
-  const io = target === null ? plain : secureIo(plain, target, (sentence) => runner.fail(sentence));
-  const runner: Runner = new Runner(io, runOptions, {
+  const runner = new Runner(runOptions, {
     onPhase(phase) {
       phaseStartMs = performance.now();
       const usage = server === undefined ? undefined : processUsage(server.pid);

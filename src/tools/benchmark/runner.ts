@@ -3,23 +3,13 @@
  * accounts, drives the transfers with every client always having one request in flight, and
  * compares the balances with the totals that the workload kept.
  */
-import { headerSize, messageSizeMax } from "../../core/limits.ts";
+import { headerSize } from "../../core/limits.ts";
 import { UserError } from "../../core/user-error.ts";
-import type { Io } from "../../io/io.ts";
-import { multiBatchTrailerSize } from "../../protocol/multi-batch.ts";
-import {
-  eventMax,
-  Operation,
-  operationResultSize,
-  registerReplyBodySize,
-} from "../../protocol/operations.ts";
+import { eventMax, Operation, operationResultSize } from "../../protocol/operations.ts";
 import { statusCreated } from "../../protocol/status.ts";
-import { helloTakesRejections, tokenSizeMax, writeHello } from "../../wire/access-messages.ts";
-import type { SocketAddress } from "../../wire/addresses.ts";
 import { Latencies } from "./latencies.ts";
-import type { Hello } from "./link.ts";
 import { RequestBuffer } from "./request-buffer.ts";
-import { Session, type SessionEvents } from "./session.ts";
+import { LoadSession, type SessionEvents, type Target } from "./session.ts";
 import { PendingBatch, Workload, type WorkloadOptions } from "./workload.ts";
 
 /** A create result: timestamp (two words), status, reserved. */
@@ -34,14 +24,9 @@ const tickMs = 100;
  */
 const registeringMax = 32;
 
-export interface RunOptions extends WorkloadOptions {
-  /** Addresses of the cluster's replicas, by index. */
-  readonly addresses: readonly SocketAddress[];
-  readonly cluster: bigint;
+export interface RunOptions extends WorkloadOptions, Target {
   readonly clients: number;
   readonly batch: number;
-  /** Given if the backend has TLS: the token for `hello`, or "" for none. */
-  readonly token?: string;
 }
 
 type Phase = "accounts" | "transfers" | "balances";
@@ -94,7 +79,7 @@ export interface RunResult {
 
 /** A client and the two request buffers that it alternates between. */
 interface Client {
-  readonly session: Session;
+  readonly session: LoadSession;
   readonly buffers: readonly [RequestBuffer, RequestBuffer];
   readonly pending: PendingBatch;
   /** The buffer in flight, or sent last. */
@@ -105,13 +90,11 @@ interface Client {
 
 export class Runner {
   private readonly workload: Workload;
-  private readonly sessions: Session[] = [];
+  private readonly sessions: LoadSession[] = [];
   private readonly refused = new Map<number, number>();
   private readonly latencies = new Latencies();
-  /** What `onReply` and `onSent` do in the present phase. */
-  private handleReply: (session: Session) => void = () => {};
-  private handleSent: (session: Session) => void = () => {};
-  private handleRegistered: () => void = () => {};
+  /** What `onReply` does in the present phase. */
+  private handleReply: (session: LoadSession) => void = () => {};
   private handleFailure: (error: Error) => void = () => {};
   /** While transfers run, by `performance.now`. */
   private lastReplyMs = 0;
@@ -121,43 +104,18 @@ export class Runner {
   private done = 0;
   private all = 0;
 
-  /** @param io - A backend that is not started yet. The run starts and stops it. */
   constructor(
-    private readonly io: Io,
     private readonly options: RunOptions,
     private readonly hooks: RunHooks,
   ) {
     this.workload = new Workload(options);
-    const cluster = new Uint32Array(new BigUint64Array(2).buffer);
-    for (let word = 0; word < 4; word += 1) {
-      cluster[word] = Number((options.cluster >> BigInt(32 * word)) & 0xffff_ffffn);
-    }
-    const events: SessionEvents = {
-      onRegistered: () => this.handleRegistered(),
-      onSent: (session) => this.handleSent(session),
-      onReply: (session) => this.handleReply(session),
-      onFailure: (sentence) => this.fail(sentence),
-    };
-    let hello: Hello | null = null;
-    if (options.token !== undefined) {
-      const buffer = io.files.allocate(headerSize + tokenSizeMax);
-      hello = { buffer, size: writeHello(buffer, cluster, helloTakesRejections, options.token) };
-    }
-    for (let index = 0; index < options.clients; index += 1) {
-      // The first client also looks up all balances.
-      const replySizeMax = index === 0 ? messageSizeMax : replySizeOf(options.batch);
-      this.sessions.push(
-        new Session(index, io, options.addresses, cluster, replySizeMax, events, hello),
-      );
-    }
   }
 
   /** @throws {UserError} when the server cannot be reached or sends an invalid reply. */
   async run(): Promise<RunResult> {
-    this.io.start(() => {});
     const timer = setInterval(() => {
       const nowMs = performance.now();
-      for (const session of this.sessions) session.tick(nowMs);
+      for (const session of this.sessions) session.checkWait(nowMs);
       if (this.all > 0) this.hooks.onProgress(this.phase, this.done, this.all);
     }, tickMs);
     try {
@@ -168,14 +126,7 @@ export class Runner {
     } finally {
       clearInterval(timer);
       for (const session of this.sessions) session.close();
-      // Closes the connections and waits until none of their operations is in flight.
-      await new Promise<void>((resolve) => this.io.stop(resolve));
     }
-  }
-
-  /** Ends the run with this error, unless it has one already. */
-  fail(sentence: string): void {
-    this.handleFailure(new UserError(sentence));
   }
 
   /** Builds no further batches. The transfer phase ends when the existing ones are answered. */
@@ -229,17 +180,20 @@ export class Runner {
 
   private register(): Promise<void> {
     return new Promise((resolve) => {
-      let started = 0;
-      let missing = this.sessions.length;
+      const { sessions, options } = this;
+      let missing = options.clients;
       const startNext = (): void => {
-        if (started === this.sessions.length) return;
-        this.sessions[started]!.start();
-        started += 1;
+        if (sessions.length === options.clients) return;
+        sessions.push(new LoadSession(sessions.length, options, events));
       };
-      this.handleRegistered = () => {
-        missing -= 1;
-        if (missing === 0) resolve();
-        else startNext();
+      const events: SessionEvents = {
+        onRegistered: () => {
+          missing -= 1;
+          if (missing === 0) resolve();
+          else startNext();
+        },
+        onReply: (session) => this.handleReply(session),
+        onFailure: (sentence) => this.handleFailure(new UserError(sentence)),
       };
       for (let index = 0; index < registeringMax; index += 1) startNext();
     });
@@ -262,12 +216,12 @@ export class Runner {
   private overAccounts(
     operation: number,
     fill: (buffer: RequestBuffer, first: number, count: number) => void,
-    onBatch: (session: Session, count: number) => void,
+    onBatch: (session: LoadSession, count: number) => void,
   ): Promise<void> {
     const session = this.sessions[0]!;
     const { accounts } = this.options;
     const most = this.eventsPerRequest(operation);
-    const buffer = new RequestBuffer(this.io.files, operation, Math.min(most, accounts));
+    const buffer = new RequestBuffer(operation, Math.min(most, accounts));
     return new Promise((resolve) => {
       let next = 0;
       const sendNext = (): void => {
@@ -303,8 +257,8 @@ export class Runner {
       (session): Client => ({
         session,
         buffers: [
-          new RequestBuffer(this.io.files, Operation.createTransfers, batch),
-          new RequestBuffer(this.io.files, Operation.createTransfers, batch),
+          new RequestBuffer(Operation.createTransfers, batch),
+          new RequestBuffer(Operation.createTransfers, batch),
         ],
         pending: new PendingBatch(batch),
         current: 0,
@@ -323,20 +277,15 @@ export class Runner {
         this.hooks.onBatch(session.index, session.sentAtMs - startMs, latencyMs, events);
         this.checkResults(session, events);
         this.done += events;
-        this.fillNext(client);
         if (client.filled) {
           this.sendFilled(client);
         } else {
           busy -= 1;
-          if (busy > 0) return;
-          this.handleSent = () => {};
-          resolve();
+          if (busy === 0) resolve();
         }
       };
-      // The next batch is made while the server works on the one just sent.
-      this.handleSent = (session) => this.fillNext(clients[session.index]!);
+      for (const client of clients) this.fillNext(client);
       for (const client of clients) {
-        this.fillNext(client);
         if (!client.filled) break; // Fewer batches than clients.
         busy += 1;
         this.sendFilled(client);
@@ -352,9 +301,9 @@ export class Runner {
     this.lastReplyMs = nowMs;
   }
 
-  /** Fills the buffer that is not in flight, unless that is done or nothing is left to send. */
+  /** Fills the buffer that is not in flight, unless nothing is left to send. */
   private fillNext(client: Client): void {
-    if (client.filled || this.workload.finished) return;
+    if (this.workload.finished) return;
     const buffer = client.buffers[client.current === 0 ? 1 : 0];
     const first = this.workload.issued;
     this.workload.fillTransfers(buffer, this.options.batch, client.pending);
@@ -366,16 +315,18 @@ export class Runner {
     client.current = client.current === 0 ? 1 : 0;
     client.filled = false;
     client.session.send(client.buffers[client.current]);
+    // The next batch is made while the server works on this one.
+    this.fillNext(client);
   }
 
-  private checkResults(session: Session, events: number): void {
+  private checkResults(session: LoadSession, events: number): void {
     if (session.replyElements() !== events) {
       this.handleFailure(
         new UserError(`the server's reply does not hold one result for each of ${events} events.`),
       );
       return;
     }
-    const words = session.replyWords;
+    const { words } = session.reply;
     let at = headerSize / 4 + resultStatusWord;
     for (let index = 0; index < events; index += 1) {
       const status = words[at]!;
@@ -397,8 +348,7 @@ export class Runner {
       (buffer, first, count) => this.workload.fillLookup(buffer, first, count),
       (session) => {
         const count = Math.max(0, session.replyElements());
-        const { buffer, byteOffset } = session.replyWords;
-        const words = new BigUint64Array(buffer, byteOffset + headerSize, count * 16);
+        const words = session.reply.wide.subarray(headerSize / 8);
         for (let index = 0; index < count; index += 1) {
           const at = index * 16;
           totals.debitsPending += words[at + 2]! + (words[at + 3]! << 64n);
@@ -434,11 +384,4 @@ export class Runner {
     }
     return undefined;
   }
-}
-
-/** Header and body of the largest answer to `register` and to batches of transfers. */
-function replySizeOf(batch: number): number {
-  const resultSize = operationResultSize[Operation.createTransfers]!;
-  const body = batch * resultSize + multiBatchTrailerSize(resultSize, 1);
-  return headerSize + Math.max(body, registerReplyBodySize);
 }
