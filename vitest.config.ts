@@ -84,7 +84,6 @@ const longest = [
   "test/interop/fuzz.test.ts",
   "test/cli/server-process.test.ts",
   "test/cli/local-cluster.test.ts",
-  "test/process/faults.test.ts",
   "test/process/crash.test.ts",
   "test/process/stalled-log.test.ts",
   "test/simulator/canaries/finding.test.ts",

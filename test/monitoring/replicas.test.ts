@@ -168,9 +168,8 @@ nightlyTest(
     // One replica at a time, each waiting for readiness alone, in an idle cluster. The first has damaged blocks.
     for (const replica of [0, 1]) {
       await cluster.servers[replica]!.stop();
-      const options = { kind: "blocks", lazyBlocks: false } as const;
       const random = new Prng(1);
-      while (replica === 0 && (await damage(cluster.files[0]!, options, random)) === null);
+      while (replica === 0 && (await damage(cluster.files[0]!, "blocks", random)) === null);
       await start(replica);
       await untilReady(ports[replica]!);
     }

@@ -121,7 +121,7 @@ describe("three replicas", () => {
       // The others answer without it. Killed in the middle of a repair, its file would not be intact.
       await cluster.untilCaughtUp(victim);
       await cluster.kill(victim);
-      const rot = await damage(cluster.files[victim]!, { kind, lazyBlocks: false }, random);
+      const rot = await damage(cluster.files[victim]!, kind, random);
       expect(rot?.flips, "the file was intact, and is not any more").toBeGreaterThan(0);
       expect(rot?.places.join()).toMatch(/journal slot \d+/);
       await cluster.startReplica(victim);

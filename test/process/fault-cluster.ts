@@ -7,7 +7,6 @@
  */
 import { join } from "node:path";
 import type { Prng } from "../../src/core/prng.ts";
-import { ClientProcess } from "../support/processes/client-process.ts";
 import { freePorts, until } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
 import { ConnectorProcess } from "../support/processes/connector.ts";
@@ -118,14 +117,6 @@ export class FaultCluster {
   /** @param name - Here and below: the client whose credentials are used, if the cluster has any. */
   session(name: string, ports = this.clientPorts): Promise<ClusterSession> {
     return ClusterSession.register(ports, undefined, this.credentials?.read(name));
-  }
-
-  ownClient(name: string): ClientProcess {
-    return new ClientProcess(
-      this.clientPorts,
-      "pacioli/client",
-      this.credentials?.clientFiles(name),
-    );
   }
 
   /** The ports to give to official clients. With TLS, this starts their connector. */

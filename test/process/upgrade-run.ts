@@ -138,7 +138,6 @@ class UpgradeRun {
       await steps();
       await this.records.use();
     };
-    load.begin();
     await Promise.all([
       ...this.sessions.map((session) => load.runSession(session, phase)),
       ...this.clients.map(({ kind, process }) => load.runClient(process, kind, phase)),

@@ -85,7 +85,7 @@ export class Clients {
       return writes ? workload.write(official) : workload.read(nextRead());
     };
     if (official) {
-      const child = new ClientProcess(cluster.connectorPorts);
+      const child = new ClientProcess(cluster.tls ? cluster.connectorPorts : cluster.clientPorts);
       const send: Client["send"] = ({ method, argument }) =>
         child.call(method as never, argument as never);
       return { ...profile, next, send, close: () => child.close() };
@@ -94,7 +94,7 @@ export class Clients {
     const client = createClient({
       cluster_id: 0n,
       replica_addresses: audits ? cluster.ports : cluster.clientPorts,
-      tls: () => cluster.credentials.read(audits ? "auditor" : "own"),
+      ...(cluster.tls && { tls: () => cluster.credentials.read(audits ? "auditor" : "own") }),
       connectTimeoutMs: 600_000,
       ...profile.options,
     });

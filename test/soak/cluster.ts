@@ -1,7 +1,7 @@
 /**
- * The cluster of a soak: replicas, a following backup and the connector of the official client, all with TLS on
- * loopback. A faulty link lies between any two replicas, and between the clients and each replica. Only the soak's own
- * questions pass the links by.
+ * The cluster of a soak: replicas, a following backup and the connector of the official client, all on loopback.
+ * A faulty link lies between any two replicas, and between the clients and each replica. Only the soak's own questions
+ * pass the links by. Without TLS, there is no connector, and nobody reads the credentials.
  */
 import { renameSync } from "node:fs";
 import { join } from "node:path";
@@ -23,7 +23,7 @@ function identitiesOf(isReleased: boolean): Identity[] {
   return [
     { name: "own", write: "all", ...(isReleased ? {} : { books: { main: "force" } }) },
     { name: "auditor", admin: "all" },
-    { name: "connector", admin: "all" },
+    { name: "connector", admin: "all", byToken: true },
     { name: "backup", admin: "all" },
   ];
 }
@@ -42,6 +42,7 @@ export class Cluster extends WatchedCluster {
     watch: Watch,
     readonly random: Prng,
     private readonly commands: Commands,
+    readonly tls: boolean,
     readonly credentials: ClusterCredentials,
     readonly ports: readonly number[],
     readonly connectorPorts: readonly number[],
@@ -56,6 +57,7 @@ export class Cluster extends WatchedCluster {
     watch: Watch,
     random: Prng,
     commands: Commands,
+    tls: boolean,
   ): Promise<Cluster> {
     const credentials = await ClusterCredentials.make(size, identitiesOf(false));
     const ports = await freePorts(size);
@@ -64,6 +66,7 @@ export class Cluster extends WatchedCluster {
       watch,
       random,
       commands,
+      tls,
       credentials,
       ports,
       await freePorts(size),
@@ -112,14 +115,14 @@ export class Cluster extends WatchedCluster {
       ...["start", `--addresses=${addresses}`, "--development"],
       ...["--cache-grid=2MiB", "--cache-accounts=1MiB", "--cache-filters=1MiB"],
       `--backend=${pick(this.random, ["auto", "auto", "portable"])}`,
-      ...this.credentials.startArguments(replica),
+      ...(this.tls ? this.credentials.startArguments(replica) : []),
       this.fileOf(replica),
     ];
     this.replicas[replica] = this.run(`replica-${replica}`, args, replica);
   }
 
   startService(name: Service): void {
-    const { ca, cert, key } = this.credentials.clientFiles(name);
+    const { token, ...paths } = this.credentials.clientFiles(name);
     const args =
       name === "backup"
         ? [
@@ -131,7 +134,8 @@ export class Cluster extends WatchedCluster {
             this.backupFolder,
           ]
         : ["connect", `--listen=${this.connectorPorts}`];
-    args.push(`--addresses=${this.clientPorts}`, ...tlsArguments({ ca, cert, key }));
+    args.push(`--addresses=${this.clientPorts}`);
+    if (this.tls) args.push(...tlsArguments(paths), ...(token ? [`--token-file=${token}`] : []));
     this.services.set(name, this.run(name, args));
   }
 
@@ -140,7 +144,7 @@ export class Cluster extends WatchedCluster {
       host: "127.0.0.1",
       port: this.ports[replica]!,
     }));
-    return askCluster(addresses, 0n, { tls: this.credentials.read("auditor") });
+    return askCluster(addresses, 0n, this.tls ? { tls: this.credentials.read("auditor") } : {});
   }
 
   private get backupFolder(): string {

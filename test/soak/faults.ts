@@ -23,7 +23,7 @@ import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
 
 const tracks = {
-  replicas: ["kill", "kill-all", "damage", "lost-file", "renewal"],
+  replicas: ["kill", "kill-all", "stop", "damage", "lost-file", "renewal"],
   network: [
     "failover",
     "partition",
@@ -31,12 +31,16 @@ const tracks = {
     "cut-link",
     "cut-clients",
     "delay",
+    "trickle",
+    "changed-bytes",
     "reset",
   ],
   rest: ["pause", "clock-jump", "kill-backup", "kill-connector"],
 } as const;
 export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
 export type FaultKind = (typeof faultKinds)[number];
+/** A cluster without TLS has neither certificates nor a connector. */
+export const tlsKinds: readonly FaultKind[] = ["renewal", "kill-connector"];
 
 /** How often a kind is drawn once all have had their turn, if not 1. */
 const weights: Partial<Record<FaultKind, number>> = {
@@ -118,6 +122,7 @@ export class Faults {
       upgrade: () => this.upgrade(),
       kill: () => this.kill(kind, this.minority(this.wounded?.replica)),
       "kill-all": () => this.kill(kind, this.cluster.indexes),
+      stop: () => this.stop(),
       pause: () => this.pause(),
       damage: () => this.wound(kind),
       "lost-file": () => this.wound(kind),
@@ -128,6 +133,8 @@ export class Faults {
       "cut-link": () => this.cut(kind),
       "cut-clients": () => this.cut(kind),
       delay: () => this.delay(),
+      trickle: () => this.trickle(),
+      "changed-bytes": () => this.changeBytes(),
       reset: () => this.reset(),
       "clock-jump": () => this.jumpClock(),
       "kill-backup": () => this.killService("backup"),
@@ -200,6 +207,17 @@ export class Faults {
     await this.untilReady(victims);
   }
 
+  private async stop(): Promise<void> {
+    const { cluster } = this;
+    const replica = this.victim();
+    await this.aim();
+    await cluster.replicas[replica]!.stop();
+    this.count("stop", `replica ${replica}`);
+    await this.last(0, 1000);
+    cluster.start(replica);
+    await this.untilReady([replica]);
+  }
+
   private async wound(kind: FaultKind): Promise<void> {
     const { cluster } = this;
     await this.untilReady();
@@ -212,7 +230,7 @@ export class Faults {
       this.count(kind, `replica ${replica}`);
       await cluster.createFile("recover", replica);
     } else {
-      const rot = await damage(file, { kind: this.nextRot(), lazyBlocks: false }, cluster.random);
+      const rot = await damage(file, this.nextRot(), cluster.random);
       if (rot === null) this.count("kill", `replica ${replica}, with nothing to damage`);
       else this.count(kind, `replica ${replica}: ${rot.places.join(", ")}`);
     }
@@ -309,6 +327,26 @@ export class Faults {
     for (const link of links) link.set(pick(random, bothWays), { delayMs: random.range(1, msMax) });
     this.count("delay", `up to ${msMax} ms on every link`);
     await this.healAfter(700, 2000);
+  }
+
+  /** Messages arrive in pieces, and large ones take seconds. */
+  private async trickle(): Promise<void> {
+    const { links, random } = this.cluster;
+    const slowBytes = random.range(20, 2000);
+    for (const link of links) link.set(pick(random, bothWays), { slowBytes });
+    this.count("trickle", `${slowBytes} bytes at a time on every link`);
+    await this.healAfter(700, 2000);
+  }
+
+  /** Flips one bit in what each link carries next, in one direction. */
+  private async changeBytes(): Promise<void> {
+    const { links, random } = this.cluster;
+    const flips = (): number => links.flatMap((link) => link.flips).reduce((a, b) => a + b);
+    const before = flips();
+    await this.aim();
+    for (const link of links) link.set(pick(random, bothWays), { corrupt: true });
+    await this.healAfter(100, 1000);
+    if (flips() > before) this.count("changed-bytes", `${flips() - before} bits`);
   }
 
   private async reset(): Promise<void> {

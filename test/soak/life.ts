@@ -32,7 +32,7 @@ export class Life {
     if (kinds.includes("upgrade")) for (const replica of indexes) released.add(replica);
     await Promise.all(indexes.map((replica) => cluster.createFile("format", replica)));
     for (const replica of indexes) cluster.start(replica);
-    cluster.startService("connector");
+    if (cluster.tls) cluster.startService("connector");
     await cluster.untilReady();
     cluster.startService("backup");
     const life = new Life(cluster, kinds, tally);

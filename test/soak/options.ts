@@ -1,7 +1,7 @@
 /** The command line of `npm run soak`. */
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
-import { type FaultKind, faultKinds } from "./faults.ts";
+import { type FaultKind, faultKinds, tlsKinds } from "./faults.ts";
 import { type LargeFaultKind, largeFaultKinds } from "./large/faults.ts";
 
 const bugs = ["stale-read", "early-ack"];
@@ -15,6 +15,7 @@ Runs real clusters under faults, and checks every call against the reference led
   --minutes=N      How long. Default: 10. It runs up to 10 minutes longer if it has checked too little.
   --faults=N       Fail with fewer faults. Default: 1,000 per hour.
   --replicas=3,5   The sizes of the clusters, which take turns. Default: both.
+  --no-tls         Without TLS, so that only checksums guard the links. The official client needs no connector.
   --seed=N         Seeds the choices. Timing differs, so a run does not repeat.
   --plant=BUG      Give the servers a bug that must fail the run: ${bugs.join(" or ")}.
   --only=KIND,...  Only these faults:
@@ -41,6 +42,7 @@ interface Options {
 export interface SmallOptions extends Options {
   readonly large: false;
   readonly faultsMin: number;
+  readonly tls: boolean;
   readonly sizes: readonly number[];
   readonly kinds: readonly FaultKind[];
 }
@@ -68,7 +70,7 @@ export function oneOf<T extends string>(name: string, given: string, all: readon
 export function parseOptions(args: string[]): SmallOptions | LargeOptions | null {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
   const ofBoth = { minutes: text, seed: text, only: text, plant: text, large: flag, help: flag };
-  const ofSmall = { faults: text, replicas: text };
+  const ofSmall = { faults: text, replicas: text, "no-tls": flag };
   const ofLarge = { entries: text, rate: text, delays: text };
   const { values } = parseArgs({ args, options: { ...ofBoth, ...ofSmall, ...ofLarge } });
   if (values.help) return null;
@@ -94,13 +96,15 @@ export function parseOptions(args: string[]): SmallOptions | LargeOptions | null
       kinds: only(largeFaultKinds),
     };
   }
+  const tls = !values["no-tls"];
   return {
     ...common,
     large: false,
+    tls,
     faultsMin: number("faults", values.faults ?? Math.ceil((minutes * 1000) / 60), 0, 1_000_000),
     sizes: (values.replicas ?? "3,5")
       .split(",")
       .map((size) => Number(oneOf("replicas", size, ["3", "5"]))),
-    kinds: only(faultKinds),
+    kinds: only(faultKinds.filter((kind) => tls || !tlsKinds.includes(kind))),
   };
 }

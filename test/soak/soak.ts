@@ -37,7 +37,7 @@ export class SmallSoak implements Soak {
   }
 
   async perform(): Promise<void> {
-    const { durationMs, sizes, seed, kinds, bug } = this.options;
+    const { durationMs, sizes, seed, kinds, bug, tls } = this.options;
     const { tally, run } = this;
     const commands = installCommands("c05a9a5", bug);
     const lives = sizes.length * Math.max(1, Math.ceil(durationMs / lifeMsMax / sizes.length));
@@ -46,7 +46,8 @@ export class SmallSoak implements Soak {
       const name = `cluster ${index + 1} of ${lives}, ${size} replicas`;
       const folder = join(run.folder, `cluster-${index + 1}`);
       mkdirSync(folder);
-      const cluster = await Cluster.make(size, folder, run.watch, new Prng(seed + index), commands);
+      const random = new Prng(seed + index);
+      const cluster = await Cluster.make(size, folder, run.watch, random, commands, tls);
       // Only the first cluster of each size begins on the earlier release.
       const ownKinds = kinds.filter((kind) => kind !== "upgrade" || index < sizes.length);
       this.life = await Life.begin(cluster, ownKinds, tally);

@@ -1,25 +1,10 @@
 // A client in a process of its own, since the official one may block or abort the one that it is in.
 // Takes calls over Node's channel between processes, one after the other, and answers with what the
-// client gave. Usage: fork(this file, [ADDRESSES, PACKAGE, FILES?]), where FILES is the JSON of a `ClientFiles`.
-import { readFileSync } from "node:fs";
+// client gave. Usage: fork(this file, [ADDRESSES, PACKAGE]).
 import process from "node:process";
 
 const { createClient } = await import(process.argv[3]);
-const client = createClient({
-  cluster_id: 0n,
-  replica_addresses: [process.argv[2]],
-  ...security(process.argv[4]),
-});
-
-function security(files) {
-  if (files === undefined) return {};
-  const texts = Object.entries(JSON.parse(files)).map(([part, path]) => [
-    part,
-    readFileSync(path, "utf8"),
-  ]);
-  const { token, ...tls } = Object.fromEntries(texts);
-  return { tls, token };
-}
+const client = createClient({ cluster_id: 0n, replica_addresses: [process.argv[2]] });
 
 process.on("message", ({ method, argument }) => {
   client[method](argument).then(

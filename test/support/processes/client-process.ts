@@ -3,7 +3,6 @@ import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import type { Client } from "tigerbeetle-node";
 import { projectRoot } from "../../../src/service/project-root.ts";
-import type { ClientFiles } from "./fault-credentials.ts";
 
 const script = join(projectRoot, "test", "support", "processes", "client-process.mjs");
 
@@ -19,17 +18,9 @@ export class ClientProcess {
   private settle: ((outcome: Outcome) => void) | null = null;
   private ended: string | null = null;
 
-  /**
-   * @param ports - Of every replica, or of some.
-   * @param files - For our client over TLS.
-   */
-  constructor(
-    ports: readonly number[],
-    from: ClientPackage = "tigerbeetle-node",
-    files?: ClientFiles,
-  ) {
-    const args = [ports.join(), from, ...(files === undefined ? [] : [JSON.stringify(files)])];
-    this.child = fork(script, args, { serialization: "advanced", silent: true });
+  /** @param ports - Of every replica, or of some. */
+  constructor(ports: readonly number[], from: ClientPackage = "tigerbeetle-node") {
+    this.child = fork(script, [ports.join(), from], { serialization: "advanced", silent: true });
     const hear = (chunk: Buffer): void => {
       this.output = (this.output + chunk.toString("utf8")).slice(-4096);
     };

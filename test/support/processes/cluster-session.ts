@@ -30,7 +30,6 @@ class ReplicaConnection {
   private socket: Socket | null = null;
   private received = Buffer.alloc(0);
   private closed = false;
-  badFrames = 0;
 
   constructor(
     private readonly port: number,
@@ -74,7 +73,6 @@ class ReplicaConnection {
       if (possible && this.received.length < size) return;
       const message = possible ? new Uint8Array(this.received.subarray(0, size)) : null;
       if (message === null || faultOf(message) !== null) {
-        this.badFrames += 1;
         socket.destroy();
         return;
       }
@@ -139,11 +137,6 @@ export class ClusterSession extends SessionState {
     const session = new ClusterSession(ports, retryMs, tls);
     await session.roundTrip(session.registerRequest());
     return session;
-  }
-
-  /** Frames that were no messages. */
-  get badFrames(): number {
-    return this.connections.reduce((sum, { badFrames }) => sum + badFrames, 0);
   }
 
   private hear(message: Uint8Array, replica: number): void {

@@ -28,19 +28,6 @@ import type { ClusterSession } from "./cluster-session.ts";
 import type { Judge } from "./judge.ts";
 import type { Workload } from "./workload.ts";
 
-export interface LoadCounts {
-  requests: number;
-  acknowledged: number;
-  resent: number;
-  /** Of those acknowledged, through official clients. */
-  official: number;
-  /** And through clients of ours. */
-  own: number;
-  lookups: number;
-  /** Longest time in which nobody got an answer while the load ran. Milliseconds. */
-  longestSilenceMs: number;
-}
-
 /** A session at the level of bytes, an official client, or ours. */
 export type ClientKind = "session" | "official" | "own";
 
@@ -59,45 +46,27 @@ const callLimitMs = 600_000;
 const slowPauseMs = 1000;
 
 export class FaultLoad {
-  readonly counts: LoadCounts = {
-    requests: 0,
-    acknowledged: 0,
-    resent: 0,
-    official: 0,
-    own: 0,
-    lookups: 0,
-    longestSilenceMs: 0,
-  };
+  /** Calls that were answered. */
+  readonly counts = { official: 0, own: 0 };
   /** The longest time that one request waited for its answer, since the caller last reset it. Milliseconds. */
   longestWaitMs: Record<ClientKind, number> = { session: 0, official: 0, own: 0 };
   /** Clients take their time. */
   slow = false;
   private markers = 0n;
-  private lastAnswerMs = 0;
 
-  /**
-   * @param pauseMs - Between two requests of one client.
-   * @param limited - Official clients and ours are limited to some ledgers, so their posts and voids must name one.
-   */
+  /** @param pauseMs - Between two requests of one client. */
   constructor(
     private readonly workload: Workload,
     private readonly judge: Judge,
     private readonly pauseMs: number,
-    private readonly limited = false,
   ) {}
 
   /** Before everything else. */
   async prepare(session: ClusterSession): Promise<void> {
-    this.begin();
     const accounts = [makeAccount(markerDebit), makeAccount(markerCredit)];
     const operation = Operation.createAccounts;
     const body = encodeRequest(operation, [encodeArray(accountCodec, accounts)]);
     await this.request(session, operation, body);
-  }
-
-  /** Before a phase in which clients run. */
-  begin(): void {
-    this.lastAnswerMs = performance.now();
   }
 
   private rest(): Promise<void> {
@@ -105,12 +74,7 @@ export class FaultLoad {
   }
 
   private answered(kind: ClientKind, sentMs: number): void {
-    const now = performance.now();
-    this.longestWaitMs[kind] = Math.max(this.longestWaitMs[kind], now - sentMs);
-    const silenceMs = now - this.lastAnswerMs;
-    this.counts.acknowledged += 1;
-    this.counts.longestSilenceMs = Math.max(this.counts.longestSilenceMs, Math.round(silenceMs));
-    this.lastAnswerMs = now;
+    this.longestWaitMs[kind] = Math.max(this.longestWaitMs[kind], performance.now() - sentMs);
   }
 
   async runSession(session: ClusterSession, phase: Phase): Promise<void> {
@@ -124,11 +88,9 @@ export class FaultLoad {
   /** One request, brought to its end and before the judge. Returns it. */
   async request(session: ClusterSession, operation: number, body: Uint8Array): Promise<Uint8Array> {
     const message = session.build(operation, body);
-    this.counts.requests += 1;
     const sentMs = performance.now();
     const { reply, resent } = await session.roundTrip(message);
     this.answered("session", sentMs);
-    if (resent) this.counts.resent += 1;
     this.judge.add({ operation, body, reply, resent });
     return message;
   }
@@ -149,7 +111,6 @@ export class FaultLoad {
     const acknowledged: Transfer[] = [];
     while (!phase.stop) {
       const { operation, body } = this.workload.next();
-      this.counts.requests += 1;
       const sentMs = performance.now();
       if (operation === Operation.createAccounts) await this.clientAccounts(client, body);
       else if (operation === Operation.createTransfers) {
@@ -171,7 +132,6 @@ export class FaultLoad {
   /** @returns Transfers that must be found from now on. */
   private async clientTransfers(client: ClientProcess, body: Uint8Array): Promise<Transfer[]> {
     const batch = decodeArray(transferCodec, decodeMultiBatch(transferCodec.size, body)![0]!);
-    if (this.limited) for (const transfer of batch) transfer.ledger ||= 1;
     // The last of the batch is new for certain: its timestamp is that of the request.
     const marker = this.marker();
     batch.push(marker);
@@ -209,7 +169,6 @@ export class FaultLoad {
     acknowledged: readonly Transfer[],
   ): Promise<void> {
     if (acknowledged.length === 0) return;
-    this.counts.lookups += 1;
     const ids = acknowledged.map(({ id }) => id);
     const found = await inTime(client.call("lookupTransfers", ids));
     const shown = (list: readonly { readonly id: bigint; readonly timestamp: bigint }[]): string =>

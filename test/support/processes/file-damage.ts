@@ -98,16 +98,10 @@ function isReply(place: string): boolean {
   return place.startsWith("client reply slot");
 }
 
-export interface DamageOptions {
-  readonly kind: RotKind;
-  /** Blocks as well that no start reads: only the scrubber finds them, in its time. */
-  readonly lazyBlocks: boolean;
-}
-
 /** Flips bits in places of one kind, if the file is intact; null when nothing was damaged. */
 export async function damage(
   path: string,
-  { kind, lazyBlocks }: DamageOptions,
+  kind: RotKind,
   random: Prng,
 ): Promise<Rot | null> {
   const before = new Set((await damageOf(path)).map(({ place }) => place));
@@ -119,7 +113,8 @@ export async function damage(
     return flips;
   });
   let damaged = (await damageOf(path)).filter(({ place }) => !before.has(place));
-  if (!lazyBlocks && damaged.some(isLazy)) {
+  // Only the scrubber would find these, in its time.
+  if (damaged.some(isLazy)) {
     const lazy = flips.filter(({ at }) =>
       damaged.some((place) => isLazy(place) && isIn(at, place)),
     );
