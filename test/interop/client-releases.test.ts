@@ -12,12 +12,17 @@ import { ada, chart, line } from "../books/shop.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { releasedMain } from "../releases/released.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
-import { until } from "../support/processes/cluster.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
 import { pause } from "../support/processes/fault-load.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import { MixedCluster } from "../support/processes/mixed-cluster.ts";
-import { cleanUp, format, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import {
+  cleanUp,
+  format,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { withSuite } from "./official-suite.ts";
 
@@ -42,9 +47,8 @@ afterAll(cleanUp);
 
 test("clients see every acknowledged write through an upgrade and failovers", sweep, async () => {
   const oldMain = releasedMain("c05a9a5");
-  const cluster = await MixedCluster.format("c05a9a5", oldMain, 0);
+  const cluster = await ClusterProcesses.start(3, { release: { name: "c05a9a5", main: oldMain } });
   const { ports } = cluster;
-  await Promise.all(ports.map((_, member) => cluster.start(member, "old")));
   const paths = [
     join(dirname(oldMain), "..", "dist", "client", "index.js"),
     ...versions.map((version) => fileOf(version, "index.js")),
@@ -79,13 +83,13 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
     progressed.clear();
     return until(
       () => progressed.size === clients.length,
-      () => cluster.logs,
+      () => cluster.allLogs,
     );
   };
   const replace = async (member: number): Promise<void> => {
     await untilAllProgress();
     await cluster.end(member, "kill");
-    await cluster.start(member, "new");
+    await cluster.startReplica(member, cluster.addresses, { main: mainScript });
   };
   const operate = async (): Promise<void> => {
     for (const member of ports.keys()) await replace(member);
@@ -111,7 +115,7 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   };
   await Promise.all([operate(), ...clients.map(work)]);
   expect(await balance(clients[0]!)).toBe(sent);
-  await Promise.all(ports.map((_, member) => cluster.end(member, "stop")));
+  await cluster.stop();
 });
 
 // These need Node.js 20: on 24, `id()` of the clients up to 0.16.44 throws before they reach a server.

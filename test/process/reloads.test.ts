@@ -12,8 +12,9 @@ import { at, command, makePing } from "../interop/messages.ts";
 import { RawConnection } from "../interop/raw-client.ts";
 import { Operation } from "../reference/operations.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
-import { until } from "../support/processes/cluster.ts";
-import type { ClusterSession } from "../support/processes/cluster-session.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
+import { ClusterSession } from "../support/processes/cluster-session.ts";
+import { ConnectorProcess } from "../support/processes/connector.ts";
 import {
   ClusterCredentials,
   type Identity,
@@ -22,15 +23,16 @@ import {
   type TlsParts,
 } from "../support/processes/fault-credentials.ts";
 import { Way } from "../support/processes/fault-proxy.ts";
-import { cleanUp, type FormatOptions } from "../support/processes/server.ts";
+import { FaultyNetwork } from "../support/processes/faulty-network.ts";
+import { cleanUp, type StartOptions } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
-import { FaultCluster, replicaCount } from "./fault-cluster.ts";
 import { type Call, type Create, Writers } from "./fault-writers.ts";
 
 afterAll(cleanUp);
 
 const replicas = [0, 1, 2];
+const replicaCount = replicas.length;
 /** Three times the journal of a development data file. */
 const opsAway = 3 * 64;
 
@@ -46,37 +48,74 @@ function identities(ledgers: readonly number[]): Identity[] {
 /** A running cluster with TLS, and the clients that a test opens. */
 class Scene {
   readonly writers: Writers;
+  /** Of the official client. */
+  private connector: ConnectorProcess | undefined;
   private readonly closers: (() => void)[] = [];
 
   private constructor(
-    readonly cluster: FaultCluster,
+    readonly cluster: ClusterProcesses,
+    readonly network: FaultyNetwork,
     readonly credentials: ClusterCredentials,
   ) {
     this.writers = new Writers(this.client("auditor", cluster.ports));
   }
 
-  static async run(body: (scene: Scene) => Promise<void>, files?: FormatOptions): Promise<void> {
+  static async run(body: (scene: Scene) => Promise<void>, files?: StartOptions): Promise<void> {
     const credentials = await ClusterCredentials.make(replicaCount, identities([1, 2]));
-    const cluster = await FaultCluster.format(new Prng(1), credentials, files);
-    let scene: Scene | undefined;
+    const cluster = await ClusterProcesses.format(replicaCount, { ...files, credentials });
+    const network = await FaultyNetwork.open(cluster.ports, new Prng(1));
+    const scene = new Scene(cluster, network, credentials);
     try {
-      await Promise.all(replicas.map((replica) => cluster.start(replica)));
-      scene = new Scene(cluster, credentials);
+      await Promise.all(replicas.map((replica) => scene.start(replica)));
       await watched(scene.writers.prepare(), cluster.ports);
       await watched(body(scene), cluster.ports);
-      cluster.assertAlive();
+      for (const server of [...cluster.servers, scene.connector]) server?.assertAlive();
     } catch (error) {
-      (error as Error).message += `\n${cluster.logs}`;
+      (error as Error).message += `\n${scene.logs}`;
       throw error;
     } finally {
-      scene?.writers.abandon();
-      for (const close of scene?.closers ?? []) close();
-      await cluster.close();
+      scene.writers.abandon();
+      for (const close of scene.closers) close();
+      await Promise.all(cluster.servers.map((server) => (server?.alive ? server.kill() : null)));
+      await network.close();
     }
   }
 
+  get logs(): string {
+    return `${this.cluster.allLogs}\nconnector:\n${this.connector?.log ?? "not running"}`;
+  }
+
+  /** The cluster has both backends, and small caches whatever its files are. */
+  async start(replica: number): Promise<void> {
+    const own = { backend: replica === 1 ? "portable" : "uring", development: true } as const;
+    await this.cluster.startReplica(replica, this.network.addressesOf(replica), own);
+  }
+
+  /** Sends SIGHUP to a replica or the connector, and waits until it has reloaded. Other clients have no process here. */
+  async reload(member: Member): Promise<void> {
+    const connector = member === "official" ? this.connector : undefined;
+    const server = typeof member === "number" ? this.cluster.servers[member]! : connector;
+    if (server === undefined) return;
+    const reports = (): string[] =>
+      server.log.match(/ (?:info +reloaded|error .*(?:reloaded|previous))/g) ?? [];
+    const before = reports().length;
+    server.signal("SIGHUP");
+    await until(
+      () => {
+        server.assertAlive();
+        return reports().length > before;
+      },
+      () => `${member} to reload`,
+    );
+    if (reports().at(-1)!.includes("error")) throw new Error(`${member} did not reload`);
+  }
+
   /** Our client. It reads its files for each connection, unless `tls` gives it fixed ones. */
-  client(name: string, ports = this.cluster.clientPorts, tls?: TlsParts): ExtendedClient {
+  client(
+    name: string,
+    ports: readonly number[] = this.network.clientPorts,
+    tls?: TlsParts,
+  ): ExtendedClient {
     const client = createClient({
       cluster_id: 0n,
       replica_addresses: ports.map(String),
@@ -88,13 +127,23 @@ class Scene {
   }
 
   async official(): Promise<Create> {
-    const client = new ClientProcess(await this.cluster.officialPorts("official"));
-    this.closers.push(() => client.close());
+    const { ca, cert, key } = this.credentials.clientFiles("official");
+    const connector = await ConnectorProcess.start(this.network.clientPorts, { ca, cert, key });
+    this.connector = connector;
+    const client = new ClientProcess(connector.ports);
+    this.closers.push(
+      () => client.close(),
+      () => connector.signal("SIGKILL"),
+    );
     return (transfers) => client.call("createTransfers", transfers);
   }
 
   async session(name: string): Promise<ClusterSession> {
-    const session = await this.cluster.session(name, this.cluster.ports);
+    const session = await ClusterSession.register(
+      this.cluster.ports,
+      undefined,
+      this.credentials.read(name),
+    );
     this.closers.push(() => session.close());
     return session;
   }
@@ -111,7 +160,7 @@ class Scene {
    * @param changed - Called when a member has reloaded.
    */
   async replaceCertificates(changed?: (member: Member) => Promise<void>): Promise<void> {
-    const { cluster, credentials } = this;
+    const { credentials } = this;
     const next = await makeAuthorities("Second");
     const steps = [
       (member: Member) => credentials.trust(member, [credentials.authorities, next]),
@@ -121,7 +170,7 @@ class Scene {
     for (const step of steps) {
       for (const member of credentials.members) {
         await step(member);
-        await cluster.reload(member);
+        await this.reload(member);
         await changed?.(member);
       }
     }
@@ -129,7 +178,7 @@ class Scene {
 
   async allow(replica: number, ledgers: readonly number[]): Promise<void> {
     this.credentials.allow(replica, identities(ledgers));
-    await this.cluster.reload(replica);
+    await this.reload(replica);
   }
 
   /** The replica shows the certificate that its file holds now, and refuses the old one of a client. */
@@ -204,16 +253,16 @@ nightlyTest("all certificates are replaced under load without a failed call", ()
     }
 
     // It dials one replica and accepts the other, and trusts only the new CA.
-    await cluster.stop(1);
+    await cluster.end(1, "stop");
     await writers.round();
-    await cluster.start(1);
+    await scene.start(1);
     await writers.round();
     await writers.stop();
     const session = await scene.session("auditor");
     for (const replica of replicas) await scene.untilFollows(session, replica);
 
     expect(writers.calls.filter((call) => failed(call) && call.writer !== "outdated")).toEqual([]);
-    expect(cluster.logs.match(/TLS connection to .* failed: .*certificate.*/)).toBe(null);
+    expect(scene.logs.match(/TLS connection to .* failed: .*certificate.*/)).toBe(null);
     await writers.verify();
   }, longJournals),
 );
@@ -227,12 +276,12 @@ nightlyTest("a state sync keeps the reloaded files and the identities of session
     const session = await scene.session("own");
     await scene.untilFollows(session, 2);
 
-    const links = cluster.peerLinksOf(2);
+    const links = [0, 1].map((other) => scene.network.route(2, other).link);
     for (const link of links)
       for (const way of [Way.forth, Way.back]) link.set(way, { held: true });
     for (let op = 0; op < opsAway; op += 1) await emptyWrite(session);
     for (const link of links) link.reset();
-    cluster.heal();
+    scene.network.heal();
     const message = await scene.untilFollows(session, 2);
     const { log } = cluster.servers[2]!;
     expect(log).toMatch(/moving to the cluster's checkpoint/);
@@ -276,12 +325,12 @@ const orders = [
         await writers.round();
       }
       // The primary executes a request whose reply is lost, and a follower rejects the copy that follows.
-      cluster.clientLinks[primary]!.set(Way.back, { held: true });
+      scene.network.clientLinks[primary]!.set(Way.back, { held: true });
       await writers.next(failed);
       await cluster.kill(primary);
-      cluster.heal();
+      scene.network.heal();
       await writers.round();
-      await cluster.start(primary);
+      await scene.start(primary);
       await writers.round();
       await scene.allow(primary, [1]);
     },
@@ -294,7 +343,7 @@ const orders = [
       await writers.round();
       await cluster.kill(primary);
       await writers.next((call) => call.ledger === 2 && !failed(call));
-      await cluster.start(primary);
+      await scene.start(primary);
       for (const follower of followers) {
         await writers.round();
         await scene.allow(follower, [1]);

@@ -14,14 +14,14 @@ import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Release, releasedLevel } from "../releases/released.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
-import { until } from "../support/processes/cluster.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
 import { type ClientKind, FaultLoad, pause } from "../support/processes/fault-load.ts";
 import { checkpointOf, lostPlaces } from "../support/processes/file-damage.ts";
 import { Judge } from "../support/processes/judge.ts";
 import { levelsInFile, levelsOn, untilLevel } from "../support/processes/levels.ts";
-import { MixedCluster, type Program, replicaCount } from "../support/processes/mixed-cluster.ts";
-import { copyDataFile, removeDataFile } from "../support/processes/server.ts";
+import { SeenCheckpoints } from "../support/processes/seen-checkpoints.ts";
+import { copyDataFile, mainScript } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
 import { Workload } from "../support/processes/workload.ts";
 import { LastingRecords } from "./lasting-records.ts";
@@ -51,6 +51,10 @@ export interface UpgradeSummary {
   readonly pauses: readonly Pause[];
 }
 
+/** What a member runs: the release, this build, or this build with `--level-max=1`. */
+type Program = "old" | "new" | "held";
+
+const replicaCount = 3;
 const replicas = Array.from({ length: replicaCount }, (_, replica) => replica);
 const standby = replicaCount;
 const latest = levelLatest.number;
@@ -79,19 +83,23 @@ class UpgradeRun {
   /** The releases that have led the other one through a checkpoint. */
   private readonly leaders = new Set<"old" | "new">();
   private kills = 0;
+  private readonly programs: Program[];
+  private readonly checkpoints: SeenCheckpoints;
 
   constructor(
     private readonly options: UpgradeOptions,
-    private readonly cluster: MixedCluster,
+    private readonly cluster: ClusterProcesses,
     private readonly probe: ClusterSession,
   ) {
+    this.programs = cluster.files.map(() => "old");
+    this.checkpoints = new SeenCheckpoints(cluster.files);
     this.random = new Prng(options.seed);
     this.load = new FaultLoad(new Workload(new Prng(options.seed + 1)), this.judge, pauseMs);
     this.records = new LastingRecords(probe, this.judge);
   }
 
   async run(): Promise<UpgradeSummary> {
-    const { options, cluster, records, judge, load } = this;
+    const { options, records, judge, load } = this;
     await records.create(4);
     await load.prepare(this.probe);
     await this.connect();
@@ -104,7 +112,7 @@ class UpgradeRun {
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
     await (this.raises ? this.expectRefusal() : this.expectReturn());
-    const { checkpointsCompared } = cluster;
+    const checkpointsCompared = this.checkpoints.compared;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
     const seconds = Math.round((performance.now() - this.began) / 1000);
@@ -168,7 +176,7 @@ class UpgradeRun {
     await this.end(standby, "kill");
     await this.replace("restart", last, "new");
     await this.expectNoRaise();
-    await this.cluster.start(standby, "new");
+    await this.start(standby, "new");
     await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, latest));
   }
 
@@ -201,7 +209,7 @@ class UpgradeRun {
       () => "all members to reach one checkpoint",
     );
     await Promise.all(files.map((_, member) => cluster.end(member, "stop")));
-    cluster.compareCheckpoints();
+    this.checkpoints.compare();
     for (const file of files) {
       deepStrictEqual(await lostPlaces(file), []);
       const { checkpointLevel, levelNeeded } = await levelsInFile(file);
@@ -215,7 +223,7 @@ class UpgradeRun {
     const member = this.random.below(files.length);
     const file = files[member]!;
     copyDataFile(file, `${file}.before`);
-    const refusing = cluster.spawn(member, "old");
+    const refusing = cluster.spawn(member);
     const opened = refusing.untilListening().then(
       () => true,
       () => false,
@@ -228,7 +236,7 @@ class UpgradeRun {
 
   private async expectReturn(): Promise<void> {
     const { cluster } = this;
-    await Promise.all(cluster.files.map((_, member) => cluster.start(member, "old")));
+    await Promise.all(cluster.files.map((_, member) => this.start(member, "old")));
     await this.judge.verify(this.probe, true);
     await Promise.all(cluster.files.map((_, member) => cluster.end(member, "stop")));
   }
@@ -252,7 +260,7 @@ class UpgradeRun {
   private async untilOtherReleaseFollows(leader: number): Promise<void> {
     while (this.primary !== leader) await this.crash(this.primary, "kill in a mixed cluster");
     await this.untilCheckpoints(2);
-    this.leaders.add(this.cluster.programs[leader] === "old" ? "old" : "new");
+    this.leaders.add(this.programs[leader] === "old" ? "old" : "new");
   }
 
   private replace(event: string, member: number, program: Program): Promise<void> {
@@ -262,16 +270,23 @@ class UpgradeRun {
   }
 
   private crash(replica: number, event: string): Promise<void> {
-    const program = this.cluster.programs[replica]!;
+    const program = this.programs[replica]!;
     return this.measure(event, () => this.restart(replica, "kill", program));
   }
 
   private async restart(member: number, how: "kill" | "stop", program: Program): Promise<void> {
     await this.end(member, how);
-    await this.cluster.start(member, program);
+    await this.start(member, program);
     this.note(`member ${member} runs as ${program}`);
     if (member !== standby) await this.untilCaughtUp(member);
-    this.cluster.compareCheckpoints();
+    this.checkpoints.compare();
+  }
+
+  private async start(member: number, program: Program): Promise<void> {
+    const main = program === "old" ? this.options.oldMain : mainScript;
+    const args = program === "held" ? ["--level-max=1"] : [];
+    this.programs[member] = program;
+    await this.cluster.startReplica(member, this.cluster.addresses, { main, args });
   }
 
   private async end(member: number, how: "kill" | "stop"): Promise<void> {
@@ -293,7 +308,7 @@ class UpgradeRun {
       await load.request(probe, operation, body);
       await until(
         () =>
-          (cluster.saysUpToDate(replica) || this.primary === replica) &&
+          (this.saysUpToDate(replica) || this.primary === replica) &&
           checkpointOf(cluster.files[replica]!).whole,
         () => `replica ${replica} to catch up`,
       );
@@ -301,6 +316,14 @@ class UpgradeRun {
       clearTimeout(calm);
       load.slow = false;
     }
+  }
+
+  /** Whether the member has logged the line that an operator waits for, and has begun no state sync since. */
+  private saysUpToDate(member: number): boolean {
+    const { log } = this.cluster.servers[member]!;
+    return (
+      log.lastIndexOf("up to date with the cluster") > log.lastIndexOf("moving to the cluster")
+    );
   }
 
   /** Waits until every replica has written this many more checkpoints. */
@@ -313,7 +336,7 @@ class UpgradeRun {
         () => Math.min(...opsNow()) > newest,
         () => `a checkpoint after op ${newest}`,
       );
-      cluster.compareCheckpoints();
+      this.checkpoints.compare();
     }
   }
 
@@ -349,7 +372,7 @@ class UpgradeRun {
     if (!this.options.measures || waitMs.session < reportedPauseMs) return;
     const steps = this.events.slice(-4).join("\n");
     console.log(
-      `${event}: a pause of ${Math.round(waitMs.session)} ms\n${steps}\n${this.cluster.logs}`,
+      `${event}: a pause of ${Math.round(waitMs.session)} ms\n${steps}\n${this.cluster.allLogs}`,
     );
   }
 
@@ -373,26 +396,24 @@ class UpgradeRun {
 }
 
 export async function upgradeRun(options: UpgradeOptions): Promise<UpgradeSummary> {
-  const cluster = await MixedCluster.format(
-    options.release,
-    options.oldMain,
-    options.standby ? 1 : 0,
-  );
+  const cluster = await ClusterProcesses.start(replicaCount, {
+    release: { name: options.release, main: options.oldMain },
+    standbys: options.standby ? 1 : 0,
+  });
   let probe: ClusterSession | null = null;
   let run: UpgradeRun | null = null;
   try {
-    await Promise.all(cluster.files.map((_, member) => cluster.start(member, "old")));
     // A member that postpones the raise must not keep the release from reaching its own level.
     await untilLevel(cluster.replicaPorts, releasedLevel[options.release]);
     probe = await watched(ClusterSession.register(cluster.replicaPorts, retryMs), cluster.ports);
     run = new UpgradeRun(options, cluster, probe);
     const summary = await watched(run.run(), cluster.ports);
-    removeDataFile(cluster.files[0]!);
+    cluster.remove();
     return summary;
   } catch (error) {
     const events = run?.events.join("\n") ?? "";
     const { stack } = error as Error;
-    throw new Error(`seed ${options.seed}: ${stack}\nevents:\n${events}\n${cluster.logs}`);
+    throw new Error(`seed ${options.seed}: ${stack}\nevents:\n${events}\n${cluster.allLogs}`);
   } finally {
     probe?.close();
     run?.close();

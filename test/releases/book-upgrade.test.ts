@@ -6,11 +6,11 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
-import { until } from "../support/processes/cluster.ts";
+import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { pause } from "../support/processes/fault-load.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import { MixedCluster } from "../support/processes/mixed-cluster.ts";
-import { cleanUp } from "../support/processes/server.ts";
+import { SeenCheckpoints } from "../support/processes/seen-checkpoints.ts";
+import { cleanUp, mainScript } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
 import { releasedLibrary } from "./modules.ts";
 import { releasedMain } from "./released.ts";
@@ -22,9 +22,10 @@ const callers = 4;
 const usd = (sum: number): string => `${sum.toFixed(2)} USD`;
 
 test("holds of 0.2.0 survive an upgrade under load, and are then captured in parts", async () => {
-  const cluster = await MixedCluster.format(release, releasedMain(release), 0);
+  const cluster = await ClusterProcesses.start(3, {
+    release: { name: release, main: releasedMain(release) },
+  });
   const { ports } = cluster;
-  await Promise.all(ports.map((_, member) => cluster.start(member, "old")));
   await untilLevel(ports, 4);
   const library = releasedLibrary(release);
   const options = { cluster_id: 0n, replica_addresses: ports };
@@ -67,14 +68,14 @@ test("holds of 0.2.0 survive an upgrade under load, and are then captured in par
     const wanted = holds.length + 5 * callers;
     return until(
       () => holds.length >= wanted,
-      () => cluster.logs,
+      () => cluster.allLogs,
     );
   }
   async function upgrade(): Promise<void> {
     for (const member of ports.keys()) {
       await untilMoreHolds();
       await cluster.end(member, member === 1 ? "kill" : "stop");
-      await cluster.start(member, "new");
+      await cluster.startReplica(member, cluster.addresses, { main: mainScript });
     }
     await untilLevel(ports, 5);
     await untilMoreHolds();
@@ -107,7 +108,8 @@ test("holds of 0.2.0 survive an upgrade under load, and are then captured in par
   );
   expect(ends.map(({ lines }) => lines)).toEqual(holds.map(() => remaining));
   await expectEach(0, 0, 10);
-  await Promise.all(ports.map((_, member) => cluster.end(member, "stop")));
-  cluster.compareCheckpoints();
-  expect(cluster.checkpointsCompared).toBeGreaterThan(0);
+  await cluster.stop();
+  const checkpoints = new SeenCheckpoints(cluster.files);
+  checkpoints.compare();
+  expect(checkpoints.compared).toBeGreaterThan(0);
 });

@@ -85,7 +85,9 @@ export class Clients {
       return writes ? workload.write(official) : workload.read(nextRead());
     };
     if (official) {
-      const child = new ClientProcess(cluster.tls ? cluster.connectorPorts : cluster.clientPorts);
+      const child = new ClientProcess(
+        cluster.tls ? cluster.connectorPorts : cluster.network.clientPorts,
+      );
       const send: Client["send"] = ({ method, argument }) =>
         child.call(method as never, argument as never);
       return { ...profile, next, send, close: () => child.close() };
@@ -93,7 +95,7 @@ export class Clients {
     const audits = profile === auditorProfile;
     const client = createClient({
       cluster_id: 0n,
-      replica_addresses: audits ? cluster.ports : cluster.clientPorts,
+      replica_addresses: audits ? cluster.ports : cluster.network.clientPorts,
       ...(cluster.tls && { tls: () => cluster.credentials.read(audits ? "auditor" : "own") }),
       connectTimeoutMs: 600_000,
       ...profile.options,

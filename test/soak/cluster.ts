@@ -10,7 +10,7 @@ import { askCluster } from "../../src/tools/status/cluster-status.ts";
 import { freePorts } from "../support/ports.ts";
 import { tlsArguments } from "../support/processes/connector.ts";
 import { ClusterCredentials, type Identity } from "../support/processes/fault-credentials.ts";
-import { FaultyLink, Way } from "../support/processes/fault-proxy.ts";
+import { FaultyNetwork } from "../support/processes/faulty-network.ts";
 import { pick } from "./draw.ts";
 import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";
@@ -33,9 +33,6 @@ export class Cluster extends WatchedCluster {
   readonly services = new Map<Service, Program>();
   /** The replicas that still run the earlier release. */
   readonly released = new Set<number>();
-  readonly clientLinks: FaultyLink[] = [];
-  /** By "i-j": replica i dials replica j above it. */
-  readonly peerLinks = new Map<string, FaultyLink>();
 
   private constructor(
     folder: string,
@@ -45,6 +42,7 @@ export class Cluster extends WatchedCluster {
     readonly tls: boolean,
     readonly credentials: ClusterCredentials,
     readonly ports: readonly number[],
+    readonly network: FaultyNetwork,
     readonly connectorPorts: readonly number[],
   ) {
     super(folder, watch, [...ports.keys()]);
@@ -61,7 +59,9 @@ export class Cluster extends WatchedCluster {
   ): Promise<Cluster> {
     const credentials = await ClusterCredentials.make(size, identitiesOf(false));
     const ports = await freePorts(size);
-    const cluster = new Cluster(
+    const network = await FaultyNetwork.open(ports, random);
+    const connectorPorts = await freePorts(size);
+    return new Cluster(
       folder,
       watch,
       random,
@@ -69,30 +69,9 @@ export class Cluster extends WatchedCluster {
       tls,
       credentials,
       ports,
-      await freePorts(size),
+      network,
+      connectorPorts,
     );
-    for (const [to, port] of ports.entries()) {
-      cluster.clientLinks.push(await FaultyLink.open(`clients-${to}`, port, random));
-      for (let from = 0; from < to; from += 1) {
-        const name = `${from}-${to}`;
-        cluster.peerLinks.set(name, await FaultyLink.open(name, port, random));
-      }
-    }
-    return cluster;
-  }
-
-  get links(): FaultyLink[] {
-    return [...this.peerLinks.values(), ...this.clientLinks];
-  }
-
-  get clientPorts(): number[] {
-    return this.clientLinks.map(({ port }) => port);
-  }
-
-  /** What carries the bytes from one replica to another. */
-  route(from: number, to: number): { link: FaultyLink; way: Way } {
-    const link = this.peerLinks.get(`${Math.min(from, to)}-${Math.max(from, to)}`)!;
-    return { link, way: from < to ? Way.forth : Way.back };
   }
 
   private run(name: string, args: readonly string[], replica = -1): Program {
@@ -108,11 +87,8 @@ export class Cluster extends WatchedCluster {
 
   start(replica: number): void {
     this.credentials.allow(replica, identitiesOf(this.released.has(replica)));
-    const addresses = this.ports.map((port, to) =>
-      to === replica ? port : this.route(replica, to).link.port,
-    );
     const args = [
-      ...["start", `--addresses=${addresses}`, "--development"],
+      ...["start", `--addresses=${this.network.addressesOf(replica)}`, "--development"],
       ...["--cache-grid=2MiB", "--cache-accounts=1MiB", "--cache-filters=1MiB"],
       `--backend=${pick(this.random, ["auto", "auto", "portable"])}`,
       ...(this.tls ? this.credentials.startArguments(replica) : []),
@@ -134,7 +110,7 @@ export class Cluster extends WatchedCluster {
             this.backupFolder,
           ]
         : ["connect", `--listen=${this.connectorPorts}`];
-    args.push(`--addresses=${this.clientPorts}`);
+    args.push(`--addresses=${this.network.clientPorts}`);
     if (this.tls) args.push(...tlsArguments(paths), ...(token ? [`--token-file=${token}`] : []));
     this.services.set(name, this.run(name, args));
   }

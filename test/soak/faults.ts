@@ -274,7 +274,9 @@ export class Faults {
       for (const outside of cluster.indexes.filter((replica) => !side.includes(replica))) {
         for (const each of ways) {
           const { link, way } =
-            each === "to" ? cluster.route(outside, inside) : cluster.route(inside, outside);
+            each === "to"
+              ? cluster.network.route(outside, inside)
+              : cluster.network.route(inside, outside);
           link.set(way, { held: true });
         }
       }
@@ -311,7 +313,8 @@ export class Faults {
   }
 
   private async cut(kind: FaultKind): Promise<void> {
-    const { clientLinks, peerLinks, random } = this.cluster;
+    const { random, network } = this.cluster;
+    const { clientLinks, peerLinks } = network;
     await this.aim();
     const link =
       kind === "cut-link" ? pick(random, [...peerLinks.values()]) : clientLinks[this.victim()]!;
@@ -322,7 +325,8 @@ export class Faults {
   }
 
   private async delay(): Promise<void> {
-    const { links, random } = this.cluster;
+    const { random, network } = this.cluster;
+    const { links } = network;
     const msMax = pick(random, [30, 100, 400]);
     for (const link of links) link.set(pick(random, bothWays), { delayMs: random.range(1, msMax) });
     this.count("delay", `up to ${msMax} ms on every link`);
@@ -331,7 +335,8 @@ export class Faults {
 
   /** Messages arrive in pieces, and large ones take seconds. */
   private async trickle(): Promise<void> {
-    const { links, random } = this.cluster;
+    const { random, network } = this.cluster;
+    const { links } = network;
     const slowBytes = random.range(20, 2000);
     for (const link of links) link.set(pick(random, bothWays), { slowBytes });
     this.count("trickle", `${slowBytes} bytes at a time on every link`);
@@ -340,7 +345,8 @@ export class Faults {
 
   /** Flips one bit in what each link carries next, in one direction. */
   private async changeBytes(): Promise<void> {
-    const { links, random } = this.cluster;
+    const { random, network } = this.cluster;
+    const { links } = network;
     const flips = (): number => links.flatMap((link) => link.flips).reduce((a, b) => a + b);
     const before = flips();
     await this.aim();
@@ -351,7 +357,7 @@ export class Faults {
 
   private async reset(): Promise<void> {
     await this.aim();
-    const links = this.cluster.links.filter(
+    const links = this.cluster.network.links.filter(
       (link) => this.cluster.random.chance(0.4) && link.reset() > 0,
     );
     if (links.length > 0) this.count("reset", `links ${links.map(({ name }) => name)}`);
@@ -361,7 +367,7 @@ export class Faults {
   private async healAfter(msMin: number, msMax: number): Promise<void> {
     await this.last(msMin, msMax);
     const lost = this.cluster.random.chance(0.5);
-    for (const link of this.cluster.links) {
+    for (const link of this.cluster.network.links) {
       if (lost && link.faults.some(({ held }) => held)) link.reset();
       link.heal();
     }

@@ -80,7 +80,7 @@ export class Life {
     await this.check(true);
     clients.close();
     await Promise.all(cluster.replicas.map((replica) => replica.kill()));
-    await Promise.all(cluster.links.map((link) => link.close()));
+    await cluster.network.close();
     tally.other.add("views", cluster.view);
     tally.other.add("transfers created", this.checker.model.transfers.size);
     for (const [what, count] of this.checker.model.books.seen)
@@ -102,7 +102,7 @@ export class Life {
   async explain(failure: Error): Promise<Error> {
     let cause = failure;
     if (!(failure instanceof Anomaly)) {
-      for (const link of this.cluster.links) link.heal();
+      this.cluster.network.heal();
       for (const replica of this.cluster.replicas) replica.signal("SIGCONT");
       await new Watch()
         .within("a last lookup", this.clients.findWitnesses(), 60_000)

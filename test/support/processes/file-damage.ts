@@ -99,11 +99,7 @@ function isReply(place: string): boolean {
 }
 
 /** Flips bits in places of one kind, if the file is intact; null when nothing was damaged. */
-export async function damage(
-  path: string,
-  kind: RotKind,
-  random: Prng,
-): Promise<Rot | null> {
+export async function damage(path: string, kind: RotKind, random: Prng): Promise<Rot | null> {
   const before = new Set((await damageOf(path)).map(({ place }) => place));
   if (isSyncing(path) || [...before].some((place) => !isReply(place))) return null;
   let flips = withFile(path, (file) => {

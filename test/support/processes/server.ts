@@ -84,11 +84,15 @@ export interface CommandResult {
 }
 
 /** Runs `pacioli` to its end. */
-export function pacioli(args: readonly string[], timeoutMs = hangLimitMs): CommandResult {
-  if (!existsSync(mainScript)) {
-    throw new Error(`${mainScript} is missing: run 'npm run build' before this test`);
+export function pacioli(
+  args: readonly string[],
+  timeoutMs = hangLimitMs,
+  main = mainScript,
+): CommandResult {
+  if (!existsSync(main)) {
+    throw new Error(`${main} is missing: run 'npm run build' before this test`);
   }
-  const result = spawnSync(process.execPath, [mainScript, ...args], {
+  const result = spawnSync(process.execPath, [main, ...args], {
     encoding: "utf8",
     timeout: timeoutMs,
     killSignal: "SIGKILL",
@@ -109,20 +113,27 @@ export function shell(line: string, timeoutMs = hangLimitMs): CommandResult {
 export interface FormatOptions {
   readonly cluster?: bigint;
   readonly replica?: number;
+  /** An index from this number on makes the file of a standby. */
   readonly replicaCount?: number;
+  /** The release that makes the file, and its script; otherwise this build. */
+  readonly release?: { readonly name: string; readonly main: string } | undefined;
   readonly development?: boolean;
   readonly args?: readonly string[];
 }
 
 /** Makes a data file with the command, and so with an identity of its own; throws with what the command said. */
 export function formatAnew(path: string, options: FormatOptions = {}): void {
-  const result = pacioli(["format", ...formatArguments(options), path]);
+  const result = pacioli(
+    ["format", ...formatArguments(options), path],
+    undefined,
+    options.release?.main,
+  );
   if (result.status !== 0) throw new Error(`format failed (${result.status}): ${result.stderr}`);
 }
 
 /** Makes a data file as `formatAnew` would, in no time. */
 export function format(path: string, options: FormatOptions = {}): void {
-  const key = formatArguments(options).join(" ");
+  const key = [options.release?.name ?? "", ...formatArguments(options)].join(" ");
   copyTemplate(path, mainScript, key, (draft) => formatAnew(draft, options));
 }
 
@@ -132,10 +143,11 @@ export function copyDataFile(from: string, to: string): void {
 }
 
 function formatArguments(options: FormatOptions): string[] {
+  const { replica = 0, replicaCount = 1 } = options;
   return [
     `--cluster=${options.cluster ?? 0n}`,
-    `--replica=${options.replica ?? 0}`,
-    `--replica-count=${options.replicaCount ?? 1}`,
+    `--${replica < replicaCount ? "replica" : "standby"}=${replica}`,
+    `--replica-count=${replicaCount}`,
     ...(options.development === false ? [] : ["--development"]),
     ...(options.args ?? []),
   ];
