@@ -160,6 +160,13 @@ test("a reader that does not read holds up its own pages, and neither a stop nor
 
   const small = await start({ sessionsMax: 2 });
   (await small.owner.open("GET", `${book}/events`)).on("error", () => {});
+  await until(
+    () =>
+      [...small.gateway.admission.visits].some(
+        ({ pace }) => pace.lagMs(performance.now()) > limits.readLagMs,
+      ),
+    () => "the reader to fall behind",
+  );
   const other = await listen(small.as("second"), fromNow);
   expect(await other()).toMatchObject({ event: "position" });
 });
