@@ -19,6 +19,7 @@ import {
   lostPlaces,
   type RotKind,
 } from "../support/processes/file-damage.ts";
+import { Anomaly } from "./checker.ts";
 import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
 
@@ -53,11 +54,12 @@ const weights: Partial<Record<FaultKind, number>> = {
 const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "pause", "clock-jump"];
 const [mildAfterMs, calmAfterMs] = [8000, 90_000];
 const electionMsMax = 8000;
+const mendingMsMax = 256_000;
 const bothWays = [Way.forth, Way.back];
 
 export class Faults {
   /** The file is whole again once it is intact with a checkpoint at or after `op`. */
-  wounded: { readonly replica: number; readonly op: number } | null = null;
+  private wounded: { readonly replica: number; readonly op: number } | null = null;
   private waitingSinceMs = Number.POSITIVE_INFINITY;
   private readonly nextRot: () => RotKind;
   private readonly draws: readonly (() => FaultKind | undefined)[];
@@ -114,6 +116,25 @@ export class Faults {
       }
     };
     await Promise.all([replicas(), beside(this.draws[1]!, 4), beside(this.draws[2]!, 16)]);
+  }
+
+  /**
+   * Waits for the repair of the last damage. Only a stopped replica's file can be examined, and each start begins a new
+   * pass of the scrubber, so each wait is twice as long as the one before.
+   */
+  async untilMended(): Promise<void> {
+    const { cluster, wounded } = this;
+    if (wounded === null) return;
+    const { replica } = wounded;
+    for (let ms = 1000; ; ms *= 2) {
+      await cluster.watch.pause(ms);
+      await cluster.replicas[replica]!.stop();
+      const lost = await lostPlaces(cluster.fileOf(replica));
+      cluster.start(replica);
+      await this.untilReady([replica]);
+      if (lost.length === 0) return;
+      if (ms >= mendingMsMax) throw new Anomaly(`replica ${replica} never repairs ${lost}`);
+    }
   }
 
   private async inject(kind: FaultKind | undefined): Promise<void> {
@@ -230,7 +251,7 @@ export class Faults {
       this.count(kind, `replica ${replica}`);
       await cluster.createFile("recover", replica);
     } else {
-      const rot = await damage(file, this.nextRot(), cluster.random);
+      const rot = await damage(file, this.nextRot(), cluster.random, true);
       if (rot === null) this.count("kill", `replica ${replica}, with nothing to damage`);
       else this.count(kind, `replica ${replica}: ${rot.places.join(", ")}`);
     }

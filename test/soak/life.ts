@@ -1,7 +1,7 @@
 /**
  * The life of one cluster in a soak:
  *
- *   format ─▶ (faults under load ─▶ heal ─▶ audit ─▶ check)* ─▶ compare the files ─▶ restore ─▶ audit ─▶ check
+ *   format ─▶ (faults under load ─▶ heal ─▶ audit ─▶ check)* ─▶ repair ─▶ compare the files ─▶ restore ─▶ audit ─▶ check
  *
  * The restored cluster continues the same history, so the backup must hold exactly the state of the model.
  */
@@ -72,6 +72,7 @@ export class Life {
     const { cluster, clients, tally } = this;
     await this.check(true);
     clients.close();
+    await this.faults.untilMended();
     await cluster.stop();
     await this.compareFiles();
     cluster.note("restoring the backup");
@@ -92,8 +93,7 @@ export class Life {
     this.cluster.compareCheckpoints();
     for (const replica of this.cluster.indexes) {
       const file = this.cluster.fileOf(replica);
-      // The scrubber may need minutes to reach the latest damage.
-      const lost = replica === this.faults.wounded?.replica ? [] : await lostPlaces(file);
+      const lost = await lostPlaces(file);
       if (lost.length > 0) throw new Anomaly(`${file} is damaged: ${lost.join(", ")}`);
     }
   }

@@ -98,8 +98,16 @@ function isReply(place: string): boolean {
   return place.startsWith("client reply slot");
 }
 
-/** Flips bits in places of one kind, if the file is intact; null when nothing was damaged. */
-export async function damage(path: string, kind: RotKind, random: Prng): Promise<Rot | null> {
+/**
+ * Flips bits in places of one kind, if the file is intact; null when nothing was damaged.
+ * @param alsoLazy - Also in blocks that no start reads. Only the scrubber finds them, in its time.
+ */
+export async function damage(
+  path: string,
+  kind: RotKind,
+  random: Prng,
+  alsoLazy = false,
+): Promise<Rot | null> {
   const before = new Set((await damageOf(path)).map(({ place }) => place));
   if (isSyncing(path) || [...before].some((place) => !isReply(place))) return null;
   let flips = withFile(path, (file) => {
@@ -109,8 +117,7 @@ export async function damage(path: string, kind: RotKind, random: Prng): Promise
     return flips;
   });
   let damaged = (await damageOf(path)).filter(({ place }) => !before.has(place));
-  // Only the scrubber would find these, in its time.
-  if (damaged.some(isLazy)) {
+  if (!alsoLazy && damaged.some(isLazy)) {
     const lazy = flips.filter(({ at }) =>
       damaged.some((place) => isLazy(place) && isIn(at, place)),
     );
