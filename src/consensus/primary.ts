@@ -456,7 +456,7 @@ export class Primary {
     // The followers may be healthy: an acknowledgement counts only once its sender's file id is stored here.
     if (superblock.busy || (next !== null && !journal.hasPrepare(next.op)))
       return "this replica waits for its own storage";
-    if (next !== null)
+    if (next !== null && next.acks < this.state.quorums.replication)
       return `op ${next.op} lacks a quorum: it is known to be on the disk of ${replicasText(next.ackBits)}, and the rest have not acknowledged it`;
     if (!clockKnown) return "no quorum answers, or their clocks disagree";
     if (this.parts.readIndex.isWanted && this.pipeline.length + this.queue.length === 0)

@@ -1,5 +1,6 @@
 /** A primary that cannot get on, though nothing tells it so, must not keep the others from it. */
 import { expect, test } from "vitest";
+import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
@@ -49,6 +50,17 @@ test("a primary that has stored the op, but not its follower's file id, blames i
   expect(cluster.until(() => primary.replica.journal.hasPrepare(op))).toBe(true);
   primary.io.step = () => false;
   cluster.nodes[2]!.start();
+  expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
+});
+
+test("a primary whose checkpoint holds up its commits blames its own storage", () => {
+  const cluster = new Cluster(3, { format: { slotCount: 32, checkpointInterval: 6 } });
+  cluster.askTimes(3);
+  const primary = cluster.primary!;
+  const { gridAt, options } = new DataFileLayout(primary.format);
+  for (let block = 0; block < 200; block += 1)
+    primary.io.stalled.add(gridAt + block * options.blockSize);
+  while (!primary.notes.some((note) => note.includes("giving up"))) cluster.ask();
   expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
 });
 
