@@ -27,12 +27,14 @@ for (const family of familyNames) {
   searches.set(family, (canary) => searchStorms(family, fullSeeds, canary));
 }
 
-/** Each with the search that must find it. */
-const canaries = new Map<string, [Canary, string]>();
+/** Each with the search that must find it, and a part of the failure. */
+const canaries = new Map<string, [Canary, string, string?]>();
 for (const canary of promiseCanaries) {
   canaries.set(canary.name, [canary, searchOfCanary[canary.name] ?? "recovery"]);
 }
-for (const canary of stormCanaries) canaries.set(canary.name, [canary, canary.family]);
+for (const canary of stormCanaries) {
+  canaries.set(canary.name, [canary, canary.family, canary.reason]);
+}
 
 const usage = `Usage: npm run exhaustive -- [--canaries] [--jobs=COUNT] [NAME...]
 
@@ -45,7 +47,7 @@ Runs all searches, or those named: ${[...searches.keys()].join(", ")}.
 /** Returns whether the search of this name, or the search for this canary, has ended as it must. */
 function runOne(name: string): boolean {
   useChecksumImplementation("native");
-  const [canary, search] = canaries.get(name) ?? [undefined, name];
+  const [canary, search, reason = ""] = canaries.get(name) ?? [undefined, name];
   const { cases, failure } = searches.get(search)!(canary);
   const { user, system } = process.cpuUsage();
   const cost = `${cases.toLocaleString("en-US")} cases, ${Math.round((user + system) / 1e6)} CPU s`;
@@ -55,9 +57,10 @@ function runOne(name: string): boolean {
     );
     return failure === null;
   }
-  console.log(`${name}: ${failure === null ? "NOT FOUND" : "found"} by '${search}', ${cost}`);
+  const isFound = failure?.includes(reason) ?? false;
+  console.log(`${name}: ${isFound ? "found" : "NOT FOUND"} by '${search}', ${cost}`);
   if (failure !== null) console.log(failure.replace(/^/gm, "    "));
-  return failure !== null;
+  return isFound;
 }
 
 async function runAll(names: string[], jobs: number): Promise<void> {
@@ -71,18 +74,31 @@ async function runAll(names: string[], jobs: number): Promise<void> {
   await Promise.all(Array.from({ length: jobs }, runJob));
 }
 
-if (process.send !== undefined) {
-  process.exitCode = runOne(process.argv[2]!) ? 0 : 1;
-} else {
+/** Returns null for --help. */
+function parseCommandLine(): { names: string[]; jobs: number } | null {
   const { values, positionals } = parseArgs({
     options: { canaries: { type: "boolean" }, jobs: { type: "string" }, help: { type: "boolean" } },
     allowPositionals: true,
   });
+  if (values.help) return null;
   const known = [...(values.canaries ? canaries : searches).keys()];
+  const unknown = positionals.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`There is no ${values.canaries ? "canary" : "search"} '${unknown}'`);
   const jobs = Number(values.jobs ?? availableParallelism());
-  if (values.help || !(jobs >= 1) || positionals.some((name) => !known.includes(name))) {
-    console.log(usage);
-    process.exit(values.help ? 0 : 1);
+  if (!(jobs >= 1)) throw new Error("--jobs needs a number of at least 1");
+  return { names: positionals.length > 0 ? positionals : known, jobs };
+}
+
+if (process.send !== undefined) {
+  process.exitCode = runOne(process.argv[2]!) ? 0 : 1;
+} else {
+  try {
+    const asked = parseCommandLine();
+    if (asked === null) console.log(usage);
+    else await runAll(asked.names, asked.jobs);
+  } catch (error) {
+    console.error(`exhaustive: ${(error as Error).message.split(". ")[0]}; see --help.`);
+    process.exitCode = 1;
   }
-  await runAll(positionals.length > 0 ? positionals : known, jobs);
 }

@@ -14,15 +14,18 @@ type Replica = ReplicaParts["replica"];
 export interface StormCanary extends Canary {
   /** The storms that have its faults. */
   readonly family: FamilyName;
+  /** A part of the failure that it causes. Any other failure may be a mistake in the canary. */
+  readonly reason: string;
 }
 
 function canary(
   family: FamilyName,
   name: string,
   what: string,
+  reason: string,
   install: (replica: Replica) => void,
 ): StormCanary {
-  return { family, name, what, replicasMin: 2, install: ({ replica }) => install(replica) };
+  return { family, name, what, reason, replicasMin: 2, install: ({ replica }) => install(replica) };
 }
 
 /** Also the pings that a replica would leave unanswered until its view is durable. */
@@ -73,6 +76,7 @@ export const stormCanaries: readonly StormCanary[] = [
     "replacements",
     "recover-runs-ahead",
     "each `recover` asks for a view beyond the highest that any one peer is in",
+    "a replacement would assume view",
     (replica) => {
       const { watch, superblock } = replica;
       answerEveryPing(replica);
@@ -94,6 +98,7 @@ export const stormCanaries: readonly StormCanary[] = [
     "pairs",
     "alone-on-any-pong",
     "one of two changes views alone as long as its peer answers",
+    "a replacement would assume view",
     (replica) => {
       const pongView = hearPongs(replica);
       aloneIf(replica, () => pongView() >= 0);
@@ -103,12 +108,14 @@ export const stormCanaries: readonly StormCanary[] = [
     "pairs",
     "alone-on-passing-view",
     "one of two vouches for a view that it would forget in a power cut",
+    "a replacement would assume view",
     answerEveryPing,
   ),
   canary(
     "pairs",
     "alone-on-first-pong",
     "one of two takes a pong of view 0 for that of an earlier release, which has seen any view",
+    "a replacement would assume view",
     (replica) => {
       const pongView = hearPongs(replica);
       aloneIf(replica, () => pongView() === 0);
@@ -118,6 +125,7 @@ export const stormCanaries: readonly StormCanary[] = [
     "checkpoints",
     "rely-on-executed",
     "a stuck replica relies on a peer that has executed more, although a restart undoes that",
+    "relies on it in turn",
     (replica) => {
       const { peers, superblock } = replica;
       const view = peers.view.bind(peers);
@@ -141,12 +149,14 @@ export const stormCanaries: readonly StormCanary[] = [
     "checkpoints",
     "rely-on-lost-file",
     "an answer about a checkpoint still counts after its sender's file was replaced",
+    "which is older than its own",
     ({ watch }) => Object.assign(watch["files"], { onReplaced: () => {} }),
   ),
   canary(
     "checkpoints",
     "commit-past-checkpoint",
     "a primary commits more than two intervals above its own checkpoint",
+    "a checkpoint within two intervals",
     ({ primary }) =>
       Object.assign(primary, { options: { ...primary["options"], checkpointInterval: 1000 } }),
   ),
@@ -154,12 +164,22 @@ export const stormCanaries: readonly StormCanary[] = [
     "checkpoints",
     "fetched-reply-unsaved",
     "a reply that a peer has sent stays in memory",
+    "had a stored reply only in memory",
     (replica) => Object.assign(replica["checkpointer"], { saveReplies: () => {} }),
   ),
   canary(
     "replacements",
     "late-rejection-counts",
     "a rejection of a file's earlier time still counts after the time was corrected",
+    "other replicas expect another data file",
     ({ watch }) => Object.assign(watch["stamps"], { forget: () => {} }),
+  ),
+  canary(
+    "deposed",
+    "read-without-quorum",
+    "a primary answers reads without asking whether it still leads",
+    "a read misses",
+    ({ primary }) =>
+      Object.defineProperty(primary["parts"].readIndex, "hasQuorum", { value: true }),
   ),
 ];

@@ -1,7 +1,7 @@
 /**
  * The clients of a storm. They create accounts, and repeat a request to every replica that believes it leads.
  *
- * Invariant: a read finds the last account that was acknowledged before the read began.
+ * Invariant: a read finds every account that was acknowledged before the read began.
  */
 import { Operation as Logged } from "../../../src/protocol/operations.ts";
 import { type Cluster, fromClient } from "../../consensus/cluster.ts";
@@ -11,6 +11,7 @@ import { TestClient } from "../../replica/test-client.ts";
 import { fail } from "../judge.ts";
 
 const retryTicks = 50;
+const accountSize = 128;
 
 class Client extends TestClient {
   /** Its replies get lost, and it does not ask again. */
@@ -30,7 +31,7 @@ export class Clients {
   private readonly absent = new Client(300);
   private readonly all = [...this.writers, this.reader, this.absent];
   private accounts = 0;
-  private acknowledged = 0;
+  private readonly acknowledged: number[] = [];
   private ticks = 0;
 
   constructor(private readonly cluster: Cluster) {
@@ -54,14 +55,20 @@ export class Clients {
 
   /** Returns false if the reader had to register first. */
   read(): boolean {
-    const { reader, acknowledged } = this;
+    const { reader } = this;
+    const ids = [...this.acknowledged];
     const hasSession = reader.session !== 0;
     if (reader.inFlight !== null) return true;
     reader.onReply = ({ body }) => {
-      if (acknowledged === 0 || splitReply(Operation.lookupAccounts, body)![0]!.length > 0) return;
-      fail(`a read misses account ${acknowledged}, which was acknowledged before it`);
+      const found = splitReply(Operation.lookupAccounts, body)![0]!.length / accountSize;
+      if (found < ids.length)
+        fail(`a read misses ${ids.length - found} of the accounts acknowledged before it`);
     };
-    this.send(reader, Operation.lookupAccounts, Uint32Array.of(acknowledged, 0, 0, 0));
+    this.send(
+      reader,
+      Operation.lookupAccounts,
+      Uint32Array.from(ids.flatMap((id) => [id, 0, 0, 0])),
+    );
     return hasSession;
   }
 
@@ -81,11 +88,11 @@ export class Clients {
   private create(client: Client): void {
     this.accounts += 1;
     const id = this.accounts;
-    const account = new Uint32Array(32);
+    const account = new Uint32Array(accountSize / 4);
     // Id, ledger and code.
     [account[0], account[28], account[29]] = [id, 1, 1];
     client.onReply = () => {
-      this.acknowledged = id;
+      this.acknowledged.push(id);
     };
     this.send(client, Operation.createAccounts, account);
   }

@@ -177,7 +177,24 @@ const checkpoints: Family = (dice) => {
   return { replicas: 3, checkpointInterval: interval, moves };
 };
 
-const families = { mixed, pairs, replacements, checkpoints };
+/** The primary loses some of its links but not its clients, who read while the others may elect and write. */
+const deposed: Family = (dice) => {
+  const cut = (way: Traffic): Move[] => [
+    drop({ ...way, ...dice.pick<Traffic>({}, {}, { except: dice.pick(...kinds) }) }),
+    ...dice.maybe(0.3, dice.repeat({ ...way, only: dice.pick(...kinds) }, true)),
+  ];
+  const episode = (): Move[] => [
+    ...dice.maybe(0.9, ...cut({ from: "primary" })),
+    ...dice.maybe(0.9, ...cut({ to: "primary" })),
+    ...dice.several(1, 3, () => [wait(dice.pick(0.5, 1.5, 3)), write(2), { do: "read" }]),
+    healAll,
+    wait(1.5),
+  ];
+  const moves: Move[] = [write(4), { do: "read" }, wait(1), ...dice.several(1, 3, episode)];
+  return { replicas: dice.pick(3, 3, 5), checkpointInterval: 6, moves };
+};
+
+const families = { mixed, pairs, replacements, checkpoints, deposed };
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
 

@@ -11,14 +11,15 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
 
 // One for each check that only storms have.
 test.each([
-  ["recover-runs-ahead", 11, "a replacement would assume view"],
-  ["rely-on-executed", 276, "relies on it in turn"],
-  ["fetched-reply-unsaved", 14, "had a stored reply only in memory"],
-])("a storm finds %s", (name, seed, reason) => {
+  ["recover-runs-ahead", 11],
+  ["rely-on-executed", 276],
+  ["fetched-reply-unsaved", 14],
+  ["read-without-quorum", 1],
+])("a storm finds %s", (name, seed) => {
   const canary = stormCanaries.find((each) => each.name === name)!;
   const storm = drawStorm(canary.family, seed);
   expect([runStorm(storm), runStorm(storm, canary)]).toEqual([
     null,
-    expect.stringContaining(reason),
+    expect.stringContaining(canary.reason),
   ]);
 });

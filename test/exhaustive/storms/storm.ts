@@ -283,15 +283,20 @@ class Run {
       if (this.storm.eager.includes(index)) {
         Object.assign(parts.checkpointer["options"], { earlyFinishOps: 1 });
       }
-      let { syncing, recovering } = superblock;
+      let { syncing, recovering, checkpointOp } = superblock;
       const onSuperblock = (): void => {
         if (!superblock.syncing) judge.syncs.hasComplete(index, superblock.checkpointOp);
+        else if (!syncing && !this.isReplacing) judge.syncs.givesUp(index, checkpointOp);
         this.hasTurned ||= syncing !== superblock.syncing || recovering !== superblock.recovering;
-        ({ syncing, recovering } = superblock);
+        ({ syncing, recovering, checkpointOp } = superblock);
       };
       onSuperblock();
       follow(parts, { judge, messages: this.messages[index]!, note, onSuperblock });
     });
+  }
+
+  private get isReplacing(): boolean {
+    return this.nodes.some((node) => this.diskOf(node).replacing);
   }
 
   private diskOf({ index, io }: Node): Restarted {
