@@ -15,6 +15,7 @@ import { type Choice, reachesOf } from "../../../src/tools/restore/choose.ts";
 import { FileSource } from "../../../src/tools/restore/file-source.ts";
 import { coverageOf } from "../../../src/tools/restore/reach.ts";
 import { riskOfLoss } from "../../../src/tools/restore/resize.ts";
+import { headerIntact, isReserved } from "../../../src/wal/headers.ts";
 import {
   inspectJournal,
   inspectSuperblock,
@@ -102,7 +103,8 @@ export class Tools {
       (prepare) =>
         !this.disk.holdsPrepare(image, prepare) &&
         !isTraceless(this.disk, image, facts, prepare) &&
-        !this.looksLikeRepair(image, prepare),
+        !this.looksLikeRepair(image, prepare) &&
+        !this.looksLikeGap(image, prepare),
     );
     if (gone !== undefined && fatal === null && !damaged.some(({ serious }) => serious)) {
       throw new Error(`inspect finds no serious damage, but ${nameOf(gone)} is gone`);
@@ -123,6 +125,18 @@ export class Tools {
     const isUnnamed = view < superblock.logView && recordedAt(superblock, op) === -1;
     const { held } = this.recoveries.claimsOf(image);
     return op <= superblock.commitMax && isUnnamed && held.some((other) => other.op === op);
+  }
+
+  /**
+   * A start has emptied the slot of a committed op, whose bad prepare it took for a torn repair. A replica that never got
+   * the op has the same slot, so this is a gap to fetch and no longer damage.
+   */
+  private looksLikeGap(image: Image, { op, view }: Prepare): boolean {
+    const { layout } = this.disk;
+    const { commitMax, logView } = this.recoveries.superblockOf(image);
+    const bytes = this.disk.read(image, layout.prepareAt(layout.slotOf(op)));
+    const isEmpty = bytes !== null && headerIntact(bytes, 0) && isReserved(bytes, 0);
+    return isEmpty && op <= commitMax && view < logView;
   }
 
   private inspect(image: Image): Inspected {
