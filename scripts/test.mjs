@@ -45,11 +45,11 @@ function vitest(filesOf, args) {
   });
 }
 
-/** A resumed run does not show the output of this stage again, so a skipped test must fail it. */
-function releaseShard(shard) {
-  const path = join("build", "release-results.json");
+/** No later tier would run a test that is skipped here, so it fails the stage. */
+function everyTest(...args) {
+  const path = join("build", `${tier}-results.json`);
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
-  if (!vitest("", [`--shard=${shard}`, ...reporters])) return false;
+  if (!vitest("", [...args, ...reporters])) return false;
   const skipped = JSON.parse(readFileSync(path, "utf8"))
     .testResults.flatMap((file) => file.assertionResults)
     .filter(({ status }) => status !== "passed");
@@ -73,11 +73,14 @@ const searches = {
 
 const shards = Array.from({ length: 6 }, (_, index) => index + 1);
 const stages = {
-  nightly: { tests: () => vitest("", []), ...searches },
+  nightly: { tests: () => everyTest(), ...searches },
   release: {
     checks: check,
     ...Object.fromEntries(
-      shards.map((shard) => [`tests-${shard}`, () => releaseShard(`${shard}/${shards.length}`)]),
+      shards.map((shard) => [
+        `tests-${shard}`,
+        () => everyTest(`--shard=${shard}/${shards.length}`),
+      ]),
     ),
     ...searches,
     exhaustive: script("exhaustive.mjs"),

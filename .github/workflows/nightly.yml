@@ -39,4 +39,5 @@ jobs:
           .ci/download nightly
       - if: matrix.stage == 'model'
         run: node scripts/spin.mjs
-      - run: npm run test:nightly -- --stage=${{ matrix.stage }}
+      # Some tests mount file systems, and a skipped test fails the run.
+      - run: sudo --preserve-env env "PATH=$PATH" npm run test:nightly -- --stage=${{ matrix.stage }}

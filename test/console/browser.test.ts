@@ -254,7 +254,7 @@ test("parts of holds, force and frozen branches show", async () => {
   expect(await follow("wallets:cold")).toContain("Frozen with all below");
 });
 
-test("each figure of the reports leads to entries that add up to it", async () => {
+nightlyTest("each figure of the reports leads to entries that add up to it", async () => {
   const figures = new Map<string, string>();
   for (const report of ["trial-balance", "balance-sheet", "income"]) {
     await open(`${report}?book=odd&from=2024-02-01&through=2024-02-29`);
