@@ -17,6 +17,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 import { releaseTest } from "../support/sweeps.ts";
 import { Follower, now } from "./backups.ts";
 import { programs, startStore } from "./bucket.ts";
@@ -162,13 +163,13 @@ releaseTest("the bucket restores equal books, and shows no memo", async () => {
   }
   const prunings = (): number => backup.log.split("older than --keep").length - 1;
   /** As a timer would, it tries again if the snapshot has met a removal. Resolves with the last op. */
-  async function uploaded(more = {}): Promise<string> {
-    for (let attempt = 1; ; attempt += 1) {
+  function uploaded(more = {}): Promise<string> {
+    return repeatIfDisturbed(async () => {
       const { status, output } = await site.attempt(upload, more);
       if (status === 0) return [...output.matchAll(/\(op (\d+)\)/g)].at(-1)![1]!;
       expect(output).toMatch(/^cp: |is missing|lacks ops/m);
-      expect(attempt, output).toBeLessThan(5);
-    }
+      throw new Disturbed(`the snapshot has met a removal:\n${output}`);
+    });
   }
 
   // Slow uploads, until the backup has pruned during three. The bucket is complete after each.
