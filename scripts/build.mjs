@@ -1,5 +1,5 @@
-// Makes the working copy runnable: installs dependencies, compiles TypeScript and builds the addon, each only when its
-// inputs changed. Needs Node and npm, and the registry only if dependencies are missing.
+// Makes the working copy runnable: installs dependencies, compiles TypeScript and builds the addon. The compilers
+// redo only what has changed. Needs Node and npm, and the registry only if dependencies are missing.
 // Usage: node scripts/build.mjs [--quiet | --prepare]
 //   --quiet    says nothing when there is nothing to install, compile errors and warnings apart
 //   --prepare  for npm, which has installed the dependencies and runs this before it takes the package out of a clone,

@@ -1,8 +1,5 @@
 // Checks the formal model of replication with Spin, and replays its runs on real replicas (docs/internals/model.md).
-// Usage: node scripts/model.mjs [--sample] [--write] [NAME…]
-//   --sample   only the few searches that CI makes; its tests replay the stored runs
-//   --write    stores the runs that the model gives now, instead of comparing them with the stored ones
-//   NAME       only these checks of test/model/checks.mjs
+// Usage: node scripts/model.mjs [OPTIONS] [NAME…]      --help lists them
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -29,10 +26,37 @@ const walkSeeds = 12;
 /** A walk ends after so many of Spin's statements, which is about 50 steps. */
 const walkStatements = 8000;
 
-const { values: options, positionals: names } = parseArgs({
-  options: { sample: { type: "boolean" }, write: { type: "boolean" } },
-  allowPositionals: true,
-});
+const checks = [
+  ...breaches.map((check) => ({ name: check.bug.replace(" ", "+"), ...check, make: breach })),
+  ...walks.map((check) => ({ ...check, make: walk })),
+  ...proofs.map((check) => ({ ...check, make: prove })),
+];
+
+const usage = `Usage: npm run model -- [--sample] [--write] [NAME...]
+
+Runs all checks, or those named: ${checks.map(({ name }) => name).join(", ")}.
+
+  --sample  Only the few searches that CI makes. Its tests replay the stored runs.
+  --write   Stores the runs that the model gives now, instead of comparing them with the stored ones.`;
+
+const { values: options, positionals: names } = parseCommandLine();
+
+function parseCommandLine() {
+  const flag = { type: "boolean" };
+  try {
+    const parsed = parseArgs({
+      options: { sample: flag, write: flag, help: flag },
+      allowPositionals: true,
+    });
+    const unknown = parsed.positionals.find((name) => !checks.some((check) => check.name === name));
+    if (unknown !== undefined) throw new Error(`There is no check '${unknown}'`);
+    if (!parsed.values.help) return parsed;
+    console.log(usage);
+  } catch (error) {
+    fail(`${error.message.split(". ")[0]}; see --help.`);
+  }
+  process.exit();
+}
 
 function fail(text) {
   console.error(`model: ${text}`);
@@ -141,13 +165,6 @@ rmSync(work, { recursive: true, force: true });
 mkdirSync(runs, { recursive: true });
 cpSync(join(root, "test", "model", model), join(work, model));
 
-const checks = [
-  ...breaches.map((check) => ({ name: check.bug.replace(" ", "+"), ...check, make: breach })),
-  ...walks.map((check) => ({ ...check, make: walk })),
-  ...proofs.map((check) => ({ ...check, make: prove })),
-];
-const unknown = names.find((name) => !checks.some((check) => check.name === name));
-if (unknown !== undefined) fail(`there is no check '${unknown}'`);
 for (const check of checks) {
   if ((check.sample || !options.sample) && (names.length === 0 || names.includes(check.name)))
     check.make(check);
