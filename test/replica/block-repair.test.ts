@@ -28,7 +28,7 @@ function moveSite2(net: RepairNet): World {
   world.file.settle();
   for (const address of world.liveAddresses()) {
     const at = world.engine.grid.fileOffset(address);
-    world.file.restore(at, new Uint8Array(blockSize));
+    world.file.poke(at, new Uint8Array(blockSize));
   }
   world.durable = first!.world.durable;
   world.reopenSynced();
@@ -153,7 +153,7 @@ describe("blocks", () => {
     expect(last.notes).toEqual([`${came} so far`, came]);
 
     const [address] = world.liveAddresses();
-    world.file.flipBit(world.engine.grid.fileOffset(address!) + 4000, 1);
+    world.file.flip(world.engine.grid.fileOffset(address!) + 4000, 1);
     last.scrubSchedule.start();
     for (let tick = 0; tick < 60 * count; tick += 1) {
       net.tick();
@@ -194,7 +194,7 @@ describe("blocks", () => {
     net.run(12);
     const other = net.sites[1]!.world;
     for (const address of other.liveAddresses()) {
-      other.file.restore(other.engine.grid.fileOffset(address), new Uint8Array(blockSize));
+      other.file.poke(other.engine.grid.fileOffset(address), new Uint8Array(blockSize));
     }
     let denied = false;
     net.fate = ({ bytes }) => {
@@ -266,7 +266,7 @@ describe("blocks", () => {
     const { world, repair, scrubSchedule } = net.sites[2]!;
     world.file.settle();
     const address = world.liveAddresses()[0]!;
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 4000, 1);
+    world.file.flip(world.engine.grid.fileOffset(address) + 4000, 1);
     scrubSchedule.start();
     for (const site of net.sites) site.world.file.onIdle = () => false;
     let wanted = false;
@@ -288,8 +288,8 @@ describe("blocks", () => {
     const worlds = net.sites.map(({ world }) => world);
     const address = worlds[0]!.engine.transfers.refs.address(0);
     const at = worlds[0]!.engine.grid.fileOffset(address);
-    const good = worlds[0]!.file.content(at, blockSize);
-    for (const world of worlds) world.file.flipBit(at + 4000, 1);
+    const good = worlds[0]!.file.peek(at, blockSize);
+    for (const world of worlds) world.file.flip(at + 4000, 1);
     settled(net);
     const { repair, notes, world } = net.sites[2]!;
     const scrubber = new Scrubber(world.engine, () => {});
@@ -314,7 +314,7 @@ describe("blocks", () => {
       `warning: ${name}: checksum mismatch; requesting it from another replica`,
       `warning: no other replica has sent ${name} so far; still trying`,
     ]);
-    worlds[0]!.file.restore(at, good);
+    worlds[0]!.file.poke(at, good);
     net.settle();
     expect(repair.stuckTicks).toBe(0);
     expect(repair.isDenied).toBe(false);
@@ -343,7 +343,7 @@ describe("blocks", () => {
       if (kind === 1) {
         const wrong = addresses[random.below(addresses.length)]!;
         if (wrong === address) return [];
-        lie.set(other.file.content(other.engine.grid.fileOffset(wrong), blockSize), headerSize);
+        lie.set(other.file.peek(other.engine.grid.fileOffset(wrong), blockSize), headerSize);
       }
       if (kind === 2) said = addresses[random.below(addresses.length)]!;
       if (kind === 3) asked[0]! ^= 1;
@@ -367,7 +367,7 @@ describe("blocks", () => {
     const { repair, scrubSchedule, world } = net.sites[2]!;
     const addresses = world.liveAddresses();
     for (const address of addresses) {
-      world.file.flipBit(world.engine.grid.fileOffset(address) + (address % blockSize), 3);
+      world.file.flip(world.engine.grid.fileOffset(address) + (address % blockSize), 3);
     }
     scrubSchedule.start();
     for (let tick = 0; tick < 2 * 50 * (addresses.length + 2); tick += 1) {
@@ -389,7 +389,7 @@ describe("blocks", () => {
     const address = b!.world.engine.transfers.refs.address(0);
     const message = memoryBuffer(headerSize + blockSize);
     const at = b!.world.engine.grid.fileOffset(address);
-    message.bytes.set(b!.world.file.content(at, blockSize), headerSize);
+    message.bytes.set(b!.world.file.peek(at, blockSize), headerSize);
     const checksum = message.words.slice(64, 68);
     writeBlock(message.bytes, message.words, clusterId, 0, 1, checksum, 0, address);
     const { writes } = a!.world.file;
@@ -444,7 +444,7 @@ describe("blocks", () => {
       for (const [index, address] of group.entries()) {
         const at = blockRequestAt(index);
         if (address !== none) {
-          request.bytes.set(b!.world.file.content(grid.fileOffset(address), 16), at * 4);
+          request.bytes.set(b!.world.file.peek(grid.fileOffset(address), 16), at * 4);
         }
         request.words[at + 4] = address;
       }
@@ -477,7 +477,7 @@ describe("blocks", () => {
     const grid = b!.world.engine.grid;
     for (let round = 0; round < 200; round += 1) {
       const address = addresses[round % addresses.length]!;
-      const content = b!.world.file.content(grid.fileOffset(address), 16);
+      const content = b!.world.file.peek(grid.fileOffset(address), 16);
       request.words.fill(0);
       request.bytes.set(content, blockRequestAt(0) * 4);
       request.words[blockRequestAt(0) + 4] = address;

@@ -16,7 +16,7 @@ const pages = 30_000;
 const rowsPerOp = 32;
 
 class Load {
-  readonly file = new MemoryFile(1);
+  readonly file = new MemoryFile(1, true);
   readonly engine: StorageEngine;
   /** Words that were allocated, piece by piece. */
   readonly allocated: number[] = [];
@@ -24,7 +24,6 @@ class Load {
   private id = 0;
 
   constructor(copiesMax: number) {
-    this.file.inOrder = true;
     const fail = (text: string): void => {
       throw new Error(text);
     };

@@ -35,14 +35,14 @@ describe("a flipped bit", () => {
     for (const address of addresses) {
       const at = world.engine.grid.fileOffset(address) + random.below(blockSize);
       const bit = random.below(8);
-      world.file.flipBit(at, bit);
+      world.file.flip(at, bit);
       const report = world.integrity();
       expect(report.damaged.map((block) => block.address)).toEqual([address]);
       const [block] = report.damaged;
       expect(block?.name).toMatch(new RegExp(`^grid block ${address} \\(.+\\)$`));
       expect(block?.reason).toMatch(/^checksum mismatch/);
       kinds.add(block!.name.replace(/^grid block \d+ \(|[\d–]+|\)$/g, "").trim());
-      world.file.flipBit(at, bit);
+      world.file.flip(at, bit);
     }
     expect([...kinds].sort()).toMatchInlineSnapshot(`
       [
@@ -90,7 +90,7 @@ describe("a flipped bit", () => {
     const world = settled();
     const part = world.engine.state.append[0]!;
     const address = part.tailRef[0]!;
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 300, 3);
+    world.file.flip(world.engine.grid.fileOffset(address) + 300, 3);
     expect(world.openError({})).toBe(
       `grid block ${address} (transfers last rows ${part.sheets * 510}–${part.rows - 1}): ` +
         "checksum mismatch.",
@@ -103,7 +103,7 @@ describe("a flipped bit", () => {
     world.reopen(); // Nothing is in memory now.
     const table = world.engine.transfers;
     const address = table.refs.address(1);
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 5000, 0);
+    world.file.flip(world.engine.grid.fileOffset(address) + 5000, 0);
     const target = new Uint32Array(3 * table.rowWords);
     let delivered = false;
     const rows = Uint32Array.of(3, 600, 1025);
@@ -160,7 +160,7 @@ describe("sound blocks in the wrong place", () => {
     const { grid } = world.engine;
     const before = new Map<number, Uint8Array>();
     for (const address of world.liveAddresses()) {
-      before.set(address, world.file.content(grid.fileOffset(address), blockSize));
+      before.set(address, world.file.peek(grid.fileOffset(address), blockSize));
     }
     // Two checkpoints on, released blocks are in use again, with other content.
     for (let op = 0; op < 8; op += 1) world.step();
@@ -168,15 +168,15 @@ describe("sound blocks in the wrong place", () => {
     world.file.settle();
     let lost = 0;
     for (const address of world.liveAddresses()) {
-      const now = world.file.content(grid.fileOffset(address), blockSize);
+      const now = world.file.peek(grid.fileOffset(address), blockSize);
       const old = before.get(address);
       if (old === undefined || Buffer.compare(old, now) === 0) continue;
       lost += 1;
-      world.file.restore(grid.fileOffset(address), old);
+      world.file.poke(grid.fileOffset(address), old);
       const [block] = world.integrity().damaged;
       expect(block?.address).toBe(address);
       expect(block?.reason).toBe("holds another version of this block: a lost write");
-      world.file.restore(grid.fileOffset(address), now);
+      world.file.poke(grid.fileOffset(address), now);
     }
     expect(lost).toBeGreaterThan(0);
   });
@@ -260,7 +260,7 @@ describe("fatal errors", () => {
 
   test("a failed write is not tried again", () => {
     const world = new World(load, machine);
-    world.file.writesUntilError = 20;
+    world.file.failAtWrite = world.file.writes + 21;
     const { code, text } = runUntilFatal(world);
     expect(code).toBe(FatalCode.writeFailed);
     expect(text).toMatch(/^writing grid block \d+ failed \(errno 5\)/);
@@ -268,7 +268,7 @@ describe("fatal errors", () => {
 
   test("no space left", () => {
     const world = new World(load, machine);
-    world.file.writesUntilError = 20;
+    world.file.failAtWrite = world.file.writes + 21;
     world.file.writeError = -28;
     const { code, text } = runUntilFatal(world);
     expect(code).toBe(FatalCode.diskFull);

@@ -52,7 +52,7 @@ export class Donor implements BlockRepairer {
   /** The block as the donor has it. */
   content(address: number): Uint8Array {
     const { file, engine } = this.world;
-    return file.content(engine.grid.fileOffset(address), blockSize);
+    return file.peek(engine.grid.fileOffset(address), blockSize);
   }
 
   offer(address: number, content: Uint8Array): boolean {

@@ -124,7 +124,7 @@ test("a damaged block of early writes is repaired from another replica", () => {
   const page = Array.from({ length: 1500 }, (_, at) => at).find((at) => accounts.isAbsent(at))!;
   const ref = new Uint32Array(5);
   const unit = accounts.locate(page, ref);
-  world.file.flipBit(grid.fileOffset(ref[0]!) + unit * pageSize + 5, 1);
+  world.file.flip(grid.fileOffset(ref[0]!) + unit * pageSize + 5, 1);
   world.checkAll();
   expect([...donor.everWanted]).toEqual([ref[0]]);
 });

@@ -173,7 +173,7 @@ test("one wide row seals the open sheets, and a packed block describes itself", 
   add(1, shapeOfWidth(32));
   expect([balances.sealedBlocks, balances.tailRows()]).toEqual([1, 101]);
   world.file.settle();
-  const block = world.file.content(grid.fileOffset(balances.refs.address(0)), 65_536);
+  const block = world.file.peek(grid.fileOffset(balances.refs.address(0)), 65_536);
   const words = new Uint32Array(Uint8Array.from(block).buffer);
   const stored = rowShapes[shapeOfWidth(4)]!;
   const { count, length, omitted } = blockLayout.word;
@@ -238,7 +238,7 @@ test("the integrity check finds omitted words below level 3", () => {
 test("the integrity check reports contradictions only where nothing is damaged", () => {
   const world = writtenWith(noteOtherWords);
   const { grid, state } = world.engine;
-  world.file.flipBit(grid.fileOffset(state.append[1]!.tailRef[0]!) + 300, 0);
+  world.file.flip(grid.fileOffset(state.append[1]!.tailRef[0]!) + 300, 0);
   expect(world.integrity()).toMatchObject({ damaged: [expect.anything()], problems: [] });
 });
 
@@ -261,7 +261,7 @@ test("damaged packed blocks are repaired, and a state sync fetches each once", (
 
     const { balances, grid } = world.engine;
     for (let sheet = 0; sheet < balances.sealedSheets; sheet += balances.refs.sheetsFrom(sheet)) {
-      world.file.flipBit(grid.fileOffset(balances.refs.address(sheet)) + 300, 0);
+      world.file.flip(grid.fileOffset(balances.refs.address(sheet)) + 300, 0);
     }
     world.reopen();
     world.checkAll();

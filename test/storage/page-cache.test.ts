@@ -58,7 +58,7 @@ test("a damaged page is named and never served", () => {
   const row = firstAbsent(accounts);
   const address = accounts.refs.address(row / 32);
   const unit = accounts.refs.unit(row / 32);
-  world.file.flipBit(grid.fileOffset(address) + unit * pageSize + 7, 2);
+  world.file.flip(grid.fileOffset(address) + unit * pageSize + 7, 2);
   accounts.want(row);
   let delivered = false;
   expect(world.engine.bring(() => (delivered = true))).toBe(false);
@@ -82,7 +82,7 @@ test("a damaged page is repaired from another replica, and the request goes on",
   const { accounts, grid } = world.engine;
   const row = firstAbsent(accounts);
   const address = accounts.refs.address(row / 32);
-  world.file.flipBit(grid.fileOffset(address) + 100, 2);
+  world.file.flip(grid.fileOffset(address) + 100, 2);
   world.checkAll();
   expect([...donor.everWanted]).toEqual([address]);
   expect(world.damaged).toEqual([]);
@@ -244,7 +244,7 @@ test("damage in a dead page of a block that is emptied is nobody's loss", () => 
   for (const [address, units] of live) {
     let dead = 1;
     while (units.has(dead)) dead += 1;
-    world.file.flipBit(grid.fileOffset(address) + dead * pageSize + 9, 1);
+    world.file.flip(grid.fileOffset(address) + dead * pageSize + 9, 1);
   }
   world.finishCheckpoint();
   expect(wanted).toEqual([]);

@@ -148,7 +148,7 @@ describe.each([
 ])("damage in a part, the checksums of its block being %s", (_, known) => {
   function damaged(world: World, part: number): void {
     if (known) readsOf(world, [rowIn(1)]);
-    world.file.flipBit(middleOf(world, part), 3);
+    world.file.flip(middleOf(world, part), 3);
   }
 
   test("is named, and its rows are not served; those of other parts are", () => {

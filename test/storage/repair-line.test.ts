@@ -57,7 +57,7 @@ function damagedRun() {
     },
     offer(block: number): boolean {
       const address = refs.address(block);
-      buffer.bytes.set(file.content(grid.fileOffset(address), blockWords * 4));
+      buffer.bytes.set(file.peek(grid.fileOffset(address), blockWords * 4));
       return repairs.offer(address, buffer, 0);
     },
   };

@@ -46,7 +46,7 @@ export function sameBlocks(a: World, b: World): void {
   expect(a.liveAddresses()).toEqual(b.liveAddresses());
   for (const address of a.liveAddresses()) {
     const at = a.engine.grid.fileOffset(address);
-    const same = Buffer.compare(a.file.content(at, blockSize), b.file.content(at, blockSize)) === 0;
+    const same = Buffer.compare(a.file.peek(at, blockSize), b.file.peek(at, blockSize)) === 0;
     expect(same, `block ${address} is the same`).toBe(true);
   }
 }

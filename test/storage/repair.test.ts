@@ -16,7 +16,7 @@ function flipAll(world: World, random: Prng): number[] {
   const addresses = world.liveAddresses();
   for (const address of addresses) {
     const at = world.engine.grid.fileOffset(address) + random.below(blockSize);
-    world.file.flipBit(at, random.below(8));
+    world.file.flip(at, random.below(8));
   }
   return addresses;
 }
@@ -43,7 +43,7 @@ describe("a start and the reads after it", () => {
     const table = world.engine.transfers;
     const address = table.refs.address(0);
     world.reopen();
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 1000, 1);
+    world.file.flip(world.engine.grid.fileOffset(address) + 1000, 1);
     world.file.onIdle = () => false;
     const rows = Uint32Array.of(0, 9);
     const target = new Uint32Array(2 * table.rowWords);
@@ -64,7 +64,7 @@ describe("a start and the reads after it", () => {
     const rows = world.engine.transfers.refs.address(1);
     const good = donor.content(rows);
     world.reopen();
-    world.file.flipBit(grid.fileOffset(rows), 0);
+    world.file.flip(grid.fileOffset(rows), 0);
     world.file.onIdle = () => false;
     const target = new Uint32Array(world.engine.transfers.rowWords);
     let done = false;
@@ -90,7 +90,7 @@ describe("a start and the reads after it", () => {
     expect(done).toBe(true);
     world.file.settle();
     expect(world.file.writes).toBe(writes + 1);
-    expect(donor.content(rows)).toEqual(world.file.content(grid.fileOffset(rows), blockSize));
+    expect(donor.content(rows)).toEqual(world.file.peek(grid.fileOffset(rows), blockSize));
   });
 
   test("refuse the blocks of another cluster, whatever the reference says", () => {
@@ -113,7 +113,7 @@ describe("a block that is repaired while the log goes on", () => {
     const { donor, world } = pair(seed, 12);
     world.file.onIdle = () => false;
     const address = world.engine.state.append[0]!.tailRef[0]!;
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 77, 2);
+    world.file.flip(world.engine.grid.fileOffset(address) + 77, 2);
     const scrubber = new Scrubber(world.engine, () => {
       throw new Error("nobody repairs it");
     });
@@ -155,7 +155,7 @@ describe("a block that is repaired while the log goes on", () => {
     const { donor, world } = pair(12, 10);
     world.file.onIdle = () => false;
     const address = world.engine.transfers.refs.address(0);
-    world.file.flipBit(world.engine.grid.fileOffset(address) + 9, 2);
+    world.file.flip(world.engine.grid.fileOffset(address) + 9, 2);
     const scrubber = new Scrubber(world.engine, () => {});
     scrubber.begin(1);
     while (donor.wanted.size === 0) {
@@ -207,7 +207,7 @@ describe("reads for other replicas", () => {
     expect(ask(ref[0]!)).toBe(true);
     expect(results).toEqual([true]);
     const at = grid.fileOffset(ref[0]!);
-    expect(Buffer.compare(buffer.bytes.subarray(4096), world.file.content(at, blockSize))).toBe(0);
+    expect(Buffer.compare(buffer.bytes.subarray(4096), world.file.peek(at, blockSize))).toBe(0);
 
     expect(ask(ref[0]! + 1)).toBe(true); // Another block.
     expect(ask(19_999)).toBe(true); // Beyond the file.
@@ -217,7 +217,7 @@ describe("reads for other replicas", () => {
     ref[1] = ref[1]! ^ 1;
     expect(ask(ref[0]!)).toBe(true);
     ref[1] = ref[1]! ^ 1;
-    world.file.flipBit(at + 5000, 1);
+    world.file.flip(at + 5000, 1);
     expect(ask(ref[0]!)).toBe(true);
     expect(results).toEqual([true, false, false, false, false]);
   });

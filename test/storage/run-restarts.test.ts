@@ -136,7 +136,7 @@ test("a start reads no filter block and keeps no filter", () => {
   expect(runs.filter((run) => run.filterRefs.length > 0).length).toBeGreaterThan(3);
   for (const { filterRefs } of runs) {
     for (let block = 0; block < filterRefs.length; block += 1) {
-      world.file.flipBit(world.engine.grid.fileOffset(filterRefs.address(block)) + 300, 1);
+      world.file.flip(world.engine.grid.fileOffset(filterRefs.address(block)) + 300, 1);
     }
   }
   world.reopen();

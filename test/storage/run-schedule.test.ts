@@ -187,7 +187,7 @@ describe("sorted runs", () => {
         // Nothing is in flight, and the op still waits.
         expect(wanted.length).toBeGreaterThan(0);
         for (const address of wanted.splice(0)) {
-          block.bytes.set(world.file.content(grid.fileOffset(address), 65_536));
+          block.bytes.set(world.file.peek(grid.fileOffset(address), 65_536));
           block.bytes[40_000]! ^= 4;
           expect(world.engine.offerBlock(address, block, 0)).toBe(true);
           repaired += 1;
@@ -202,7 +202,7 @@ describe("sorted runs", () => {
           const at = grid.fileOffset(address) + 40_000;
           if (rotten.has(address)) continue;
           rotten.add(address);
-          world.file.flipBit(at, 2);
+          world.file.flip(at, 2);
         }
       }
     }
@@ -221,7 +221,7 @@ describe("sorted runs", () => {
         for (const address of addresses(run)) {
           if (rottenAlone.has(address)) continue;
           rottenAlone.add(address);
-          world.file.flipBit(world.engine.grid.fileOffset(address) + 40_000, 2);
+          world.file.flip(world.engine.grid.fileOffset(address) + 40_000, 2);
         }
       }
     } while (world.digests[world.op] !== undefined);

@@ -19,9 +19,9 @@ import {
   usedUpBit,
 } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
-import { regionBuffer } from "../wal/memory-file-io.ts";
+import { Crash, regionBuffer } from "../wal/memory-file-io.ts";
 import { checkFilter } from "./filter-check.ts";
-import { MemoryFile, PowerFailure } from "./memory-file.ts";
+import { MemoryFile } from "./memory-file.ts";
 import { type ModelRun, RunModel } from "./run-model.ts";
 import { clusterId } from "./world.ts";
 
@@ -275,7 +275,7 @@ export class RunWorld {
       this.file.ticksUntilFailure = -1;
       return false;
     } catch (error) {
-      if (!(error instanceof PowerFailure)) throw error;
+      if (!(error instanceof Crash)) throw error;
     }
     this.crash();
     this.until(op);
@@ -409,7 +409,7 @@ export class RunWorld {
     const { writes } = this.group;
     const at = writes.find(address);
     if (at >= 0) return writes.buffer.words.slice(at, at + 16_384);
-    const content = this.file.content(this.engine.grid.fileOffset(address), 65_536);
+    const content = this.file.peek(this.engine.grid.fileOffset(address), 65_536);
     return new Uint32Array(content.buffer);
   }
 

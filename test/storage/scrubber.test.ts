@@ -38,7 +38,7 @@ function settled(): World {
 
 function rot(world: World, addresses: readonly number[]): void {
   for (const address of addresses) {
-    world.file.flipBit(world.engine.grid.fileOffset(address) + (address % blockSize), 5);
+    world.file.flip(world.engine.grid.fileOffset(address) + (address % blockSize), 5);
   }
 }
 
@@ -141,10 +141,10 @@ describe("a pass", () => {
       scrubber.read(1);
       while (world.file.tick());
     }
-    const before = world.file.content(grid.fileOffset(address), 16);
+    const before = world.file.peek(grid.fileOffset(address), 16);
     while (world.op < 24) world.step();
     world.file.settle();
-    expect(world.file.content(grid.fileOffset(address), 16)).not.toEqual(before);
+    expect(world.file.peek(grid.fileOffset(address), 16)).not.toEqual(before);
     (resume as () => void)();
     while (world.file.tick());
     expect(found).toEqual([]);

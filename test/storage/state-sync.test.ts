@@ -8,8 +8,8 @@ import { Grid } from "../../src/storage/grid/grid.ts";
 import { repairsMin } from "../../src/storage/grid/repair-queue.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
+import { Crash } from "../wal/memory-file-io.ts";
 import { Donor } from "./donor.ts";
-import { PowerFailure } from "./memory-file.ts";
 import { load, machine, run, sameBlocks, synced } from "./repair-worlds.ts";
 import { type Load, World } from "./world.ts";
 
@@ -151,7 +151,7 @@ describe("a state sync", () => {
         world.reopenSynced();
         break;
       } catch (error) {
-        if (!(error instanceof PowerFailure)) throw error;
+        if (!(error instanceof Crash)) throw error;
       }
       cuts += 1;
       world.file.ticksUntilFailure = -1;

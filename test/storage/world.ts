@@ -29,9 +29,9 @@ import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { type PagedTable, slabSizeLog2Default } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { type ReusedMemory, ReusingIo } from "../support/reused-memory.ts";
-import { regionBuffer } from "../wal/memory-file-io.ts";
+import { Crash, regionBuffer } from "../wal/memory-file-io.ts";
 import { addEntries, checkRuns } from "./index-model.ts";
-import { MemoryFile, PowerFailure } from "./memory-file.ts";
+import { MemoryFile } from "./memory-file.ts";
 import { type Checkpoint, checkPagedRow, checkRow, content, Model } from "./world-model.ts";
 import { appendRows, bring, changeTables, fetchSome, writePagedRow } from "./world-ops.ts";
 
@@ -219,7 +219,7 @@ export class World {
       this.finishCheckpoint();
       return true;
     } catch (error) {
-      if (!(error instanceof PowerFailure)) throw error;
+      if (!(error instanceof Crash)) throw error;
       this.op -= 1; // The op that was cut short; the log may hold it or not.
       return false;
     }

@@ -1,11 +1,10 @@
 /**
  * A data file in memory with the faults of a disk. Operations wait in a queue; `step` carries one
  * out, in an order drawn from a seed. A write that was carried out without `durable` is *volatile*
- * until a sync. At a crash
- * - each sector of a write in flight is old, new, a mixture of both in units of 512 bytes, or
- *   garbage;
- * - each volatile sector is old or new;
- * - what was durable stays.
+ * until a sync that began after it has ended. At a crash, what was durable stays. Each sector of a
+ * write that is volatile or in flight is old, new, a mixture of both in units of 512 bytes, or garbage.
+ *
+ * It also checks its users: a buffer must not change while it is being written.
  */
 import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
@@ -14,7 +13,10 @@ import { type Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
 import { SectorImage } from "../support/sector-image.ts";
 import { FileOperation, SubmittedFileIo } from "../support/submitted-file-io.ts";
 
-interface Operation {
+/** Contents by sector number. */
+type Sectors = readonly (readonly [number, Uint8Array])[];
+
+export interface Operation {
   readonly kind: number;
   readonly completion: Completion;
   readonly buffer: IoBuffer | null;
@@ -24,6 +26,8 @@ interface Operation {
   readonly durable: boolean;
   /** What a write was asked to write: the range belongs to the disk until it is done. */
   readonly content: Uint8Array | null;
+  /** For a sync: what was volatile when it began. */
+  readonly covered: Sectors;
 }
 
 let bufferIds = 0;
@@ -74,6 +78,9 @@ export class MemoryFileIo extends SubmittedFileIo {
   crashAtWrite = Number.POSITIVE_INFINITY;
   /** Write number that fails, and what it fails with. */
   failAtWrite = Number.POSITIVE_INFINITY;
+  writeError: number = Errno.io;
+  /** The result of every sync. */
+  syncError = 0;
   /** Sectors (by number) that cannot be read. */
   readonly unreadable = new Set<number>();
   /** Sectors that keep what they hold, whatever is written to them. */
@@ -83,14 +90,15 @@ export class MemoryFileIo extends SubmittedFileIo {
   /** Offsets of all writes carried out, in order. */
   readonly writeLog: { at: number; length: number; durable: boolean }[] = [];
 
-  private readonly queue: Operation[] = [];
-  private readonly volatile = new Map<number, Uint8Array>();
+  protected readonly queue: Operation[] = [];
+  /** By sector: every content that is not durable yet, oldest first. */
+  protected readonly volatile = new Map<number, readonly Uint8Array[]>();
   private readonly random: Prng;
 
   constructor(
     readonly sizeBytes: number,
     seed: number,
-    private readonly stable = new SectorImage(),
+    protected stable = new SectorImage(),
     private readonly faults: Faults = {},
   ) {
     super();
@@ -112,7 +120,12 @@ export class MemoryFileIo extends SubmittedFileIo {
   ): void {
     const content =
       kind === FileOperation.write ? buffer!.bytes.slice(bufferAt, bufferAt + length) : null;
-    this.queue.push({ kind, completion, buffer, bufferAt, length, fileAt, durable, content });
+    const covered = kind === FileOperation.sync ? this.newestVolatile() : [];
+    this.enqueue({ kind, completion, buffer, bufferAt, length, fileAt, durable, content, covered });
+  }
+
+  protected enqueue(operation: Operation): void {
+    this.queue.push(operation);
   }
 
   /** Carries out one operation and calls back. False when there is none. */
@@ -157,13 +170,12 @@ export class MemoryFileIo extends SubmittedFileIo {
     return this.queue.length;
   }
 
-  private carryOut(operation: Operation): number {
+  protected carryOut(operation: Operation): number {
     const { kind, buffer, bufferAt, length, fileAt, durable } = operation;
     if (kind === FileOperation.sync) {
       this.syncs += 1;
-      for (const [sector, bytes] of this.volatile) this.stable.set(sector, bytes);
-      this.volatile.clear();
-      return 0;
+      if (this.syncError === 0) this.makeStable(operation.covered);
+      return this.syncError;
     }
     const first = fileAt / sectorSize;
     if (kind === FileOperation.read) {
@@ -176,7 +188,7 @@ export class MemoryFileIo extends SubmittedFileIo {
     this.checkUnchanged(operation);
     this.writes += 1;
     this.writeLog.push({ at: fileAt, length, durable });
-    if (this.writes === this.failAtWrite) return Errno.io;
+    if (this.writes === this.failAtWrite) return this.writeError;
     for (let index = 0; index < length / sectorSize; index += 1) {
       if (this.deaf.has(first + index)) continue;
       const bytes = operation.content!.subarray(index * sectorSize, (index + 1) * sectorSize);
@@ -184,10 +196,30 @@ export class MemoryFileIo extends SubmittedFileIo {
         this.volatile.delete(first + index);
         this.stable.set(first + index, bytes);
       } else {
-        this.volatile.set(first + index, bytes);
+        this.addVolatile(first + index, bytes);
       }
     }
     return length;
+  }
+
+  private addVolatile(sector: number, bytes: Uint8Array): void {
+    this.volatile.set(sector, [...(this.volatile.get(sector) ?? []), bytes]);
+  }
+
+  protected newestVolatile(): Sectors {
+    return Array.from(this.volatile, ([sector, contents]) => [sector, contents.at(-1)!]);
+  }
+
+  protected makeStable(sectors: Sectors): void {
+    for (const [sector, bytes] of sectors) {
+      const contents = this.volatile.get(sector) ?? [];
+      const index = contents.indexOf(bytes);
+      // Something newer is durable already.
+      if (index === -1) continue;
+      this.stable.set(sector, bytes);
+      if (index === contents.length - 1) this.volatile.delete(sector);
+      else this.volatile.set(sector, contents.slice(index + 1));
+    }
   }
 
   private checkUnchanged(operation: Operation): void {
@@ -197,14 +229,21 @@ export class MemoryFileIo extends SubmittedFileIo {
   }
 
   private sector(sector: number): Uint8Array {
-    return this.volatile.get(sector) ?? this.stable.sector(sector);
+    return this.volatile.get(sector)?.at(-1) ?? this.stable.sector(sector);
   }
 
   /** The file as the next process finds it after power was lost now. */
   afterCrash(seed: number): MemoryFileIo {
+    const next = new MemoryFileIo(this.sizeBytes, seed, this.survivors(), this.faults);
+    for (const sector of this.unreadable) next.unreadable.add(sector);
+    for (const sector of this.deaf) next.deaf.add(sector);
+    return next;
+  }
+
+  protected survivors(): SectorImage {
     const survived = this.stable.copy();
-    for (const [sector, bytes] of this.volatile) {
-      if (this.random.chance(0.5)) survived.set(sector, bytes);
+    for (const [sector, contents] of this.volatile) {
+      for (const bytes of contents) survived.set(sector, this.tear(survived.sector(sector), bytes));
     }
     // In flight: writes that overlap never happen (one per slot and sector), so any order will do.
     for (const operation of this.queue) {
@@ -218,10 +257,7 @@ export class MemoryFileIo extends SubmittedFileIo {
         survived.set(sector, this.tear(before, after));
       }
     }
-    const next = new MemoryFileIo(this.sizeBytes, seed, survived, this.faults);
-    for (const sector of this.unreadable) next.unreadable.add(sector);
-    for (const sector of this.deaf) next.deaf.add(sector);
-    return next;
+    return survived;
   }
 
   private tear(before: Uint8Array, after: Uint8Array): Uint8Array {
@@ -246,14 +282,14 @@ export class MemoryFileIo extends SubmittedFileIo {
    */
   afterKill(seed: number): MemoryFileIo {
     const next = new MemoryFileIo(this.sizeBytes, seed, this.stable.copy(), this.faults);
-    for (const [sector, bytes] of this.volatile) next.volatile.set(sector, bytes);
+    for (const [sector, contents] of this.volatile) next.volatile.set(sector, contents);
     for (const operation of this.queue) {
       if (operation.kind !== FileOperation.write) continue;
       this.checkUnchanged(operation);
       for (let index = 0; index < operation.length / sectorSize; index += 1) {
         if (this.random.chance(0.3)) continue;
         const bytes = operation.content!.subarray(index * sectorSize, (index + 1) * sectorSize);
-        next.volatile.set(operation.fileAt / sectorSize + index, bytes);
+        next.addVolatile(operation.fileAt / sectorSize + index, bytes);
       }
     }
     for (const sector of this.unreadable) next.unreadable.add(sector);

@@ -188,8 +188,8 @@ describe("while a filter block is read", () => {
     );
     const { layout } = ledger;
     const address = ledger.runs[0]!.filterRefs.address(0);
-    const sound = layout.file.content(layout.grid.fileOffset(address), 65_536);
-    if (damage) layout.file.flipBit(layout.grid.fileOffset(address) + 9000, 2);
+    const sound = layout.file.peek(layout.grid.fileOffset(address), 65_536);
+    if (damage) layout.file.flip(layout.grid.fileOffset(address) + 9000, 2);
     const found = new Float64Array(2);
     const state = { done: 0 };
     const onDone = (): void => {

@@ -237,7 +237,7 @@ describe("one lookup", () => {
     const { layout, index } = twoRuns(false);
     const finder = new IdFinder(index, layout.options, layout.fetcher, layout.filters);
     const run = index.levels[0]![1]!;
-    layout.file.flipBit(layout.grid.fileOffset(run.refs.address(4)) + 300, 2);
+    layout.file.flip(layout.grid.fileOffset(run.refs.address(4)) + 300, 2);
     const { words, offsets } = askFor([1045, 3]);
     const references = new Float64Array(2);
     let called = false;
@@ -258,8 +258,8 @@ describe("one lookup", () => {
     const run = index.levels[0]![1]!;
     const address = run.refs.address(4);
     const at = layout.grid.fileOffset(address);
-    const sound = layout.file.content(at, 65_536);
-    layout.file.flipBit(at + 300, 2);
+    const sound = layout.file.peek(at, 65_536);
+    layout.file.flip(at + 300, 2);
     const { words, offsets } = askFor([1045, 3]);
     const references = new Float64Array(2);
     let called = 0;

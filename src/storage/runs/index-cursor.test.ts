@@ -340,8 +340,8 @@ describe("a walk", () => {
       const index = laySteadily(layout, 1);
       const address = index.levels[0]![0]!.refs.address(3);
       const at = layout.grid.fileOffset(address);
-      const sound = layout.file.content(at, 65_536);
-      layout.file.flipBit(at + 260, 0);
+      const sound = layout.file.peek(at, 65_536);
+      layout.file.flip(at + 260, 0);
       const cursor = new IndexCursor(layout.fetcher);
       cursor.open(index, key(5), 0, true, 0);
       expect(cursor.seek(33)).toBe(unread);
