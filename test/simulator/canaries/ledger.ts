@@ -187,6 +187,8 @@ export const shortWayTooFar: Canary = {
   name: "short-way-too-far",
   what: "sums are not checked as long as all amounts are below 2^127",
   replicasMin: 1,
+  // It takes three vast amounts on one account. Without faults and books, a seed has the most transfers.
+  overrides: { replicas: 1, calm: true, without: ["books", "copies", "night", "rollout"] },
   install(parts) {
     const creator = creatorOf(parts);
     const checkOverflow = creator["checkOverflow"].bind(creator);
