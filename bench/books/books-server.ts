@@ -6,6 +6,7 @@ import { ok, strictEqual } from "node:assert";
 import { readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import type * as booksModule from "../../src/books/index.ts";
 import type * as clientModule from "../../src/client/index.ts";
@@ -33,6 +34,8 @@ export class BooksServer {
   /** Of the first replica. */
   port!: string;
   private programs: Program[] = [];
+  private startWords: string[][] = [];
+  private readonly killed = new WeakSet<Program>();
   private metricsPorts: number[] = [];
   private client!: ReturnType<typeof clientModule.createClient>;
   private readonly files: string[];
@@ -70,7 +73,7 @@ export class BooksServer {
   }
 
   private run(...words: string[]): Program {
-    return new Program([process.execPath, join(this.checkout, "dist/command/main.js"), ...words]);
+    return new Program([process.execPath, join(this.checkout, "scripts/pacioli.mjs"), ...words]);
   }
 
   private load<Module>(folder: string): Promise<Module> {
@@ -82,17 +85,45 @@ export class BooksServer {
     const ports = await freePorts(2 * files.length);
     this.metricsPorts = ports.splice(files.length);
     this.port = String(ports[0]);
-    this.programs = files.map((file, index) => {
+    this.startWords = files.map((file, index) => {
       const metrics = `--metrics=${this.metricsPorts[index]}`;
-      return this.run("start", `--addresses=${ports.join(",")}`, metrics, ...options, file);
+      return ["start", `--addresses=${ports.join(",")}`, metrics, ...options, file];
     });
-    await Promise.all(this.programs.map((program) => program.printed("listening on")));
-    // After a crash the client would wait for ever. The unhandled rejection ends the benchmark instead.
-    for (const program of this.programs) void program.output();
+    await Promise.all(files.map((_, index) => this.launch(index).printed("listening on")));
     const { createClient } = await this.load<typeof clientModule>("client");
     const { openBooks } = await this.load<typeof booksModule>("books");
     this.client = createClient({ cluster_id: 0n, replica_addresses: ports.map(String) });
     this.books = await openBooks(this.client);
+  }
+
+  /** Starts one replica, which is not running. */
+  launch(index: number): Program {
+    const program = this.run(...this.startWords[index]!);
+    this.programs[index] = program;
+    // After a crash the client would wait for ever. The unhandled rejection ends the benchmark instead.
+    void program.output().catch((error: unknown) => {
+      if (!this.killed.has(program)) throw error;
+    });
+    return program;
+  }
+
+  async kill(index: number): Promise<void> {
+    const program = this.programs[index]!;
+    this.killed.add(program);
+    await program.stop("SIGKILL");
+  }
+
+  /** Waits until all replicas are ready. Returns the index of their primary. */
+  async ready(): Promise<number> {
+    for (const port of this.metricsPorts) {
+      const ask = () => fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
+      while (!(await ask())?.ok) await sleep(200);
+    }
+    return numberAfter("pacioli_view(?!_)", await this.metrics(0)) % this.files.length;
+  }
+
+  private async metrics(index: number): Promise<string> {
+    return (await fetch(`http://127.0.0.1:${this.metricsPorts[index]}/metrics`)).text();
   }
 
   order(): Promise<unknown> {
@@ -109,11 +140,7 @@ export class BooksServer {
   }
 
   async usage(): Promise<Usage> {
-    const pages = await Promise.all(
-      this.metricsPorts.map(async (port) =>
-        (await fetch(`http://127.0.0.1:${port}/metrics`)).text(),
-      ),
-    );
+    const pages = await Promise.all(this.files.map((_, index) => this.metrics(index)));
     const cpu = pages.map((page) => numberAfter("process_cpu_seconds_total", page));
     return {
       cpuSeconds: cpu.reduce((sum, seconds) => sum + seconds),
