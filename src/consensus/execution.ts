@@ -64,7 +64,15 @@ const Hold = {
 
 type Parts = Pick<
   ConsensusParts,
-  "cache" | "chain" | "executor" | "levels" | "primary" | "reads" | "requests" | "state"
+  | "cache"
+  | "chain"
+  | "executor"
+  | "follower"
+  | "levels"
+  | "primary"
+  | "reads"
+  | "requests"
+  | "state"
 >;
 type Options = Pick<
   ReplicaOptions,
@@ -221,7 +229,7 @@ export class Execution {
     const { state } = this;
     const op = state.commitMin + 1;
     if (op > state.commitMax || !state.hasLog || !state.stateOpen) return false;
-    return this.parts.chain.trusts(op);
+    return !this.parts.follower.defersReplay && this.parts.chain.trusts(op);
   }
 
   private startOp(): boolean {

@@ -103,6 +103,20 @@ export class Follower {
     return this.silence.attempts === 0;
   }
 
+  /** It follows a primary that it has not heard since it opened, and whose time is not up yet. */
+  get awaitsPrimary(): boolean {
+    return !this.heard && this.state.isNormalFollower && this.hearsPrimary;
+  }
+
+  /**
+   * Replay makes every loop turn long, and so delays each tick and each step of a superblock update. After a start, it
+   * therefore waits while the cluster may be waiting for this replica to vote or to adopt a log.
+   */
+  get defersReplay(): boolean {
+    const { state } = this;
+    return this.awaitsPrimary || !(this.loggedUpToDate || state.isPrimary || state.viewDurable);
+  }
+
   /** It has been up to date with a primary at some time since it opened. */
   get hasCaughtUp(): boolean {
     return this.loggedUpToDate;

@@ -107,8 +107,8 @@ function conditionOf(
 ): Condition {
   const { status, superblock, quorums } = replica;
   if (status === Status.stopped || replica.leaving) return "stopping";
-  if (replica.fetching !== null || !replica.stateOpen) return "syncing";
-  if (status === Status.recovering) return "opening";
+  if (replica.fetching !== null || (!replica.stateOpen && replica.lacksBlocks)) return "syncing";
+  if (status === Status.recovering || !replica.stateOpen) return "opening";
   if (around.diskFull) return "disk_full";
   const voters = peers.filter(({ reachable }) => reachable).length + (replica.isStandby ? 0 : 1);
   if (replica.isNormalPrimary) {

@@ -1,14 +1,19 @@
 /**
- * Opens a replica, from data file to serving:
+ * Opens a replica, from data file to serving. It has two halves:
  *
- *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint
- *   ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory indexes
- *   ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
- *   ▶ replies accounted for ▶ file version raised, if a higher format level was asked for ▶ normal
+ *   state     storage at the checkpoint ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory indexes
+ *   journal   recovered, and dead slots overwritten
  *
- * A replica joins the cluster with its journal alone if it lacks a block that no peer has, or if the cluster needs it
- * during a state sync. Peers may need its vote, or ops that only its journal holds. It takes full part once the rest has
- * opened.
+ * A voting member of a cluster opens its journal first and joins with that alone, because peers may need its vote or
+ * ops that only its journal holds. The state takes far longer, and may lack a block that no peer has yet. The halves
+ * do not overlap: each read of the journal would wait for a slice of the state's work. A standby opens its state first.
+ *
+ * After a state sync, the checkpoint's missing blocks come before both. The replica joins during that fetch only if the
+ * cluster needs it, because it can then no longer follow newer checkpoints without reopening.
+ *
+ * A cluster of one goes on after state and journal:
+ *
+ *   view raised, durably ▶ log replayed ▶ replies accounted for ▶ file version raised, if asked for ▶ normal
  *
  * A cluster of one raises its view at every start, so an op lost in a torn write and a new op with the same number are
  * in different views.
@@ -102,6 +107,8 @@ class Opening {
   private checkpointOp = 0;
   /** The journal opens without waiting for the storage. */
   private logAlone = false;
+  /** The storage waits for the replica to join. */
+  private storageWaits = false;
   /** The replica has joined its cluster. */
   private joined = false;
   /** All but the journal is open. */
@@ -131,10 +138,16 @@ class Opening {
       return;
     }
     // A standby has promised nothing. A replacement has no vote, but its journal may hold ops that it acknowledged.
-    if (replica.replicaCount > 1 && !replica.isStandby)
-      replica.watchOpening(() => this.joinWithLog());
-    if (superblock.syncing && blockRepair !== null) this.fetchCheckpoint(blockRepair);
-    else this.openStorage();
+    const isNeeded = replica.replicaCount > 1 && !replica.isStandby;
+    if (superblock.syncing && blockRepair !== null) {
+      if (isNeeded) replica.watchOpening(() => this.joinDuringFetch());
+      this.fetchCheckpoint(blockRepair);
+    } else if (isNeeded) {
+      this.storageWaits = true;
+      this.openJournalAlone();
+    } else {
+      this.openStorage();
+    }
   }
 
   /** The superblock moved to a checkpoint of which this file may have nothing. */
@@ -182,12 +195,11 @@ class Opening {
     });
   }
 
-  private joinWithLog(): void {
-    const { superblock, log } = this.parts;
-    const why = superblock.syncing
-      ? "the cluster needs this replica before its state sync has ended"
-      : "no other replica has sent the damaged checkpoint blocks yet";
-    log(`${why}: this replica takes part with its journal alone, so that the cluster can continue`);
+  private joinDuringFetch(): void {
+    this.parts.log(
+      "the cluster needs this replica before its state sync has ended: this replica takes part with its journal " +
+        "alone, so that the cluster can continue",
+    );
     this.openJournalAlone();
   }
 
@@ -233,7 +245,6 @@ class Opening {
     if (this.stopped) return;
     assert(!this.stateReady, "the state opens once");
     this.stateReady = true;
-    this.parts.replica.watchOpening(null);
     if (!this.logAlone) this.openJournal();
     else if (this.joined) this.beWhole();
   };
@@ -294,6 +305,7 @@ class Opening {
     replica.joinCluster(recovery.headUncertain);
     this.joined = true;
     if (this.stateReady) this.onDone(null);
+    else if (this.storageWaits && !this.stopped) this.openStorage();
   }
 
   private beginServing(): void {

@@ -78,4 +78,6 @@ export interface ConsensusParts {
   readonly stateSync: StateSync;
   /** A damaged block has not come from a peer yet. */
   readonly lacksBlocks: boolean;
+  /** Rises while the state is opening and gets on. Otherwise 0. */
+  readonly openingReads: number;
 }

@@ -14,7 +14,7 @@
  * - logView ≤ view. In normal status they are equal, and durable in the superblock.
  * - headChecksum is the checksum of the prepare of `op`.
  * - The data file is ready for the format level of the head.
- * - Until its checkpoint's state is open, a replica executes nothing, leads no view and answers no client.
+ * - Until its checkpoint's state is open, a replica executes nothing, begins no view and answers no client.
  * - A standby follows the log like a follower, but never acknowledges, votes or leads.
  */
 
@@ -197,10 +197,10 @@ export class ReplicaState {
     else this.adoptHead(head, journal.headers, journal.headerAt(head));
   }
 
-  /** `openReplica`: the replica will join with its log only, because checkpoint blocks are missing. */
+  /** `openReplica`: the replica will join with its log only, and open its state later. */
   deferState(): void {
     assert(this.status === Status.recovering, "an open state stays open");
-    assert(this.replicaCount > 1, "only peers can supply missing blocks");
+    assert(this.replicaCount > 1, "a cluster of one has nothing to join");
     this.position.stateOpen = false;
   }
 

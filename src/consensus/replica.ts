@@ -59,9 +59,6 @@ export { Status } from "./replica-state.ts";
 /** An opening replica that waits this long for a block asks for a newer checkpoint: 1 s. */
 const blocksStuckTicks = 100;
 
-/** After this long it joins with its log only: 5 s. Peers may need that log to produce the missing block. */
-const logAloneTicks = 500;
-
 export class Replica extends ReplicaState implements ConsensusParts {
   readonly state: ReplicaState = this;
   readonly prng: Prng;
@@ -252,14 +249,14 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.stateSync.assertInvariants();
   }
 
-  /** Calls `joinWithLog` once if the cluster may need this replica before its state is open. Null cancels the call. */
+  /** Calls `joinWithLog` once if the cluster may need this replica before its checkpoint is fetched. Null cancels the call. */
   watchOpening(joinWithLog: (() => void) | null): void {
     this.joinWithLog = joinWithLog;
   }
 
   private joinEarly(): void {
     const { joinWithLog, fetching } = this;
-    if (joinWithLog === null || (fetching !== null && !fetching.pin())) return;
+    if (joinWithLog === null || fetching?.pin() !== true) return;
     this.joinWithLog = null;
     joinWithLog();
   }
@@ -344,6 +341,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   get lacksBlocks(): boolean {
     return this.blocks !== null && this.blocks.blocksWanted > 0;
+  }
+
+  get openingReads(): number {
+    return this.stateOpen || this.lacksBlocks ? 0 : this.storage.grid.readsStarted;
   }
 
   /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
@@ -499,7 +500,6 @@ export class Replica extends ReplicaState implements ConsensusParts {
       return;
     }
     if (this.blocksStuck) this.questions.tickOpening();
-    if (this.blocks !== null && this.blocks.stuckTicks >= logAloneTicks) this.joinEarly();
   }
 
   /** Every 10 ms. */

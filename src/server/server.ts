@@ -206,9 +206,15 @@ export class Server {
     }
     this.clock ??= steadyClock(format.replicaCount, this.events.onLog);
     const time = this.clock;
-    // Skip the warm-up where a delay hurts: in an application, in development, and in a replica that has moved to a
-    // checkpoint, which its peers keep for only a limited number of ops.
-    if (options.drive === "owned" && !options.development && options.reopened !== true) {
+    // Skip the warm-up where a delay hurts: in an application, in development, and in a replica that its peers may be
+    // waiting for. That one warms up by replaying and following.
+    const returns = format.replicaCount > 1 && (superblock.view > 0 || superblock.recovering);
+    if (
+      options.drive === "owned" &&
+      !options.development &&
+      options.reopened !== true &&
+      !returns
+    ) {
       warmUp(() => time.monotonicMs());
     }
     // For a device, `statfs` describes the folder of device nodes, not the device.

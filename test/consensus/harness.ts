@@ -177,6 +177,7 @@ export class OneReplica {
   private standIns(): ConsensusParts {
     const ignore = (): void => {};
     const parts: { [Name in keyof ConsensusParts]?: Partial<ConsensusParts[Name]> } = {
+      openingReads: 0,
       primary: { leave: ignore },
       execution: { drain: ignore },
       takingOver: { start: ignore, stop: ignore },
@@ -184,6 +185,7 @@ export class OneReplica {
         start: ignore,
         stop: ignore,
         hearsPrimary: true,
+        awaitsPrimary: false,
         catchUp: () => {
           this.longer += 1;
         },

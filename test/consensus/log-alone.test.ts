@@ -64,8 +64,9 @@ function rotPrepare({ io }: Node, op: number): void {
   io.flip(layout.prepareAt(op % slotCount) + 100, 3);
 }
 
-function takesPart({ notes }: Node): boolean {
-  return notes.some((note) => note.includes("with its journal alone"));
+/** It has joined, and waits for a block. */
+function takesPart({ replica }: Node): boolean {
+  return !replica.stateOpen && replica.lacksBlocks;
 }
 
 test("of two: the other one has lost an op before that checkpoint", () => {
@@ -73,9 +74,9 @@ test("of two: the other one has lost an op before that checkpoint", () => {
   rotBlock(ahead, others);
   rotPrepare(others[0]!, checkpointOp - 1);
   for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => takesPart(ahead))).toBe(true);
   expect(cluster.until(() => cluster.level([0, 1]), 60)).toBe(true);
   expect(cluster.primary!.replica.commitMin).toBeGreaterThanOrEqual(checkpointOp);
-  expect(takesPart(ahead)).toBe(true);
   cluster.askTimes(20);
   expect(cluster.until(() => cluster.level([0, 1]))).toBe(true);
 });
@@ -99,8 +100,8 @@ test("of three: the other one makes the checkpoint from its journal, and does no
   behind.start();
   for (let tick = 0; tick < 600; tick += 1) cluster.tick();
   ahead.start();
+  expect(cluster.until(() => takesPart(ahead))).toBe(true);
   expect(cluster.until(() => cluster.level([ahead.index, behind.index]), 60)).toBe(true);
-  expect(takesPart(ahead)).toBe(true);
   cluster.askTimes(3);
 });
 

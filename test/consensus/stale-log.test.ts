@@ -1,7 +1,8 @@
 /** Logs of views that are over, told by who does not know that. */
 import { expect, test } from "vitest";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { Command } from "../../src/wire/header.ts";
+import { Command, frame } from "../../src/wire/header.ts";
+import { viewHeader } from "../../src/wire/replica-headers.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { Cluster, type Node } from "./cluster.ts";
 
@@ -37,12 +38,18 @@ test("a replica that has moved to a checkpoint of a later view goes on when it h
   // The damaged one starts, and moves to the newer checkpoint: nobody has its own any more.
   cluster.lost.add(Command.getBlocks);
   cluster.cutBetween(damaged.index, next.index);
+  // It is sent checkpoints, but no log.
+  cluster.loses = (_from, to, bytes) =>
+    to === damaged.index &&
+    bytes[frame.at.command] === Command.view &&
+    bytes[viewHeader.at.checkpointOnly] !== 1;
   damaged.start();
   const moves = (): boolean => damaged.notes.some((note) => note.startsWith("moving to"));
   expect(cluster.until(moves)).toBe(true);
   cluster.lost.delete(Command.getBlocks);
   expect(cluster.until(() => damaged.opened)).toBe(true);
   expect(damaged.replica.view).toBe(view);
+  cluster.loses = () => false;
   // Of the others it hears the one first that is cut off itself.
   for (const node of rest) cluster.cutBetween(damaged.index, node.index);
   cluster.cut.delete(`${damaged.index} ${next.index}`);

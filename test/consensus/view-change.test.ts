@@ -1,5 +1,5 @@
 /** Logs are taken over whole, by replicas that have room for them, and only when that is durable. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { Status } from "../../src/consensus/replica-state.ts";
 import { headerSize, viewHeadersMax } from "../../src/core/limits.ts";
 import { headerOp } from "../../src/wal/headers.ts";
@@ -92,22 +92,23 @@ describe("a log that the own journal has no room for", () => {
     expect(replica.superblock.logView).toBe(0);
   });
 
-  test("one whose checkpoint's state is not open lets its turn pass", () => {
-    for (const open of [true, false]) {
+  test("one that is still fetching its checkpoint lets its turn pass", () => {
+    for (const syncing of [false, true]) {
       const replica = new OneReplica();
       replica.log.extend(20, 0);
       replica.follow(20, 18);
-      replica.state["position"].stateOpen = open;
+      replica.state["position"].stateOpen = false;
       replica.viewChange.enter(1, "of a test");
       replica.settle();
+      const isSyncing = vi.spyOn(replica.superblock, "syncing", "get").mockReturnValue(syncing);
       replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 18));
       replica.settle();
-      expect([replica.state.view, replica.state.logView]).toEqual(open ? [1, 1] : [1, 0]);
-      if (open) continue;
+      expect([replica.state.view, replica.state.logView]).toEqual(syncing ? [1, 0] : [1, 1]);
+      if (!syncing) continue;
       for (let tick = 0; tick < 265; tick += 1) replica.viewChange.tick();
       expect(replica.commands()).toContain(Command.exitView);
-      // Open by then, it leads after all.
-      replica.state["position"].stateOpen = true;
+      // Complete by then, it leads after all.
+      isSyncing.mockReturnValue(false);
       replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 18));
       replica.settle();
       expect([replica.state.view, replica.state.logView]).toEqual([1, 1]);

@@ -59,9 +59,10 @@ export class TakingOver {
     primary.pulseIfDue();
   }
 
-  /** All committed ops are executed, and all others are durable here. */
+  /** The state is open, all committed ops are executed, and all others are durable here. */
   private hasAll(): boolean {
     const { state, execution } = this.parts;
+    if (!state.stateOpen) return false;
     return state.commitMin === state.commitMax && execution.idle && this.missingOp === -1;
   }
 

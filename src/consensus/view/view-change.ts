@@ -40,6 +40,7 @@ type Parts = Pick<
   | "answers"
   | "follower"
   | "chain"
+  | "openingReads"
   | "peers"
   | "primary"
   | "prng"
@@ -131,6 +132,8 @@ export class ViewChange {
     assert(view === state.view, "a vote counts only in its own view");
     this.options.debug?.(`view: replica ${from} votes to leave view ${view}`);
     this.exitVotes |= 1 << from;
+    // The peer has waited already, and this replica's ticks are slow while its state opens.
+    if (this.parts.follower.awaitsPrimary) this.vote();
     this.countVotes();
   }
 
@@ -248,10 +251,10 @@ export class ViewChange {
     this.parts.follower.start();
   }
 
-  /** A new primary may need long to repair and execute. While it advances, heartbeats prevent another view change. */
+  /** A new primary may need long to open, repair and execute. While it advances, heartbeats prevent another view change. */
   private tellProgress(): void {
     const { state } = this;
-    const done = state.commitMin + state.journal.prepareWrites;
+    const done = state.commitMin + state.journal.prepareWrites + this.parts.openingReads;
     if (done === this.doneThen) return;
     this.doneThen = done;
     this.hearProgress();
@@ -319,7 +322,7 @@ export class ViewChange {
     const { state } = this;
     if (!state.isPrimary || this.logChosen || state.status !== Status.viewChange) return;
     // Let this view time out. If every such replica gave way at once, view changes would never end.
-    if (!state.stateOpen) return;
+    if (state.superblock.syncing) return;
     if (!this.ends.list[state.replica]!.known || !state.viewDurable) return;
     if (this.ends.known < this.parts.watch.viewChangeQuorum) return;
     if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) {
@@ -356,10 +359,15 @@ export class ViewChange {
     if (this.newLog.supply(message.words)) this.tryChoose();
   }
 
-  /** True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. */
+  /**
+   * True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. Also while
+   * the state opens, if the next view's primary has executed more: that one can begin sooner.
+   */
   private lags(): boolean {
     const { op } = this.newLog;
-    const { journal, commitMin } = this.state;
+    const { journal, commitMin, stateOpen, view } = this.state;
+    const next = this.ends.list[this.state.primaryOf(view + 1)]!;
+    if (!stateOpen && next.known && next.commitMin > commitMin) return true;
     return op > journal.opMax || op - journal.slotCount >= commitMin;
   }
 

@@ -88,6 +88,8 @@ export class Grid {
   /** Runs tasks in another thread; null if there is none. */
   readonly computeIo: ComputeIo | null;
   readonly file: FileHandle;
+  /** Shows that a long start makes progress. */
+  readsStarted = 0;
   private readonly gridAt: number;
   private readonly transfers: Transfer[] = [];
   private readonly idle: Int32Array = new Int32Array(gridTransfersMax);
@@ -309,6 +311,7 @@ export class Grid {
     assert(!this.halted, "nothing is read after the end");
     assert(from + length <= blockSize, "the part is of the block");
     this.readsInFlight += 1;
+    this.readsStarted += 1;
     const fileAt = this.fileOffset(address) + from;
     this.io.read(completion, this.file, buffer, bufferAt, length, fileAt);
   }
