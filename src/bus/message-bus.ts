@@ -412,7 +412,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       return;
     }
     const command = message.command;
-    const stray = command === Command.levels && !isFromPeer(connection, message);
+    const needsPeer = command === Command.levels || command === Command.fitness;
+    const stray = needsPeer && !isFromPeer(connection, message);
     if (stray || command === Command.pongClient || command === Command.eviction) {
       this.counters.drops[DropCause.unexpectedCommand]! += 1;
       return;

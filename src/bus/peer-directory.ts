@@ -46,11 +46,11 @@ export function namesSender(command: number): boolean {
     case Command.prepare:
     case Command.block:
     case 22:
-    case 23:
       // Other replicas relay these messages.
       return false;
     case Command.levels:
-      // As in the first release. The bus drops it unless a ping has identified its sender.
+    case Command.fitness:
+      // As in the first release. The bus drops them unless a ping has identified their sender.
       return false;
     case statusCommand:
       // Clients send it too.

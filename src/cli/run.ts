@@ -37,6 +37,7 @@ import { retireCommand } from "./commands/retire.ts";
 import { simulateCommand } from "./commands/simulate.ts";
 import { startCommand } from "./commands/start.ts";
 import { statusCommand } from "./commands/status.ts";
+import { switchoverCommand } from "./commands/switchover.ts";
 import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
 import { shortageText } from "./shortage.ts";
@@ -48,6 +49,7 @@ const byTask: Readonly<Record<string, readonly Command[]>> = {
     formatCommand,
     startCommand,
     statusCommand,
+    switchoverCommand,
     inspectCommand,
     recoverCommand,
     resizeCommand,

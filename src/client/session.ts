@@ -454,10 +454,16 @@ export class Session implements LinkOwner {
 
   lost(link: Link): void {
     if (link === this.reader && this.sends === 1) this.retryAtMs = 0;
+    else if (this.tookOnlyCopy(link)) this.sendCopy(this.platform.nowMs());
     this.heard |= 1 << link.index;
     this.begin(this.platform.nowMs());
     const code = this.isStandby(link) ? null : refusalOfAll(this.links, link);
     if (code !== null) this.owner.refused(code, this.trouble);
+  }
+
+  /** A primary that stops has handed over, so another replica can answer at once. After a crash, it keeps the copy. */
+  private tookOnlyCopy({ index }: Link): boolean {
+    return this.inFlight !== null && this.links.length > 1 && this.copies === 1 << index;
   }
 
   rejected({ index }: Link, rejection: Rejection): void {

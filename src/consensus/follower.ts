@@ -39,6 +39,7 @@ type Parts = Pick<
   | "cache"
   | "chain"
   | "execution"
+  | "fitness"
   | "peers"
   | "prng"
   | "questions"
@@ -57,6 +58,8 @@ export class Follower {
   private heard = false;
   /** For the log: the connection to the primary has ended since it was last heard. */
   private disconnected = false;
+  /** A prepare of this view came before its log was durable here. */
+  private missedPrepares = false;
   /** The "up to date" line has been logged. */
   private loggedUpToDate = false;
 
@@ -76,6 +79,9 @@ export class Follower {
     this.parts.viewChange.withdraw();
     this.catchUp();
     this.parts.requests.onFollower();
+    // The primary would repeat them only after 200 ms.
+    if (this.missedPrepares) this.parts.questions.askPrimary();
+    this.missedPrepares = false;
   }
 
   /** More of the log is known: acknowledges, repairs and executes what it can. */
@@ -176,6 +182,7 @@ export class Follower {
       this.parts.questions.notice(view);
       return;
     }
+    if (view === state.view && state.status === Status.viewChange) this.missedPrepares = true;
     if (view === state.view && state.isNormalFollower && author === state.primaryOf(view)) {
       state.learnCommit(u64ReadNumber(words, prepareHeader.word.commit));
       if (this.onNext(message)) {
@@ -203,6 +210,7 @@ export class Follower {
     if (state.status !== Status.normal) {
       // The view has begun but its log did not arrive, or its primary is about to begin it.
       viewChange.hearProgress();
+      this.parts.fitness.hearPrimary();
       if (state.logView < view) this.parts.questions.askPrimary();
       return;
     }
@@ -225,6 +233,7 @@ export class Follower {
     this.endSilence();
     this.heard = true;
     this.silence.reset();
+    this.parts.fitness.hearPrimary();
     this.parts.viewChange.withdraw();
   }
 

@@ -6,8 +6,8 @@
  * - It only reads the replica, in any status, and allocates: call it when somebody asks, not per event.
  * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
  */
-import type { Condition, Role } from "../wire/status-message.ts";
-import { abdicateTicks } from "./primary.ts";
+import type { Ailment, Condition, Role } from "../wire/status-message.ts";
+import { stalledTicks } from "./fitness/progress.ts";
 import type { Replica } from "./replica.ts";
 import { Status } from "./replica-state.ts";
 
@@ -56,6 +56,8 @@ export interface Health {
   readonly checkpoint: number;
   readonly level: number;
   readonly condition: Condition;
+  /** A slow replica may still be ready. */
+  readonly ailment: Ailment | null;
   /** The other voting replicas. */
   readonly peers: readonly PeerHealth[];
 }
@@ -90,6 +92,7 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
     checkpoint: superblock.checkpointOp,
     level: replica.levels.level,
     condition: conditionOf(replica, peers, around),
+    ailment: replica.fitness.ailment,
     peers,
   };
 }
@@ -112,9 +115,9 @@ function conditionOf(
   if (around.diskFull) return "disk_full";
   const voters = peers.filter(({ reachable }) => reachable).length + (replica.isStandby ? 0 : 1);
   if (replica.isNormalPrimary) {
-    if (voters < quorums.replication) return "no_quorum";
+    if (voters < quorums.replication || replica.progress.isCutOff) return "no_quorum";
     if (!replica.clock.synchronized) return "no_clock";
-    return replica.primary.ticksStuck >= abdicateTicks ? "stalled" : "ready";
+    return replica.progress.ticksStuck >= stalledTicks ? "stalled" : "ready";
   }
   const follows = replica.isNormalFollower && hearsWorkingPrimary(replica, around);
   if (!follows && voters < replica.watch.viewChangeQuorum) return "no_quorum";
@@ -125,7 +128,7 @@ function conditionOf(
   const far = replica.commitMax - replica.commitMin > replica.journal.slotCount / 2;
   if (far || !replica.follower.hasCaughtUp || superblock.recovering) return "behind";
   // In a quiet cluster, a follower with a hung disk would take hours to fall that far behind.
-  return replica.stateSync.ticksStuck >= abdicateTicks ? "stalled" : "ready";
+  return replica.stateSync.ticksStuck >= stalledTicks ? "stalled" : "ready";
 }
 
 function hearsWorkingPrimary(replica: Replica, around: Surroundings): boolean {

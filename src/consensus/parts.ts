@@ -10,6 +10,10 @@ import type { ClientPort } from "./clients/client-port.ts";
 import type { ClientRequests } from "./clients/client-requests.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
+import type { Fitness } from "./fitness/fitness.ts";
+import type { Followers } from "./fitness/followers.ts";
+import type { Handover } from "./fitness/handover.ts";
+import type { Progress } from "./fitness/progress.ts";
 import type { Follower } from "./follower.ts";
 import type { Levels } from "./levels/levels.ts";
 import type { Appender } from "./log/appender.ts";
@@ -58,6 +62,14 @@ export interface ConsensusParts {
   readonly primary: Primary;
   /** Follows the primary. */
   readonly follower: Follower;
+  /** Measures this replica's disk and processor. */
+  readonly fitness: Fitness;
+  /** What a primary knows about the fitness of the others. */
+  readonly followers: Followers;
+  /** Passes the primary's role to a chosen follower. */
+  readonly handover: Handover;
+  /** Makes a primary that is cut off or stuck fall silent. */
+  readonly progress: Progress;
   /** Validates and routes client requests. */
   readonly requests: ClientRequests;
   /** Holds reads until they may run. */

@@ -55,22 +55,20 @@ const gatherAlwaysAboveInFlight = pipelinePrepareMax - 2;
 /** Ticks without a prepare after which the clock alone may call for a pulse: 100 ms. */
 const pulseTicks = 10;
 
-/** A primary abdicates after this many ticks without an executed op while one is waiting: 10 s. */
-export const abdicateTicks = 1000;
-
 type Parts = Pick<
   ConsensusParts,
   | "appender"
   | "cache"
   | "clock"
   | "execution"
+  | "followers"
+  | "handover"
   | "levels"
   | "peers"
   | "prng"
+  | "progress"
   | "readIndex"
-  | "reads"
   | "state"
-  | "viewChange"
 >;
 type Options = Pick<
   ReplicaOptions,
@@ -86,7 +84,6 @@ type Options = Pick<
   | "sessions"
   | "sessionsMax"
   | "stateMachine"
-  | "warn"
 >;
 
 export class Primary {
@@ -108,9 +105,6 @@ export class Primary {
    */
   private spanOwedMs = 0;
   private ticksSincePrepare = 0;
-  /** Ticks without progress while there is work, or without cluster time. */
-  ticksStuck = 0;
-  private executedThen = 0;
   private pulseInFlight = false;
   private upgradeInFlight = false;
   /** Reads wait for this op although it may not be committed yet; see `readIndex`. */
@@ -168,10 +162,11 @@ export class Primary {
       this.noteClients(message);
     }
     this.ticksSincePrepare = 0;
-    this.ticksStuck = 0;
     this.ticksHeld = 0;
     this.readFloor = state.op;
     this.queuedBeforeUpgrade = 0;
+    this.parts.followers.reset();
+    this.parts.progress.reset();
     this.pace.reset();
     this.syncPace.reset();
     this.heartbeat.start();
@@ -191,6 +186,7 @@ export class Primary {
 
   /** The view ends, or never began: releases the state that only a primary has. Clients retry. */
   leave(): void {
+    this.parts.handover.stop();
     this.pipeline.clear();
     while (this.queue.length > 0) {
       const item = this.queue.shift();
@@ -205,6 +201,11 @@ export class Primary {
   }
 
   // ── Requests ─────────────────────────────────────────────────────────────────────────────────
+
+  /** No request or op waits. Queued requests count: while journal writes hang, no op can be prepared. */
+  get isIdle(): boolean {
+    return this.pipeline.length === 0 && this.queue.length === 0;
+  }
 
   inFlight(words: Uint32Array, clientAt: number): boolean {
     return this.clientsInFlight.get(words, clientAt) !== -1;
@@ -237,7 +238,7 @@ export class Primary {
    */
   readIndex(): number {
     assert(this.state.isNormalPrimary, "only the primary knows what is committed");
-    if (this.queuedBeforeUpgrade > 0) return -1;
+    if (this.queuedBeforeUpgrade > 0 || this.parts.progress.isCutOff) return -1;
     const { wall } = this;
     if (this.parts.clock.wallNs(wall, 0) && this.pulseWanted(wall)) this.pulseAt(wall);
     return Math.max(this.state.commitMax, this.readFloor);
@@ -284,6 +285,8 @@ export class Primary {
 
   /** True when the next op may be numbered; its checkpoint id is then in `fields`. */
   private mayNumber(): boolean {
+    // A new prepare would tell the followers that their primary works.
+    if (this.parts.progress.isCutOff) return false;
     const op = this.state.op + 1;
     if (this.pipeline.full || op > this.state.commitMin + pipelinePrepareMax) return false;
     if (!this.state.journal.canWrite(op)) return false;
@@ -361,6 +364,7 @@ export class Primary {
     const from = message.bytes[frame.at.replica]!;
     const op = u64ReadNumber(words, prepareOkHeader.word.op);
     const executed = u64ReadNumber(words, prepareOkHeader.word.commitMin);
+    this.parts.followers.onAnswer(from);
     this.pace.heard(from, executed);
     this.syncPace.heard(from, this.state.commitMin - executed);
     this.acknowledge(op, words, prepareOkHeader.word.prepareChecksum, from);
@@ -422,35 +426,15 @@ export class Primary {
     this.pace.tick();
     this.syncPace.tick(this.counters.requests);
     if (this.ticksHeld > 0) this.ticksHeld -= 1;
-    const stuck = this.tickProgress();
-    // A primary that abdicates falls silent, so that the others elect another one.
-    if (this.heartbeat.tick() && !stuck) this.parts.peers.heartbeat();
+    const { clock, followers, peers, progress } = this.parts;
+    followers.tick();
+    progress.tick(clock.wallNs(this.wall, 0));
+    if (this.heartbeat.tick() && !progress.isSilent) peers.heartbeat();
     if (this.repeat.tick()) this.repeatPrepares();
   }
 
-  private tickProgress(): boolean {
-    const clockKnown = this.parts.clock.wallNs(this.wall, 0);
-    const { commitMin } = this.state;
-    // Queued requests count too: while journal writes hang, no op can be prepared.
-    const readsStalled = this.parts.reads.checkStalled();
-    const idle = this.pipeline.length === 0 && this.queue.length === 0 && !readsStalled;
-    const moves = idle || commitMin !== this.executedThen;
-    this.executedThen = commitMin;
-    if (moves && clockKnown && this.ticksStuck >= abdicateTicks) this.parts.viewChange.withdraw();
-    this.ticksStuck = moves && clockKnown ? 0 : this.ticksStuck + 1;
-    if (this.ticksStuck < abdicateTicks) return false;
-    if (this.ticksStuck === abdicateTicks) {
-      const why = this.obstacle(clockKnown);
-      this.options.warn(
-        `giving up as the primary after 10 s without progress: ${why}`,
-        "primary_stalled",
-      );
-    }
-    if (this.ticksStuck % abdicateTicks === 0) this.parts.viewChange.vote();
-    return true;
-  }
-
-  private obstacle(clockKnown: boolean): string {
+  /** For the log: what the work waits for. */
+  obstacle(clockKnown: boolean): string {
     const { commitMax, journal, superblock } = this.state;
     const next = this.pipeline.find(commitMax + 1);
     // The followers may be healthy: an acknowledgement counts only once its sender's file id is stored here.
@@ -499,7 +483,7 @@ export class Primary {
     if (this.pulseInFlight || this.pulsesPaused) return false;
     const { stateMachine } = this.options;
     // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
-    const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
+    const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds && !this.parts.handover.isDraining;
     return (stateMachine.hasBacklog && hasTurn) || stateMachine.pulseDue(time[0]!, time[1]!);
   }
 

@@ -28,6 +28,10 @@ import { ClientRequests } from "./clients/client-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
+import { Fitness } from "./fitness/fitness.ts";
+import { Followers } from "./fitness/followers.ts";
+import { Handover } from "./fitness/handover.ts";
+import { Progress } from "./fitness/progress.ts";
 import { Follower } from "./follower.ts";
 import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
 import { Levels } from "./levels/levels.ts";
@@ -75,6 +79,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly execution: Execution;
   readonly primary: Primary;
   readonly follower: Follower;
+  readonly fitness: Fitness;
+  readonly followers: Followers;
+  readonly handover: Handover;
+  readonly progress: Progress;
   readonly requests: ClientRequests;
   readonly reads: WaitingReads;
   readonly readIndex: ReadIndex;
@@ -122,6 +130,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.execution = new Execution(this, options);
     this.primary = new Primary(this, options);
     this.follower = new Follower(this, options);
+    this.fitness = new Fitness(this, options);
+    this.followers = new Followers(this, options.checkpointInterval);
+    this.handover = new Handover(this, options);
+    this.progress = new Progress(this, options);
     this.requests = new ClientRequests(this, options);
     this.reads = new WaitingReads(this, options);
     this.readIndex = new ReadIndex(this, options);
@@ -339,12 +351,21 @@ export class Replica extends ReplicaState implements ConsensusParts {
     else if (this.blocksStuck) this.stateSync.beginOpening(message);
   }
 
+  /** See `Fitness.lacksRoom`. */
+  get lacksRoom(): boolean {
+    return this.fitness.lacksRoom;
+  }
+
+  set lacksRoom(value: boolean) {
+    this.fitness.lacksRoom = value;
+  }
+
   get lacksBlocks(): boolean {
     return this.blocks !== null && this.blocks.blocksWanted > 0;
   }
 
   get openingReads(): number {
-    return this.stateOpen || this.lacksBlocks ? 0 : this.storage.grid.readsStarted;
+    return this.stateOpen || this.lacksBlocks ? 0 : this.storage.grid.begun;
   }
 
   /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
@@ -375,7 +396,9 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
     if (command === Command.pong) {
       // Accept it even from a peer that remembered another file of this replica: its own file may be new by now.
-      if (this.watch.mayJudge(from)) this.watch.onPong(message);
+      if (!this.watch.mayJudge(from)) return;
+      this.watch.onPong(message);
+      this.followers.onAnswer(from);
       return;
     }
     // A prepare names its author, not its sender. Its checksum decides whether it is accepted.
@@ -387,6 +410,9 @@ export class Replica extends ReplicaState implements ConsensusParts {
       case Command.prepareOk:
         if (!this.isNormalPrimary) this.questions.notice(message.words[frame.word.view]!);
         else if (this.watch.mayCommitWith(from)) this.primary.onPrepareOk(message);
+        return;
+      case Command.fitness:
+        if (this.isNormalPrimary) this.followers.onReport(message);
         return;
       case Command.commit:
         this.follower.onCommit(message);
@@ -467,6 +493,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   onPeerLost(replica: number): void {
     if (this.replicaCount === 1) return;
     this.follower.onLost(replica);
+    this.followers.onLost(replica);
     this.levels.onPeerLost(replica);
   }
 
@@ -482,6 +509,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   }
 
   private flushOps(): boolean {
+    if (this.isNormalPrimary) this.handover.flush();
     if (this.isNormalPrimary) this.primary.flush();
     if (this.replicaCount > 1) return this.execution.flush();
     if (!this.isNormalPrimary) return false;
@@ -523,6 +551,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.isNormalPrimary) this.primary.tick();
     this.checkpointer.saveReplies();
     if (this.replicaCount === 1) return;
+    this.fitness.tick();
+    if (this.isNormalPrimary) this.handover.tick();
     this.noticeCheckpoint();
     this.requests.tick();
     this.readIndex.tick();

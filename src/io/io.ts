@@ -223,6 +223,8 @@ export interface Time {
   wallNs(target: Uint32Array, at: number): void;
   /** Milliseconds since an arbitrary start; never goes back. */
   monotonicMs(): number;
+  /** Milliseconds of processor time that this process has used. Without it, a replica never counts as starved. */
+  computedMs?(): number;
 }
 
 /** errno values that callers tell apart (Linux numbers, used by every backend). */

@@ -3,7 +3,7 @@
  * has executed, because they stop when the cluster is idle.
  *
  * Invariants:
- * - The replica never sees a `status` message, so none can influence consensus.
+ * - The replica never sees a `status` message. Only a request for a handover has an effect, and only in its own view.
  * - An answer counts only from the connection of the voting replica that it names.
  * - It never takes a message that the replica has reserved. A question that finds none free goes unanswered.
  */
@@ -17,6 +17,7 @@ import { version } from "../core/version.ts";
 import {
   type Condition,
   isStatusQuestion,
+  readHandoverRequest,
   readStatusAnswer,
   writeStatusAnswer,
   writeStatusQuestion,
@@ -90,7 +91,7 @@ export class StatusPort implements Surroundings {
 
   onMessage(message: Message, connection: Connection): void {
     if (isStatusQuestion(message)) {
-      this.answer(connection);
+      this.answer(connection, this.handOver(message, connection));
       return;
     }
     const { replica, commit, condition } = readStatusAnswer(message);
@@ -99,7 +100,15 @@ export class StatusPort implements Surroundings {
     this.heard[replica] = { tick: this.ticks, commit, lag: this.lagAt(commit), condition };
   }
 
-  private answer(connection: Connection): void {
+  /** Whether the handover that the question asks for has begun; undefined if it asks for none. */
+  private handOver(question: Message, { peer }: Connection): boolean | undefined {
+    const request = readHandoverRequest(question);
+    if (request === null) return undefined;
+    const { view, handover } = this.options.replica();
+    return peer !== Peer.replica && request.view === view && handover.begin(request.successor);
+  }
+
+  private answer(connection: Connection, handoverBegun: boolean | undefined): void {
     const { bus, reserve } = this.options;
     const message = bus.pool.get(headerSize, reserve);
     if (message === null) return;
@@ -108,7 +117,7 @@ export class StatusPort implements Surroundings {
     const expiryMs = this.options.security?.expiryMs;
     const isOpen = health.condition !== "opening" && health.condition !== "syncing";
     const copyUnfinished = isOpen ? this.options.replica().stateMachine.awaitsCopies : undefined;
-    const report = { ...health, reaches, version, expiryMs, copyUnfinished };
+    const report = { ...health, reaches, version, expiryMs, copyUnfinished, handoverBegun };
     writeStatusAnswer(message, bus.cluster, report);
     bus.sendOn(connection, message);
     bus.pool.unref(message);

@@ -77,6 +77,11 @@ export class SteadyClock implements Time {
     return this.time.monotonicMs();
   }
 
+  computedMs(): number {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  }
+
   wallNs(target: Uint32Array, at: number): void {
     const { time, monotonic, now, wall, believed } = this;
     time.monotonicNs(now, 0);

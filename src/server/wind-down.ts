@@ -1,9 +1,11 @@
 /**
- * The first part of a single server's clean stop: a final checkpoint (consensus/final-checkpoint.ts), within limits of
- * time and disk space. Connections stay open meanwhile, so that requests in progress get their replies and backups get
- * the end of the log.
+ * The first part of a clean stop, within a limit of time. Connections stay open meanwhile, so that requests in progress
+ * get their replies and backups get the end of the log.
  *
- * Invariant: it only shortens the next start. Giving up at any point is as safe as a stop without it.
+ * - A single server writes a final checkpoint (consensus/final-checkpoint.ts), if the disk has room.
+ * - The primary of a cluster hands over (consensus/fitness/handover.ts), and passes on the requests that it kept aside.
+ *
+ * Invariant: it only shortens a wait. Giving up at any point is as safe as a stop without it.
  */
 import { FinalCheckpoint, finalCheckpointOp } from "../consensus/final-checkpoint.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
@@ -11,6 +13,9 @@ import { blockSize, pageSize } from "../core/limits.ts";
 
 /** Leaves a second for the rest of a stop that should end within 5 s. Milliseconds. */
 export const windDownMs = 4000;
+
+/** For sending all kept requests to the new primary, and answering the reads that waited. Ticks of 10 ms. */
+const forwardTicks = 10;
 
 /** What merges may write during one pulse. They are paced by ops, so a pulse does the share of a full batch. Bytes. */
 const mergeBytesPerOp = 5 * 1024 * 1024;
@@ -32,32 +37,60 @@ export interface WindDownOptions {
   readonly replayBytesMin?: number;
 }
 
-export class WindDown {
+export abstract class WindDown {
+  /** Returns null if the server should stop at once. */
+  static begin(options: WindDownOptions): WindDown | null {
+    const { handover } = options.parts.replica;
+    if (handover.isDispensable && handover.begin()) return new HandingOver(options);
+    if (backupIsAway(options)) return null;
+    const op = finalCheckpointOp(options.parts, options.replayBytesMin);
+    return op !== null && hasRoom(options, op) ? new Checkpointing(options, op) : null;
+  }
+
+  /** Once per loop turn, after the replica's `flush`. */
+  flush(): void {}
+
+  /** Every 10 ms. Returns true when the server should stop. */
+  abstract tick(): boolean;
+}
+
+class HandingOver extends WindDown {
+  private readonly endMs: number;
+  private ticksFollowing = 0;
+
+  constructor(private readonly options: WindDownOptions) {
+    super();
+    this.endMs = options.nowMs() + windDownMs;
+  }
+
+  tick(): boolean {
+    const { replica } = this.options.parts;
+    const { handover } = replica;
+    if (replica.isNormalFollower) this.ticksFollowing += 1;
+    // The followers may be stopping too.
+    const failed = !handover.isDispensable || (replica.isNormalPrimary && !handover.isDraining);
+    return failed || this.ticksFollowing >= forwardTicks || this.options.nowMs() >= this.endMs;
+  }
+}
+
+class Checkpointing extends WindDown {
   private readonly checkpoint: FinalCheckpoint;
   private readonly endMs: number;
 
-  /** Returns null if the server should stop at once. */
-  static begin(options: WindDownOptions): WindDown | null {
-    if (backupIsAway(options)) return null;
-    const op = finalCheckpointOp(options.parts, options.replayBytesMin);
-    return op !== null && hasRoom(options, op) ? new WindDown(options, op) : null;
-  }
-
-  private constructor(
+  constructor(
     private readonly options: WindDownOptions,
     op: number,
   ) {
+    super();
     this.checkpoint = new FinalCheckpoint(options.parts, op);
     this.endMs = options.nowMs() + windDownMs;
     options.log(`writing a checkpoint at op ${op}, so that the next start is fast`);
   }
 
-  /** Once per loop turn, after the replica's `flush`. */
-  flush(): void {
+  override flush(): void {
     if (!backupIsAway(this.options)) this.checkpoint.advance(this.options.copiedOp());
   }
 
-  /** Every 10 ms. Returns true when the server should stop. */
   tick(): boolean {
     if (this.checkpoint.isDurable || backupIsAway(this.options)) return true;
     if (this.options.nowMs() < this.endMs) return false;

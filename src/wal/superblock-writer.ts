@@ -1,5 +1,5 @@
 /**
- * Writes a superblock to its copies, one after the other and each durably, and reads all copies back.
+ * Writes a superblock to its copies, one after the other and each durably, and reads all copies back together.
  *
  *   write ─▶ … ─▶ read back all ─┬─ 4 hold it ──────────────────────────────────────▶ written
  *                                ├─ 3: the bad one is written once more, and told ─▶ written
@@ -22,6 +22,7 @@ import {
   CopyFault,
   checkSuperblockCopy,
   copyFaultText,
+  copyWords,
   sealSuperblock,
   superblockSequence,
 } from "./superblock-layout.ts";
@@ -43,12 +44,17 @@ const Phase = { idle: 0, writing: 1, reading: 2, mending: 3, checking: 4 } as co
 export class SuperblockWriter {
   /** What is written; resealed for each copy. Not to be changed while `busy`. */
   readonly next: IoBuffer;
+  /** The writes and rounds of reads that have begun. One follows the other. */
+  steps = 0;
+  /** Has a place for each copy. */
   private readonly readBack: IoBuffer;
   private readonly completion: Completion;
+  private readonly reads: readonly Completion[];
+  private readsInFlight = 0;
   private phase: number = Phase.idle;
   /** Copies to write now, in order. */
   private targets: readonly number[] = allCopies;
-  /** Index in `targets` while writing, else the copy. */
+  /** Index in `targets` while writing; the copy while mending. */
   private at = 0;
   /** What is wrong with each copy, as it was read back last; null: it holds what was written. */
   private readonly faults = new Array<string | null>(superblockCopies).fill(null);
@@ -58,8 +64,9 @@ export class SuperblockWriter {
 
   constructor(private readonly options: SuperblockWriterOptions) {
     this.next = options.io.allocate(superblockCopySize);
-    this.readBack = options.io.allocate(superblockCopySize);
-    this.completion = new Completion(() => this.onStep());
+    this.readBack = options.io.allocate(superblockCopies * superblockCopySize);
+    this.completion = new Completion(() => this.onWrite());
+    this.reads = allCopies.map((copy) => new Completion(() => this.onRead(copy)));
   }
 
   get busy(): boolean {
@@ -95,34 +102,42 @@ export class SuperblockWriter {
   private writeCopy(copy: number): void {
     const { io, file } = this.options;
     sealSuperblock(this.next, copy);
+    this.steps += 1;
     const fileAt = copy * superblockCopySpacing;
     io.write(this.completion, file, this.next, 0, superblockCopySize, fileAt, true);
   }
 
-  private readCopy(copy: number): void {
+  private readCopies(copies: readonly number[]): void {
     const { io, file } = this.options;
-    const fileAt = copy * superblockCopySpacing;
-    io.read(this.completion, file, this.readBack, 0, superblockCopySize, fileAt);
+    this.steps += 1;
+    this.readsInFlight = copies.length;
+    for (const copy of copies) {
+      const at = copy * superblockCopySize;
+      const fileAt = copy * superblockCopySpacing;
+      io.read(this.reads[copy]!, file, this.readBack, at, superblockCopySize, fileAt);
+    }
   }
 
-  private onStep(): void {
+  private onWrite(): void {
     const writing = this.phase === Phase.writing;
-    if (writing || this.phase === Phase.mending) {
-      const { result } = this.completion;
-      const copy = writing ? this.targets[this.at]! : this.at;
-      if (result < 0) {
-        this.options.onFatal(writeFailureText(`cannot write superblock copy ${copy}`, result));
-      } else if (writing) {
-        this.onCopyWritten();
-      } else {
-        this.phase = Phase.checking;
-        this.readCopy(copy);
-      }
-      return;
+    const { result } = this.completion;
+    const copy = writing ? this.targets[this.at]! : this.at;
+    if (result < 0) {
+      this.options.onFatal(writeFailureText(`cannot write superblock copy ${copy}`, result));
+    } else if (writing) {
+      this.onCopyWritten();
+    } else {
+      this.phase = Phase.checking;
+      this.readCopies([copy]);
     }
-    this.faults[this.at] = this.judge(this.at);
-    if (this.phase === Phase.checking) this.onChecked(this.at);
-    else this.onCopyRead();
+  }
+
+  private onRead(copy: number): void {
+    this.faults[copy] = this.judge(copy);
+    this.readsInFlight -= 1;
+    if (this.readsInFlight > 0) return;
+    if (this.phase === Phase.checking) this.onChecked(copy);
+    else this.onAllRead();
   }
 
   private onCopyWritten(): void {
@@ -132,23 +147,18 @@ export class SuperblockWriter {
       return;
     }
     this.phase = Phase.reading;
-    this.at = 0;
-    this.readCopy(0);
+    this.readCopies(allCopies);
   }
 
   private judge(copy: number): string | null {
-    if (this.completion.result < 0) return copyFaultText(CopyFault.unreadable);
-    const fault = checkSuperblockCopy(this.readBack, 0, copy);
+    if (this.reads[copy]!.result < 0) return copyFaultText(CopyFault.unreadable);
+    const fault = checkSuperblockCopy(this.readBack, copy * superblockCopySize, copy);
     if (fault !== CopyFault.none) return copyFaultText(fault);
-    return u128Equal(this.readBack.words, 0, this.next.words, 0) ? null : lostWriteText;
+    const same = u128Equal(this.readBack.words, copy * copyWords, this.next.words, 0);
+    return same ? null : lostWriteText;
   }
 
-  private onCopyRead(): void {
-    this.at += 1;
-    if (this.at < superblockCopies) {
-      this.readCopy(this.at);
-      return;
-    }
+  private onAllRead(): void {
     // A copy that went bad after the targets were chosen has not had its write yet.
     const missed = allCopies.filter(
       (copy) => this.faults[copy] !== null && !this.named[copy] && !this.targets.includes(copy),
@@ -177,10 +187,9 @@ export class SuperblockWriter {
       this.at = bad;
       this.writeCopy(bad);
     } else {
-      // Read once more, since another copy was read last.
+      // It has just been written. The read may have been at fault.
       this.phase = Phase.checking;
-      this.at = bad;
-      this.readCopy(bad);
+      this.readCopies([bad]);
     }
   }
 
@@ -201,7 +210,7 @@ export class SuperblockWriter {
       this.finish();
       return;
     }
-    const sequence = superblockSequence(this.readBack.words, 0);
+    const sequence = superblockSequence(this.readBack.words, copy * copyWords);
     if (fault === lostWriteText && sequence > superblockSequence(this.next.words, 0)) {
       onFatal(
         `superblock copy ${copy} still holds an abandoned update: the disk cannot be trusted.`,

@@ -449,6 +449,11 @@ export class Superblock {
     return this.writer.busy;
   }
 
+  /** See `SuperblockWriter.steps`. */
+  get steps(): number {
+    return this.writer.steps;
+  }
+
   private startUpdate(): void {
     if (this.writer.busy) return;
     this.changes.compose(this.beginNext(), this.checkpointIdWords);

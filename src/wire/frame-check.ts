@@ -105,7 +105,6 @@ export function headerRule(bytes: Uint8Array, words: Uint32Array, at: number): n
     case statusCommand:
       return verdict(statusRuleHolds(bytes, words, at));
     case 22:
-    case 23:
       return HeaderRule.deprecated;
     default:
       return verdict(replicaRuleHolds(bytes, words, at));

@@ -29,6 +29,7 @@ export const Command = {
   getBlocks: 19,
   block: 20,
   levels: 21,
+  fitness: 23,
   view: 24,
   backup: 25,
   readIndex: 26,

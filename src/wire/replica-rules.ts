@@ -15,6 +15,7 @@ import {
   viewHeadersMax,
 } from "../core/limits.ts";
 import { u64ReadNumber, u128IsZero } from "../core/u128.ts";
+import { fitnessRuleHolds } from "./fitness-message.ts";
 import { zeroWords } from "./frame-rule.ts";
 import { Command, frame, prepareHeader } from "./header.ts";
 import { levelsRuleHolds } from "./levels-message.ts";
@@ -83,6 +84,8 @@ export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
       return blockRuleHolds(bytes, words, at);
     case Command.readIndex:
       return readIndexRuleHolds(words, at);
+    case Command.fitness:
+      return fitnessRuleHolds(words, at);
     case Command.levels:
       return levelsRuleHolds(bytes, words, at);
     default:

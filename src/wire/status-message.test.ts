@@ -52,7 +52,7 @@ test("an answer says whether a copy is unfinished, unless an earlier version has
 
 test.each([
   ["no kind", at.kind, 0],
-  ["an unknown kind", at.kind, 3],
+  ["an unknown kind", at.kind, 4],
   ["a body", frame.at.size, 1],
   ["no replicas", at.replicaCount, 0],
   ["seven replicas", at.replicaCount, 7],

@@ -1,6 +1,7 @@
 /**
  * The `status` message (docs/protocol/wire.md §11): a question from a client or a peer, and a replica's answer. It uses
- * a retired command number, which the first release drops unread. It never enters the log or changes a replica.
+ * a retired command number, which the first release drops unread. It never enters the log. An administrator's question
+ * can also ask the primary to hand over.
  *
  * Releases that are years apart must understand each other here. So the fields never move, and a receiver ignores the
  * reserved bytes and accepts a role or condition that it does not know.
@@ -23,7 +24,7 @@ export const statusHeader = defineLayout(
     ["checkpoint", 8],
     /** Bit r: the sender reaches replica r. */
     ["reaches", 4],
-    /** 1: a question, whose other fields are ignored; 2: an answer. */
+    /** 1: a question, whose other fields are ignored; 2: an answer; 3: a question that asks for a handover. */
     ["kind", 1],
     ["replicaCount", 1],
     ["role", 1],
@@ -37,12 +38,19 @@ export const statusHeader = defineLayout(
     ["certificateExpiry", 4],
     /** 1: none is unfinished; 2: one is. Versions before 0.3.0 send 0. */
     ["copy", 1],
-    ["reserved", 79],
+    /** 0: none; otherwise 1 more than the index in `ailments`. */
+    ["ailment", 1],
+    /** In a question of kind 3: 1 more than the index of the next primary, or 0 for any. */
+    ["successor", 1],
+    /** In the answer to it: 1 if the handover has begun, 2 if not. */
+    ["handover", 1],
+    ["reserved", 76],
   ],
   128,
 );
 
-const Kind = { question: 1, answer: 2 } as const;
+const Kind = { question: 1, answer: 2, handover: 3 } as const;
+const Handover = { begun: 1, refused: 2 } as const;
 const Copy = { finished: 1, unfinished: 2 } as const;
 
 /** The index in each list is the wire value: only append. */
@@ -64,6 +72,9 @@ export const conditions = [
   "no_identity",
 ] as const;
 
+export const ailments = ["slow_disk", "starved"] as const;
+
+export type Ailment = (typeof ailments)[number];
 export type Role = (typeof roles)[number];
 export type Condition = (typeof conditions)[number];
 
@@ -86,6 +97,9 @@ export interface StatusReport {
   readonly expiryMs?: number | undefined;
   /** A move or an import has not finished, so plain holds do not expire. Absent if the sender does not tell. */
   readonly copyUnfinished?: boolean | undefined;
+  readonly ailment?: Ailment | null;
+  /** Only in the answer to a request for a handover. */
+  readonly handoverBegun?: boolean | undefined;
   /** Indexes of voting replicas, ascending. */
   readonly reaches: readonly number[];
 }
@@ -99,6 +113,31 @@ export function writeStatusQuestion({ bytes, words }: Bytes, cluster: Uint32Arra
   beginHeader(bytes, words, 0, statusCommand, cluster, 0);
   bytes[statusHeader.at.kind] = Kind.question;
   sealHeader(bytes, words, 0);
+}
+
+/** It names the view that is to end, so that a late or repeated request moves no later primary. */
+export interface HandoverRequest {
+  readonly view: number;
+  /** −1: the best follower. */
+  readonly successor: number;
+}
+
+export function writeHandoverRequest(
+  { bytes, words }: Bytes,
+  cluster: Uint32Array,
+  { view, successor }: HandoverRequest,
+): void {
+  beginHeader(bytes, words, 0, statusCommand, cluster, 0);
+  words[frame.word.view] = view;
+  bytes[statusHeader.at.kind] = Kind.handover;
+  bytes[statusHeader.at.successor] = successor + 1;
+  sealHeader(bytes, words, 0);
+}
+
+/** Null for any other `status` message. */
+export function readHandoverRequest({ bytes, words }: Bytes): HandoverRequest | null {
+  if (bytes[statusHeader.at.kind] !== Kind.handover) return null;
+  return { view: words[frame.word.view]!, successor: bytes[statusHeader.at.successor]! - 1 };
 }
 
 export function writeStatusAnswer(
@@ -126,6 +165,10 @@ export function writeStatusAnswer(
   if (report.copyUnfinished !== undefined) {
     bytes[at.copy] = report.copyUnfinished ? Copy.unfinished : Copy.finished;
   }
+  if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
+  if (report.handoverBegun !== undefined) {
+    bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
+  }
   bytes.set(
     report.version?.split(".", 3).map((part) => Number.parseInt(part, 10)) ?? [],
     at.versionMajor,
@@ -135,7 +178,7 @@ export function writeStatusAnswer(
 
 /** For a message that obeys the rule below. */
 export function isStatusQuestion({ bytes }: Bytes): boolean {
-  return bytes[statusHeader.at.kind] === Kind.question;
+  return bytes[statusHeader.at.kind] !== Kind.answer;
 }
 
 /** For an answer that obeys the rule below. */
@@ -145,7 +188,10 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const all = Array.from({ length: replicaCount }, (_, replica) => replica);
   const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
   const expiryMs = words[word.certificateExpiry]! * 1000;
+  const ailment = ailments[bytes[at.ailment]! - 1];
   return {
+    ...(ailment !== undefined && { ailment }),
+    ...(bytes[at.handover] !== 0 && { handoverBegun: bytes[at.handover] === Handover.begun }),
     ...(expiryMs !== 0 && { expiryMs }),
     ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
     ...(version !== "0.0.0" && { version }),
@@ -168,7 +214,7 @@ export function statusRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numbe
   const { word } = statusHeader;
   if (words[base + frame.word.size] !== headerSize) return false;
   const kind = bytes[at + statusHeader.at.kind];
-  if (kind !== Kind.answer) return kind === Kind.question;
+  if (kind !== Kind.answer) return kind === Kind.question || kind === Kind.handover;
   const count = bytes[at + statusHeader.at.replicaCount]!;
   if (count < 1 || count > replicasMax || words[base + word.reaches]! >>> count !== 0) return false;
   if (bytes[at + frame.at.replica]! >= count + standbysMax) return false;

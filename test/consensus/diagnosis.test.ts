@@ -1,5 +1,6 @@
 /** Log codes tell the causes of a failover apart, as docs/operating/troubleshooting.md says. */
 import { expect, test } from "vitest";
+import { Command } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
 
@@ -44,20 +45,37 @@ test("a primary whose links are cut is silent, and gives up for lack of a quorum
   for (const { index } of followers) cluster.cutBetween(primary.index, index);
   primary.receive(new TestClient(2).register(), fromClient);
   expectFailover("primary_silent");
-  cluster.until(() => primary.problems.length > 0);
+  cluster.until(() => primary.problems.length > 1);
   expect(primary.problems).toEqual([
+    { code: "primary_cut_off", text: expect.stringContaining("too few followers answer") },
     { code: "primary_stalled", text: expect.stringContaining("lacks a quorum") },
   ]);
 });
 
-test("a primary whose disk stalls gives up, and its followers say so", () => {
+test("a primary whose disk stalls gives way, and its followers say so", () => {
+  const { cluster, primary, followers } = start();
+  primary.io.step = () => false;
+  cluster.askTimes(40);
+  expect(primary.problems).toEqual([
+    { code: "replica_slow", text: expect.stringContaining("has a slow disk") },
+    { code: "primary_gave_way", text: expect.stringContaining("its disk is much slower") },
+  ]);
+  for (const { notes, problems } of followers) {
+    expect(notes.join("\n")).toContain(`because replica ${primary.index} hands over`);
+    expect(problems).toEqual([]);
+  }
+});
+
+test("without reports from its followers it gives up instead, and they say so", () => {
   const { cluster, primary, followers } = start();
   const { view } = primary.replica;
+  cluster.lost.add(Command.fitness);
   primary.io.step = () => false;
   // The followers are a quorum, so it goes on until its journal takes no more.
   cluster.askTimes(40);
   expect(cluster.primary!.replica.view).toBeGreaterThan(view);
   expect(primary.problems).toEqual([
+    { code: "replica_slow", text: expect.stringContaining("has a slow disk") },
     { code: "primary_stalled", text: expect.stringContaining("its own storage") },
   ]);
   expect(primary.notes.join("\n")).toMatch(/giving up.*changing from view/s);

@@ -53,6 +53,8 @@ test("a primary that is cut off has no quorum, and the others are ready without 
   cluster.lost.clear();
   reaches(primary, "no_quorum");
   reaches(first, "ready");
+  // A peer counts as reachable for 3 s after its last answer.
+  cluster.until(() => false, 3);
   expect(health(primary).peers.map(({ reachable }) => reachable)).toEqual([false, false]);
   const reached = health(first).peers.filter(({ reachable }) => reachable);
   expect(reached.map(({ replica }) => replica)).toEqual([second.index]);

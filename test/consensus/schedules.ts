@@ -65,7 +65,7 @@ export function expectKept(cluster: Cluster, op: Op, nodes = cluster.nodes): voi
   reach(cluster, () => nodes.every((node) => holds(node, op)), 5);
 }
 
-/** Another client with a session. The function that is returned gives a replica one request, and never repeats it. */
+/** Another client with a session. `post` gives a replica one request, and never repeats it. `send` also waits a moment. */
 export function otherClient(cluster: Cluster) {
   const client = new TestClient(2 + cluster.others.length);
   cluster.others.push(client);
@@ -75,11 +75,13 @@ export function otherClient(cluster: Cluster) {
   // Id, ledger and code.
   [words[0], words[28], words[29]] = [1000 + client.id, 1, 1];
   const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
-  const send = (node: Node): void => {
+  const post = (node: Node): void =>
     node.receive(client.request(Operation.createAccounts, body), fromClient);
+  const send = (node: Node): void => {
+    post(node);
     wait(cluster, 0.05);
   };
-  return { client, send };
+  return { client, post, send };
 }
 
 export type Part = "prepare" | "header" | "header sector";

@@ -1,31 +1,68 @@
-/** A cluster whose disks are fast enough to commit can also elect a primary. */
+/** A cluster whose disks are fast enough to commit can also elect a primary, and keeps it. */
 import { expect, test } from "vitest";
-import { FileOperation } from "../support/submitted-file-io.ts";
-import type { Cluster, Node } from "./cluster.ts";
-import { begin } from "./schedules.ts";
+import { fromClient } from "./cluster.ts";
+import { begin, otherClient, reach, wait } from "./schedules.ts";
+import { slowDisk, viewsOf } from "./sick.ts";
 
-/** Each write takes this long; writes run in parallel. */
-function slowDown(cluster: Cluster, { io }: Node, ms: number): void {
-  const since = new WeakMap<object, number>();
-  const { queue } = io as unknown as { queue: { kind: number }[] };
-  Object.defineProperty(io, "moving", {
-    get: () =>
-      queue.filter((operation) => {
-        const now = cluster.time.monotonicMs();
-        if (!since.has(operation)) since.set(operation, now);
-        return operation.kind !== FileOperation.write || now - since.get(operation)! >= ms;
-      }),
-  });
-}
-
-test.each([500, 700])("an election ends on disks that take %i ms for a write", (ms) => {
-  const [cluster, primary] = begin();
-  for (const node of cluster.nodes) slowDown(cluster, node, ms);
+test.each([
+  [500, 500],
+  [700, 700],
+  [8000, 8000],
+  [0, 8000],
+])("one election is enough on disks that take %i and %i ms for each I/O", (nextMs, lastMs) => {
+  const [cluster, primary, next, last] = begin();
+  const { client, post } = otherClient(cluster);
   const { view } = primary.replica;
-  cluster.askTimes(2);
-  expect(primary.replica.view).toBe(view);
-  primary.restart();
-  const led = cluster.until(() => cluster.primary !== null, 300);
-  expect(led).toBe(true);
-  cluster.askTimes(2);
+  wait(cluster, 0.2);
+  slowDisk(cluster, next, nextMs);
+  slowDisk(cluster, last, lastMs);
+  primary.stop();
+  const beganMs = cluster.time.monotonicMs();
+  reach(cluster, () => next.replica.isNormalPrimary, 300);
+  post(next);
+  reach(cluster, () => client.inFlight === null, 300);
+  expect([next.replica.view, last.replica.view]).toEqual([view + 1, view + 1]);
+  // Three updates of five I/Os each, and two for the request.
+  const tookMs = cluster.time.monotonicMs() - beganMs;
+  expect(tookMs).toBeLessThan(1500 + 17 * Math.max(nextMs, lastMs));
+});
+
+test("a new primary whose disk takes 8 s for each I/O leaves the role to its fast follower", () => {
+  const [cluster, primary, next, last] = begin();
+  const { client, post } = otherClient(cluster);
+  const { view } = primary.replica;
+  wait(cluster, 0.2);
+  slowDisk(cluster, next, 8000);
+  primary.stop();
+  reach(cluster, () => next.replica.isNormalPrimary, 300);
+  post(next);
+  reach(cluster, () => last.replica.isNormalPrimary, 300);
+  if (client.inFlight !== null) last.receive(client.inFlight, fromClient);
+  reach(cluster, () => client.inFlight === null, 300);
+  expect(last.replica.view).toBe(view + 2);
+});
+
+test.each([150, 500, 8000])("the primary stays if all disks take %i ms for each I/O", (ms) => {
+  const [cluster, primary] = begin();
+  const { client, send } = otherClient(cluster);
+  const views = viewsOf(cluster);
+  for (const node of cluster.nodes) slowDisk(cluster, node, ms);
+  for (let count = 0; count < 12; count += 1) {
+    send(primary);
+    reach(cluster, () => client.inFlight === null, 300);
+  }
+  expect(viewsOf(cluster)).toEqual(views);
+  expect(cluster.nodes.map(({ replica }) => replica.fitness.ailment)).toEqual(
+    Array(3).fill("slow_disk"),
+  );
+});
+
+test("an election passes over a replica whose disk hangs, without waiting longer for it", () => {
+  const [cluster, primary, next] = begin(5);
+  const { view } = primary.replica;
+  next.io.step = () => false;
+  primary.stop();
+  reach(cluster, () => cluster.primary !== null, 4);
+  expect(cluster.primary!.replica.view).toBe(view + 2);
+  cluster.ask();
 });

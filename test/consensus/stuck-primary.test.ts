@@ -18,9 +18,9 @@ test("a cluster goes on when the disk of its primary neither ends a write nor fa
   expect(cluster.primary!.replica.view).toBeGreaterThan(view);
 });
 
-/** Why the node gave up as the primary. */
+/** What the node says that it waits for. */
 function reasonOf(cluster: Cluster, node: Node): string | undefined {
-  const line = () => node.notes.find((note) => note.includes("giving up as the primary"));
+  const line = () => node.notes.find((note) => note.includes("no progress for 10 s"));
   cluster.until(() => line() !== undefined);
   return line();
 }
@@ -33,6 +33,7 @@ test.each(["is down", "joins after the stall"])(
     cluster.askTimes(3);
     const primary = cluster.primary!;
     primary.io.step = () => false;
+    cluster.lost.add(Command.fitness);
     if (follower !== "is down") cluster.nodes[2]!.start();
     primary.receive(new TestClient(2).register(), fromClient);
     expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
@@ -57,10 +58,12 @@ test("a primary whose checkpoint holds up its commits blames its own storage", (
   const cluster = new Cluster(3, { format: { slotCount: 32, checkpointInterval: 6 } });
   cluster.askTimes(3);
   const primary = cluster.primary!;
+  // Without reports, as from earlier releases, it cannot hand over.
+  cluster.lost.add(Command.fitness);
   const { gridAt, options } = new DataFileLayout(primary.format);
   for (let block = 0; block < 200; block += 1)
     primary.io.stalled.add(gridAt + block * options.blockSize);
-  while (!primary.notes.some((note) => note.includes("giving up"))) cluster.ask();
+  cluster.askTimes(30);
   expect(reasonOf(cluster, primary)).toContain("waits for its own storage");
 });
 

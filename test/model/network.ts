@@ -69,7 +69,7 @@ export class Network {
       case Command.getHeaders:
         return words[getHeadersHeader.word.opMax]! <= this.base;
       default:
-        return command === Command.headers || command === Command.levels;
+        return [Command.headers, Command.levels, Command.fitness].some((one) => one === command);
     }
   }
 

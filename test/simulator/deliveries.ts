@@ -37,6 +37,7 @@ const namesItsSender: ReadonlySet<number> = new Set([
   Command.headers,
   Command.getPrepare,
   Command.levels,
+  Command.fitness,
   Command.readIndex,
 ]);
 

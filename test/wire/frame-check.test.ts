@@ -123,10 +123,10 @@ describe("header rules of all commands", () => {
     }
   });
 
-  test.each([22, 23])("command %i is deprecated", (command) => {
+  test("command 22 is deprecated", () => {
     const target = frameOf(256);
     target.words[24] = 256;
-    target.bytes[114] = command;
+    target.bytes[114] = 22;
     expect(ruleOf(target)).toBe(HeaderRule.deprecated);
   });
 });

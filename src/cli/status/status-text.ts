@@ -3,6 +3,7 @@
  * of the table, so that its width depends only on the addresses and numbers.
  */
 
+import { ailmentText } from "../../consensus/fitness/fitness.ts";
 import { formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
 import { releaseText } from "../../protocol/release.ts";
 import {
@@ -39,6 +40,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ),
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
+    ...grouped(replicas, ({ ailment }) => (ailment === null ? "" : ailmentText[ailment])),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
     ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
     verdict(status, replies),
@@ -47,11 +49,11 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
 }
 
 function cells(one: ReplicaStatus): string[] {
-  const { address, role, view, op, lag, level, health, reaches, answer } = one;
+  const { address, role, view, op, lag, level, health, ailment, reaches, answer } = one;
   return [
     address,
     ...[role, view, op, lag, level].map((value) => `${value ?? ""}`),
-    health,
+    ailment === null ? health : `${health}, ${ailment}`,
     reaches === null ? "" : reaches.join(", ") || "none",
     answer === null ? "" : formatMilliseconds(answer.latencyMs),
   ];

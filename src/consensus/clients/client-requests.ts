@@ -49,12 +49,20 @@ const keptReadTicks = 100;
 /** A forwarded copy this soon after a read is a spare one, not a retry: 50 ms. */
 const spareCopyTicks = 5;
 
-/** Kept requests sent to a new primary at once: half of what the connection to it takes. */
+/** Kept requests sent to a new primary per tick: half of what the connection to it takes. */
 const forwardMax = 16;
 
 type Parts = Pick<
   ConsensusParts,
-  "execution" | "executor" | "follower" | "levels" | "port" | "primary" | "reads" | "state"
+  | "execution"
+  | "executor"
+  | "follower"
+  | "handover"
+  | "levels"
+  | "port"
+  | "primary"
+  | "reads"
+  | "state"
 >;
 type Options = Pick<
   ReplicaOptions,
@@ -116,6 +124,7 @@ export class ClientRequests implements RequestContext {
   tick(): void {
     this.ticks += 1;
     this.kept.prune(this.ticks - keptTicks);
+    if (this.state.isNormalFollower) this.kept.showMore(forwardMax, this.forward);
     if (this.readsSkipLog && this.state.isNormalFollower && this.parts.follower.hearsPrimary) {
       this.kept.pruneReads(this.ticks - keptReadTicks);
     }
@@ -237,7 +246,7 @@ export class ClientRequests implements RequestContext {
 
   private accept(request: Message): void {
     const { state } = this;
-    if (state.isNormalPrimary) {
+    if (state.isNormalPrimary && !this.parts.handover.isDraining) {
       if (this.isFull(request) || !this.queue(request)) this.counters.dropped += 1;
       return;
     }
@@ -262,7 +271,7 @@ export class ClientRequests implements RequestContext {
     this.options.bus.sendToReplica(this.state.primaryOf(this.state.view), request);
   };
 
-  /** A new primary queues the requests that it kept as a follower. It evicts no client for them. */
+  /** A primary queues the requests that it kept as a follower, or for a handover that failed. It evicts no client for them. */
   onPrimary(): void {
     assert(this.state.isNormalPrimary, "kept requests are queued after the view begins");
     this.kept.drain(this.takeKept);
@@ -320,7 +329,8 @@ export class ClientRequests implements RequestContext {
   assertInvariants(): void {
     const { isNormalPrimary, isStandby } = this.state;
     if (this.kept.length === 0) return;
-    assert(!isNormalPrimary, "a primary has queued or dropped its kept requests");
+    const serves = isNormalPrimary && !this.parts.handover.isDraining;
+    assert(!serves, "a primary has queued or dropped its kept requests");
     assert(!isStandby, "a standby keeps no requests");
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Keeps the newest request that each client sent to this replica while it was not the primary. A request forwarded to a
+ * Keeps the newest request that each client sent to this replica while it was not the primary, or was handing over. A request forwarded to a
  * primary that has just crashed is lost, and the client retries only after its timeout. The kept copy goes to the next
  * primary as soon as there is one.
  *
@@ -31,6 +31,9 @@ export class KeptRequests {
   private readonly messages: (Message | null)[] = new Array<Message | null>(keptMax).fill(null);
   private readonly ticks = new Float64Array(keptMax);
   private count = 0;
+  /** The indexes that `showMore` has yet to visit, without the last. */
+  private showFrom = 0;
+  private showTo = 0;
 
   get length(): number {
     return this.count;
@@ -80,6 +83,8 @@ export class KeptRequests {
     }
     messages[last] = null;
     this.count = last;
+    if (index < this.showFrom) this.showFrom -= 1;
+    if (index < this.showTo) this.showTo -= 1;
     return message;
   }
 
@@ -111,8 +116,16 @@ export class KeptRequests {
 
   /** Visits up to `most` of the oldest requests. */
   show(most: number, take: (request: Message) => void): void {
-    for (let index = 0; index < Math.min(most, this.count); index += 1) {
-      take(this.messages[index]!);
+    this.showFrom = 0;
+    this.showTo = this.count;
+    this.showMore(most, take);
+  }
+
+  /** Visits up to `most` of those that were there at the last `show`, and are still unvisited. */
+  showMore(most: number, take: (request: Message) => void): void {
+    for (let left = most; left > 0 && this.showFrom < this.showTo; left -= 1) {
+      this.showFrom += 1;
+      take(this.messages[this.showFrom - 1]!);
     }
   }
 

@@ -8,6 +8,7 @@ import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords } from "../../core/limits.ts";
 import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import { beginHeader, sealHeader } from "../../wire/build.ts";
+import { type FitnessFields, writeFitness } from "../../wire/fitness-message.ts";
 import { Command, frame } from "../../wire/header.ts";
 import { type LevelsFields, writeLevels } from "../../wire/levels-message.ts";
 import { readIndexHeader, readIndexSizeMax } from "../../wire/read-index-message.ts";
@@ -91,6 +92,14 @@ export class PeerPort {
     writeLevels(message.bytes, message.words, this.state.cluster, this.state.replica, fields);
     if (to === -1) this.broadcast(message);
     else this.send(to, message);
+  }
+
+  fitness(fields: FitnessFields): void {
+    const message = this.pool.get(headerSize);
+    if (message === null) return;
+    const { cluster, view, replica } = this.state;
+    writeFitness(message.bytes, message.words, cluster, view, replica, fields);
+    this.send(this.state.primaryOf(view), message);
   }
 
   /** @param at - Index of the prepare's header in `words`. */

@@ -56,6 +56,16 @@ type Options = Pick<ReplicaOptions, "debug" | "log" | "onFatal" | "warn">;
 /** The most timeouts that a replica lets pass before it votes against a view that has not begun. */
 const patienceMax = 7;
 
+/** Between two looks at a view that has not begun: 2 s. */
+const statusTicks = 200;
+
+/**
+ * An election is three updates of superblocks in a row, and may find one under way. A replica allows that many times
+ * what its own update took. Every quorum of votes includes a disk as slow as the slowest that the fastest quorum needs.
+ * So the fastest quorum has the time to elect one of its own, however slow the disks are.
+ */
+const serialUpdatesMax = 6;
+
 export class ViewChange {
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
@@ -65,6 +75,9 @@ export class ViewChange {
   private logChosen = false;
   private readonly ownLog: OwnLog;
   private persisting = false;
+  /** For how many ticks the present update has run, and the longest since this replica last left a view. */
+  private persistTicks = 0;
+  private persistTicksMax = 0;
   private readonly exitTimer: Timer;
   private readonly joinTimer: Timer;
   private readonly statusTimer: Timer;
@@ -89,7 +102,7 @@ export class ViewChange {
     const { prng } = parts;
     this.exitTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
     this.joinTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
-    this.statusTimer = new Timer({ ticks: 200, jitterPercent: 30 }, prng);
+    this.statusTimer = new Timer({ ticks: statusTicks, jitterPercent: 30 }, prng);
     this.progressTimer = new Timer({ ticks: 20 });
     this.progressTimer.start();
     this.askTimer = new Timer({ ticks: 200 });
@@ -182,6 +195,15 @@ export class ViewChange {
     this.persist();
   }
 
+  /** A primary enters a view and asks the others to follow. They need not wait for its disk, nor for a vote. */
+  summon(view: number, why: string): void {
+    const { state } = this;
+    assert(state.isNormalPrimary, "only a view that has begun is a base for skipping views");
+    assert(view < state.view + state.replicaCount, "a replacement file can tell how far views go");
+    this.enter(view, why);
+    this.parts.questions.askVoters();
+  }
+
   /** Continues a view change that a restart interrupted. */
   resume(): void {
     this.state.resumeViewChange();
@@ -209,6 +231,7 @@ export class ViewChange {
     this.parts.takingOver.stop();
     this.viewsFailed = state.status === Status.viewChange ? this.viewsFailed + 1 : 0;
     state.enterView(view);
+    this.persistTicksMax = 0;
     this.exitVotes = 0;
     this.exitTimer.stop();
     this.joinTimer.stop();
@@ -223,6 +246,7 @@ export class ViewChange {
     const { state } = this;
     if (this.persisting) return;
     this.persisting = true;
+    this.persistTicks = 0;
     const count = this.ownLog.known();
     const { view, logView, commitMax, superblock } = state;
     superblock.updateView(view, logView, commitMax, this.ownLog.headers, count, () => {
@@ -417,7 +441,9 @@ export class ViewChange {
     if (from >= state.replicaCount || !this.mayJoin(view)) return;
     if (!this.parts.watch.mayLeaveFor(from)) return;
     if (state.status === Status.normal || state.status === Status.viewChange) {
-      this.enter(view, `replica ${from} needs a new view to rejoin`);
+      const isPrimary = from === state.primaryOf(state.view) && !this.parts.watch.isVoteless(from);
+      const why = isPrimary ? "hands over" : "needs a new view to rejoin";
+      this.enter(view, `replica ${from} ${why}`);
     }
   }
 
@@ -527,6 +553,8 @@ export class ViewChange {
     if (this.forgetTimer.tick()) this.exitVotes &= 1 << state.replica;
     this.ends.tick();
     if (state.status !== Status.viewChange) return;
+    if (this.persisting) this.persistTicks += 1;
+    this.persistTicksMax = Math.max(this.persistTicksMax, this.persistTicks);
     if (this.logChosen && this.progressTimer.tick()) this.tellProgress();
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
@@ -535,9 +563,10 @@ export class ViewChange {
       const text = `view ${state.view} has not begun here in time: ${this.obstacle()}`;
       this.options.warn(text, "election_stalled");
     }
-    // If every replica has failed to lead, disks or links may be slower than the timeout.
-    const patience = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
-    if (this.statusTimer.attempts > patience) this.vote();
+    // If every replica has failed to lead, links or processors may be slower than the timeout.
+    const forRounds = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
+    const forDisk = Math.floor((serialUpdatesMax * this.persistTicksMax) / statusTicks);
+    if (this.statusTimer.attempts > forRounds + forDisk) this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();
   }

@@ -105,7 +105,12 @@ export class ViewQuestions {
       "only an uncertain head justifies asking for a new view",
     );
     const needed = state.superblock.recovering ? this.parts.watch.viewToAskFor : -1;
-    const view = Math.max(state.view, needed);
+    this.askVoters(Math.max(state.view, needed));
+  }
+
+  /** A peer in an earlier view enters this one instead of answering. */
+  askVoters(view = this.state.view): void {
+    const { state } = this;
     for (let replica = 0; replica < state.replicaCount; replica += 1) {
       if (replica !== state.replica) this.peers.getView(replica, this.nonce, view);
     }

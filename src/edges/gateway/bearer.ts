@@ -50,6 +50,7 @@ const ownReplica: ReplicaStatus = {
   copyUnfinished: null,
   health: "ready",
   reason: "",
+  ailment: null,
   reaches: null,
   answer: null,
   trouble: "",

@@ -36,7 +36,7 @@ import { resealHeader, sealHeader } from "../../wire/build.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import { HeaderRule, headerRule } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../../wire/header.ts";
-import { statusCommand } from "../../wire/status-message.ts";
+import { readHandoverRequest, statusCommand } from "../../wire/status-message.ts";
 import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
 import { bookDenial, bookRequestOf, filterBookReply } from "./book-rules.ts";
@@ -165,10 +165,14 @@ export class AccessGate implements Gate {
     }
     // Any identity may ask, as any may ping. A stranger is ignored.
     if (command === statusCommand || command === Command.backup) {
-      if (visitor.caller !== null)
-        return command === statusCommand || this.admitsBackup(visitor, visitor.caller);
-      this.countStranger(visitor);
-      return false;
+      if (visitor.caller === null) {
+        this.countStranger(visitor);
+        return false;
+      }
+      // A backup reads the raw log and blocks, which no filter can limit to some ledgers.
+      if (command === Command.backup) return this.isAdmin(visitor, visitor.caller, "take backups");
+      if (readHandoverRequest(message) === null) return true;
+      return this.isAdmin(visitor, visitor.caller, "move the primary");
     }
     if (command !== Command.request && command !== Command.pingClient) {
       this.close(visitor, "it sent a replica's message on a client's connection");
@@ -191,11 +195,11 @@ export class AccessGate implements Gate {
     return true;
   }
 
-  /** A backup reads the raw log and blocks, which no filter can limit to some ledgers. */
-  private admitsBackup({ connection, address }: Visitor, caller: Caller): boolean {
+  /** Refuses the connection if not. */
+  private isAdmin({ connection, address }: Visitor, caller: Caller, toDo: string): boolean {
     if (caller.admin.isAll) return true;
     this.options.counters.refusals.forbidden += 1;
-    const why = `identity ${quoted(caller.name)} may not take backups; give it "admin": "all"`;
+    const why = `identity ${quoted(caller.name)} may not ${toDo}; give it "admin": "all"`;
     this.answers.rejectConnection(connection, why);
     this.options.log.rejected(address, why);
     return false;

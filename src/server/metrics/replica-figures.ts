@@ -15,6 +15,7 @@ import { wordRange } from "../../core/u128.ts";
 import type { IoStats } from "../../io/io.ts";
 import type { Definition, Reading } from "../../service/metrics/registry.ts";
 import { prepareHeader } from "../../wire/header.ts";
+import { ailments } from "../../wire/status-message.ts";
 
 export interface Figure<Source> extends Definition {
   readonly read: (source: Source) => Reading;
@@ -167,6 +168,12 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     help: "Index of the primary that the replica follows or is.",
     read: ({ health: { role, view, replicaCount } }) =>
       role === "none" ? null : view % replicaCount,
+  },
+  {
+    name: "pacioli_ailment",
+    help: "1 for what has made the replica slow within the last 30 s.",
+    labels: ["cause"],
+    read: ({ health }) => ailments.map((cause) => [{ cause }, Number(cause === health.ailment)]),
   },
   {
     name: "pacioli_head_op",

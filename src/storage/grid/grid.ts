@@ -82,14 +82,14 @@ export class Grid {
   readonly freeSet: FreeSet;
   /** Handed out since the scrubber began its pass. */
   readonly newAddresses = new AddressSet();
+  /** Reads, writes and tasks so far. */
+  begun = 0;
   readonly seals: BlockSeals;
   readonly staging: IoBuffer;
   readonly io: FileIo;
   /** Runs tasks in another thread; null if there is none. */
   readonly computeIo: ComputeIo | null;
   readonly file: FileHandle;
-  /** Shows that a long start makes progress. */
-  readsStarted = 0;
   private readonly gridAt: number;
   private readonly transfers: Transfer[] = [];
   private readonly idle: Int32Array = new Int32Array(gridTransfersMax);
@@ -149,6 +149,11 @@ export class Grid {
   /** A write is in flight. */
   get writing(): boolean {
     return this.idleCount < gridTransfersMax;
+  }
+
+  /** Those of `begun` that have not ended. */
+  get inFlight(): number {
+    return this.readsInFlight + gridTransfersMax - this.idleCount;
   }
 
   /** Bytes of the file that the grid may write to, from its start. */
@@ -247,6 +252,7 @@ export class Grid {
     assert(!this.halted, "the caller asked canWrite");
     assert(buffer.words[wordAt + at.address] === address, "sealed for this address");
     this.idleCount -= 1;
+    this.begun += 1;
     const transfer = this.transfers[this.idle[this.idleCount]!]!;
     transfer.client = client;
     transfer.tag = tag;
@@ -311,7 +317,7 @@ export class Grid {
     assert(!this.halted, "nothing is read after the end");
     assert(from + length <= blockSize, "the part is of the block");
     this.readsInFlight += 1;
-    this.readsStarted += 1;
+    this.begun += 1;
     const fileAt = this.fileOffset(address) + from;
     this.io.read(completion, this.file, buffer, bufferAt, length, fileAt);
   }
@@ -321,6 +327,7 @@ export class Grid {
     assert(!this.halted, "nothing is computed after the end");
     assert(this.computeIo !== null, "there is somebody to compute");
     this.readsInFlight += 1;
+    this.begun += 1;
     this.computeIo.compute(completion, task);
   }
 

@@ -20,10 +20,12 @@ import { clusterSizeQuestion, readPongLevels } from "../../wire/cluster-size.ts"
 import { Command, frame, pongClientHeader } from "../../wire/header.ts";
 import type { LevelRange } from "../../wire/levels-message.ts";
 import {
+  type HandoverRequest,
   isStatusQuestion,
   readStatusAnswer,
   type StatusReport,
   statusCommand,
+  writeHandoverRequest,
   writeStatusQuestion,
 } from "../../wire/status-message.ts";
 
@@ -55,11 +57,16 @@ export interface ReplicaAnswer {
   unidentified?: true;
 }
 
-/** Resolves when all have answered or failed, or after three seconds. @param addresses - By index. */
+/**
+ * Resolves when all have answered or failed, or after three seconds.
+ * @param addresses - By index.
+ * @param handover - Makes the question a request for it.
+ */
 export function askCluster(
   addresses: readonly SocketAddress[],
   cluster: bigint,
   options: Parameters<typeof securityOf>[0] | null = null,
+  handover: HandoverRequest | null = null,
 ): Promise<readonly ReplicaAnswer[]> {
   const security = securityOf(options ?? {});
   const clusterWords = new Uint32Array(BigUint64Array.of(cluster, cluster >> 64n).buffer);
@@ -69,7 +76,8 @@ export function askCluster(
   const session = clusterSizeQuestion;
   writePingClient(ping.bytes, ping.words, 0, client, clusterWords, ownRelease, session, 0, 0);
   const question = allocateMemory(headerSize);
-  writeStatusQuestion(question, clusterWords);
+  if (handover === null) writeStatusQuestion(question, clusterWords);
+  else writeHandoverRequest(question, clusterWords, handover);
   const answers = addresses.map(({ host, port }): ReplicaAnswer => {
     return { address: formatAddress(host, port), answer: null, trouble: "" };
   });

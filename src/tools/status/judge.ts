@@ -6,7 +6,7 @@
  * inferred, from the views.
  */
 import { conditionText } from "../../consensus/health.ts";
-import type { Condition, Role } from "../../wire/status-message.ts";
+import type { Ailment, Condition, Role } from "../../wire/status-message.ts";
 import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
 
 export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
@@ -28,6 +28,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
+  /** What has made it slow within the last 30 s. Versions before 0.4.0 report none. */
+  readonly ailment: Ailment | null;
   readonly reaches: readonly number[] | null;
 }
 
@@ -77,6 +79,7 @@ function judgeReplica(
     certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
     copyUnfinished: report?.copyUnfinished ?? null,
     ...healthOf(reply),
+    ailment: report?.ailment ?? null,
     reaches: report?.reaches ?? null,
     // `--level-max` does not take a level back.
     answer: answer && {

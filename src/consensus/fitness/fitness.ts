@@ -1,0 +1,144 @@
+/**
+ * What a replica knows about the health of its own machine. It reads the gauges on every tick, names an ailment for the
+ * operator, and as a follower reports to its primary.
+ *
+ * Invariants:
+ * - A follower reports only after it has heard its primary, so a report proves that messages pass both ways.
+ * - A replica that was slow *rests*: its primary gives way to it only in an emergency. Each time that it has given way
+ *   itself within an hour, the rest doubles. So leadership cannot flap, even if the trouble follows the primary.
+ * - Nothing here bears on safety. A wrong figure can cause or prevent a view change, and no more.
+ */
+import { FitnessFields, FitnessFlag } from "../../wire/fitness-message.ts";
+import type { Ailment } from "../../wire/status-message.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
+import type { ReplicaState } from "../replica-state.ts";
+import { DiskGauge, ProcessorGauge, QueueWait } from "./gauges.ts";
+
+/** Between two reports: 100 ms. */
+const reportTicks = 10;
+
+/** An ailment is shown for this long after its last sign, and the first rest lasts as long: 30 s. */
+export const restTicks = 3000;
+/** The longest rest is 16 minutes. */
+const doublingsMax = 5;
+/** Giving way counts as a repetition within an hour. */
+const repetitionTicks = 360_000;
+
+/** Each ailment as a clause about the replica. */
+export const ailmentText: Readonly<Record<Ailment, string>> = {
+  slow_disk: "has a slow disk; check its health, its I/O quota, and other programs that use it",
+  starved: "gets too little processor time; check its CPU quota, swapping, and other programs",
+};
+
+type Parts = Pick<ConsensusParts, "execution" | "follower" | "peers" | "state" | "watch">;
+type Options = Pick<ReplicaOptions, "log" | "storage" | "time" | "warn">;
+
+export class Fitness {
+  readonly disk = new DiskGauge();
+  readonly processor = new ProcessorGauge();
+  /** What the gauges have shown within the last 30 s. */
+  ailment: Ailment | null = null;
+  /** The disk has no room for the data file to grow. The server sets this. */
+  lacksRoom = false;
+  private readonly state: ReplicaState;
+  private readonly journalWait = new QueueWait();
+  private readonly superblockWait = new QueueWait();
+  private readonly gridWait = new QueueWait();
+  private readonly fields = new FitnessFields();
+  private writesThen = 0;
+  private ticks = 0;
+  /** The ticks at which these last happened, or will. */
+  private ailedAt = 0;
+  private gaveWayAt = Number.NEGATIVE_INFINITY;
+  private restedAt = 0;
+  private reportedAt = 0;
+  private doublings = 0;
+  private primaryHeard = false;
+
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+  }
+
+  /** A heartbeat or a new prepare has come from the primary of this view. */
+  hearPrimary(): void {
+    this.primaryHeard = true;
+  }
+
+  /** This replica has given up its view because it was slow. */
+  gaveWay(): void {
+    const repeated = this.ticks - this.gaveWayAt < repetitionTicks;
+    this.doublings = repeated ? Math.min(this.doublings + 1, doublingsMax) : 0;
+    this.gaveWayAt = this.ticks;
+    this.restedAt = this.ticks + restTicks * 2 ** this.doublings;
+  }
+
+  /** Every 10 ms, in a cluster of several. */
+  tick(): void {
+    this.ticks += 1;
+    this.readGauges();
+    this.diagnose();
+    if (this.primaryHeard && this.ticks - this.reportedAt >= reportTicks) this.report();
+  }
+
+  private readGauges(): void {
+    const { journal, superblock } = this.state;
+    const { time, storage } = this.options;
+    // Compaction and the scrubber may queue up without harm, until an op or a read waits for the grid.
+    const gridInFlight = this.parts.execution.idle ? 0 : storage.grid.inFlight;
+    const waitMs = Math.max(
+      this.journalWait.tick(journal.prepareWrites, journal.writesInFlight),
+      this.superblockWait.tick(superblock.steps, Number(superblock.busy)),
+      this.gridWait.tick(storage.grid.begun, gridInFlight),
+    );
+    this.disk.tick(waitMs, journal.prepareWrites !== this.writesThen);
+    this.writesThen = journal.prepareWrites;
+    if (time.computedMs !== undefined) this.processor.tick(time.monotonicMs(), time.computedMs());
+  }
+
+  /** The ailment that the gauges show at this tick. */
+  get symptom(): Ailment | null {
+    if (this.disk.isSlow) return "slow_disk";
+    return this.processor.isStarved ? "starved" : null;
+  }
+
+  private diagnose(): void {
+    const { symptom, ailment } = this;
+    if (symptom !== null) {
+      if (ailment === null)
+        this.options.warn(`this replica ${ailmentText[symptom]}`, "replica_slow");
+      this.ailment = symptom;
+      this.ailedAt = this.ticks;
+    } else if (ailment !== null && this.ticks - this.ailedAt >= restTicks) {
+      this.ailment = null;
+      this.options.log("this replica has not been slow for 30 s");
+    }
+  }
+
+  private report(): void {
+    const { state, fields } = this;
+    this.primaryHeard = false;
+    this.reportedAt = this.ticks;
+    if (state.isPrimary || state.isStandby) return;
+    const { superblock } = state;
+    const votes = state.isNormalFollower && !superblock.recovering;
+    const whole = state.stateOpen && !superblock.syncing && this.parts.follower.hasCaughtUp;
+    const resting = this.ailment !== null || this.ticks < this.restedAt;
+    fields.flags =
+      (votes ? FitnessFlag.votes : 0) |
+      (votes && whole ? FitnessFlag.mayLead : 0) |
+      (this.lacksRoom ? FitnessFlag.lacksRoom : 0) |
+      (resting ? FitnessFlag.resting : 0);
+    fields.diskMs = this.disk.peakMs;
+    fields.lostMs = this.processor.peakMs;
+    fields.lag = state.commitMax - state.commitMin;
+    fields.reaches = 0;
+    for (let peer = 0; peer < state.replicaCount; peer += 1) {
+      if (this.parts.watch.answersPings(peer)) fields.reaches |= 1 << peer;
+    }
+    this.parts.peers.fitness(fields);
+  }
+}

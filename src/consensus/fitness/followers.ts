@@ -1,0 +1,129 @@
+/**
+ * What a primary knows about its followers: which of them answer, what they last reported, and which would lead best.
+ *
+ * Invariants:
+ * - Only a message that answers one of the primary's counts as contact, because a link may work in one direction.
+ * - A report counts for half a second, and only in the view in which it was sent. A follower without one, such as an
+ *   earlier release, is never chosen.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import { bitCount } from "../../core/bits.ts";
+import { pipelinePrepareMax } from "../../core/limits.ts";
+import { FitnessFields, FitnessFlag, readFitness } from "../../wire/fitness-message.ts";
+import { frame } from "../../wire/header.ts";
+import type { ReplicaState } from "../replica-state.ts";
+
+const freshTicks = 50;
+
+/** Under load, a follower that keeps up is this many ops behind at times. */
+const lagUsual = 2 * pipelinePrepareMax;
+
+export class Followers {
+  private readonly reports: readonly FitnessFields[];
+  /** By replica: the ticks of its last answer and of its last report. */
+  private readonly answeredAt: Float64Array;
+  private readonly reportedAt: Float64Array;
+  private readonly lagMax: number;
+  private ticks = 0;
+
+  constructor(
+    private readonly state: ReplicaState,
+    checkpointInterval: number,
+  ) {
+    this.reports = Array.from({ length: state.replicaCount }, () => new FitnessFields());
+    this.answeredAt = new Float64Array(state.replicaCount);
+    this.reportedAt = new Float64Array(state.replicaCount);
+    this.lagMax = Math.max(lagUsual, checkpointInterval);
+    this.reset();
+  }
+
+  /** A view begins. Its election was contact enough. */
+  reset(): void {
+    this.answeredAt.fill(this.ticks);
+    this.reportedAt.fill(Number.NEGATIVE_INFINITY);
+  }
+
+  /** Every 10 ms while this replica is the primary. */
+  tick(): void {
+    this.ticks += 1;
+  }
+
+  onAnswer(replica: number): void {
+    if (replica < this.state.replicaCount) this.answeredAt[replica] = this.ticks;
+  }
+
+  onReport({ bytes, words }: Message): void {
+    if (words[frame.word.view] !== this.state.view) return;
+    const from = bytes[frame.at.replica]!;
+    readFitness(words, this.reports[from]!);
+    this.reportedAt[from] = this.ticks;
+    this.onAnswer(from);
+  }
+
+  /** The connection to a replica has ended, so it may be gone. */
+  onLost(replica: number): void {
+    if (replica < this.state.replicaCount) this.reportedAt[replica] = Number.NEGATIVE_INFINITY;
+  }
+
+  /** A bit for each follower that has answered within so many ticks. */
+  answering(ticks: number): number {
+    let bits = 0;
+    for (let replica = 0; replica < this.state.replicaCount; replica += 1) {
+      if (this.ticks - this.answeredAt[replica]! <= ticks) bits |= 1 << replica;
+    }
+    return bits & ~(1 << this.state.replica);
+  }
+
+  /**
+   * A bit for each follower whose report has all of some flags and none of others, and is within these limits.
+   * Flags are bits of `FitnessFlag`.
+   */
+  reporting(all: number, none = 0, diskMsMax = Infinity, lostMsMax = Infinity): number {
+    let bits = 0;
+    for (let replica = 0; replica < this.state.replicaCount; replica += 1) {
+      const { flags, diskMs, lostMs } = this.reports[replica]!;
+      if (!this.isFresh(replica) || (flags & (all | none)) !== all) continue;
+      if (diskMs <= diskMsMax && lostMs <= lostMsMax) bits |= 1 << replica;
+    }
+    return bits;
+  }
+
+  private isFresh(replica: number): boolean {
+    return this.ticks - this.reportedAt[replica]! <= freshTicks;
+  }
+
+  /** The shortest wait for a disk among these followers. One without a report counts as fast. 0 if there are none. */
+  fastestDiskMs(followers: number): number {
+    let fastest = followers === 0 ? 0 : Infinity;
+    for (let replica = 0; replica < this.state.replicaCount; replica += 1) {
+      if ((followers & (1 << replica)) === 0) continue;
+      fastest = Math.min(fastest, this.isFresh(replica) ? this.reports[replica]!.diskMs : 0);
+    }
+    return fastest;
+  }
+
+  /**
+   * The candidate that would lead best, or −1 if none could. Between equals, the one whose turn comes first.
+   * @param electors - The replicas from which it must gather a quorum.
+   */
+  successor(candidates: number, electors: number): number {
+    const { replica: own, replicaCount, quorums } = this.state;
+    const able = candidates & this.reporting(FitnessFlag.mayLead);
+    let best = -1;
+    let bestFaults = Infinity;
+    for (let step = 1; step < replicaCount; step += 1) {
+      const replica = (own + step) % replicaCount;
+      const { flags, lag, reaches } = this.reports[replica]!;
+      if ((able & (1 << replica)) === 0 || lag > this.lagMax) continue;
+      if (bitCount(electors & (reaches | (1 << replica))) < quorums.viewChange) continue;
+      const faults =
+        ((flags & FitnessFlag.lacksRoom) === 0 ? 0 : 4) +
+        ((flags & FitnessFlag.resting) === 0 ? 0 : 2) +
+        (lag <= lagUsual ? 0 : 1);
+      if (faults >= bestFaults) continue;
+      best = replica;
+      bestFaults = faults;
+    }
+    return best;
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Passes the primary's role to a chosen follower: on request, or because this machine is much worse than a quorum of
+ * the others.
+ *
+ *   on request:  keep new requests aside ─▶ answer those under way ─▶ go to the successor's view, and summon the others
+ *   when sick:   the last step alone, because the disk may never finish the second
+ *
+ * What follows is an ordinary view change. The requests that were kept aside then go to the new primary.
+ *
+ * Invariants:
+ * - The successor's view is less than n above a view that has begun. A replacement file relies on that bound
+ *   (membership/peer-watch.ts).
+ * - A sick primary stays unless its followers could elect and commit without it, on much better machines.
+ */
+import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
+import { FitnessFlag } from "../../wire/fitness-message.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
+import type { ReplicaState } from "../replica-state.ts";
+import { slowDiskMs } from "./gauges.ts";
+
+/** "Much better": a follower waits or loses at most this share of the primary's time. */
+const betterShare = 1 / 4;
+
+/** One wait of this length is an emergency, in which even a resting follower is better. */
+const hungMs = 1000;
+
+/** Requests under way have this long to be answered: 500 ms. The next primary finishes the rest. */
+const drainTicksMax = 50;
+
+type Parts = Pick<
+  ConsensusParts,
+  "fitness" | "followers" | "primary" | "requests" | "state" | "viewChange"
+>;
+type Options = Pick<ReplicaOptions, "log" | "warn">;
+
+export class Handover {
+  private readonly state: ReplicaState;
+  /** While requests are kept aside: a bit for each replica that may take over. Otherwise 0. */
+  private candidates = 0;
+  private drainTicks = 0;
+
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+  }
+
+  /** The primary takes no new requests. */
+  get isDraining(): boolean {
+    return this.candidates !== 0;
+  }
+
+  /**
+   * Begins a handover. Returns false if this replica is not the primary, or if no such follower could take over.
+   * @param to - Default: the best follower.
+   */
+  begin(to = -1): boolean {
+    const { state } = this;
+    if (!state.isNormalPrimary || to >= state.replicaCount) return false;
+    const candidates = to === -1 ? ~0 : 1 << to;
+    if (this.planned(candidates) === -1) return false;
+    if (!this.isDraining) this.drainTicks = 0;
+    this.candidates = candidates;
+    return true;
+  }
+
+  /** The followers of this replica's last view as the primary could commit without it, and are still connected. */
+  get isDispensable(): boolean {
+    const voters = this.parts.followers.reporting(FitnessFlag.votes);
+    return bitCount(voters) >= this.state.quorums.replication;
+  }
+
+  /** This replica takes part in the election. */
+  private planned(candidates: number): number {
+    const { followers } = this.parts;
+    const electors = followers.reporting(FitnessFlag.votes) | (1 << this.state.replica);
+    return followers.successor(candidates, electors);
+  }
+
+  /** The view has ended. */
+  stop(): void {
+    this.candidates = 0;
+  }
+
+  /** Once per loop turn while this replica is the primary. */
+  flush(): void {
+    if (!this.isDraining || (!this.parts.primary.isIdle && this.drainTicks < drainTicksMax)) return;
+    const successor = this.planned(this.candidates);
+    if (successor !== -1) {
+      this.passTo(successor);
+      return;
+    }
+    this.options.log("no follower can take over any more, so this replica stays the primary");
+    this.stop();
+    this.parts.requests.onPrimary();
+  }
+
+  /** Every 10 ms while this replica is the primary. */
+  tick(): void {
+    const { fitness, primary } = this.parts;
+    const { disk, processor, symptom } = fitness;
+    this.drainTicks += 1;
+    // Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all.
+    const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
+    if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
+    if (fitness.lacksRoom) {
+      this.giveWay("its disk is full", 0, Infinity, Infinity);
+    } else if (symptom === "slow_disk") {
+      const shunned = disk.waitMs >= hungMs ? 0 : FitnessFlag.resting;
+      const why = "its disk is much slower than those of the followers";
+      if (this.giveWay(why, shunned, betterShare * disk.peakMs, Infinity)) fitness.gaveWay();
+    } else if (symptom === "starved") {
+      const why = "it gets much less processor time than the followers";
+      const lostMsMax = betterShare * processor.peakMs;
+      if (this.giveWay(why, FitnessFlag.resting, Infinity, lostMsMax)) fitness.gaveWay();
+    }
+  }
+
+  /** Returns false if too few followers are within these limits and without the `shunned` flags. */
+  private giveWay(why: string, shunned: number, diskMsMax: number, lostMsMax: number): boolean {
+    const { followers } = this.parts;
+    const { votes, lacksRoom } = FitnessFlag;
+    const better = followers.reporting(votes, shunned | lacksRoom, diskMsMax, lostMsMax);
+    const successor = followers.successor(better, better);
+    if (successor === -1) return false;
+    this.options.warn(`this primary gives way to replica ${successor}: ${why}`, "primary_gave_way");
+    this.passTo(successor);
+    return true;
+  }
+
+  private passTo(successor: number): void {
+    const { view, replica, replicaCount, isNormalPrimary } = this.state;
+    assert(isNormalPrimary, "a handover builds on a view that has begun");
+    assert(successor !== replica, "the successor is another replica");
+    const steps = (successor - replica + replicaCount) % replicaCount;
+    this.parts.viewChange.summon(view + steps, `this primary hands over to replica ${successor}`);
+  }
+}

@@ -1,0 +1,197 @@
+/** A primary that is much worse than its followers gives way soon, and only then. All times are simulated. */
+import { expect, test } from "vitest";
+import { restTicks } from "../../src/consensus/fitness/fitness.ts";
+import { Command } from "../../src/wire/header.ts";
+import type { Cluster, Node } from "./cluster.ts";
+import { begin, otherClient, reach, said, wait } from "./schedules.ts";
+import { codesOf, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
+
+const restS = restTicks / 100;
+
+function deafen(cluster: Cluster, { index }: Node): void {
+  for (const other of cluster.nodes) cluster.cut.add(`${other.index} ${index}`);
+}
+
+type Fault = (cluster: Cluster, primary: Node, next: Node, last: Node) => void;
+
+const faults: [name: string, code: string, strike: Fault][] = [
+  ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 200)],
+  ["a hung disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 1e9)],
+  ["a tenth of a processor", "primary_gave_way", (cluster, primary) => starve(cluster, primary, 10)],
+  ["no incoming messages", "primary_cut_off", deafen],
+  [
+    "one link open in each direction",
+    "primary_cut_off",
+    (cluster, { index }, next, last) => {
+      cluster.cut.add(`${index} ${next.index}`).add(`${last.index} ${index}`);
+    },
+  ],
+];
+
+test.each(faults)("a primary with %s is replaced once, within 2 s", (_name, code, strike) => {
+  const [cluster, primary, next, last] = begin();
+  const { view } = primary.replica;
+  strike(cluster, primary, next, last);
+  expect(writeFor(cluster, 2)).toBeLessThanOrEqual(2000);
+  expect([cluster.primary, next.replica.view]).toEqual([next, view + 1]);
+  expect(codesOf(primary)).toContain(code);
+  writeFor(cluster, 4);
+  wait(cluster, 40);
+  expect([next.replica.view, last.replica.view]).toEqual([view + 1, view + 1]);
+});
+
+test("an idle primary that hears nobody is replaced too", () => {
+  const [cluster, primary, next] = begin();
+  deafen(cluster, primary);
+  reach(cluster, () => next.replica.isNormalPrimary, 1.5);
+});
+
+test("a primary whose followers send no reports, like earlier releases, is not cut off", () => {
+  const [cluster, primary] = begin();
+  const views = viewsOf(cluster);
+  cluster.lost.add(Command.fitness);
+  wait(cluster, 20);
+  expect([viewsOf(cluster), codesOf(primary)]).toEqual([views, []]);
+});
+
+test("a primary stays if its followers answer again before they miss it", () => {
+  const [cluster, primary] = begin();
+  const views = viewsOf(cluster);
+  deafen(cluster, primary);
+  reach(cluster, () => primary.replica.progress.isCutOff, 1);
+  cluster.cut.clear();
+  writeFor(cluster, 2);
+  expect(viewsOf(cluster)).toEqual(views);
+  expect(said(primary, "enough followers answer again")).toBe(true);
+});
+
+test("a primary whose execution hangs on the grid tries the followers' disks, and gives way", () => {
+  const [cluster, primary, next] = begin();
+  const { replica, storage } = primary.parts!;
+  const { op } = replica;
+  Object.defineProperty(storage.grid, "inFlight", { value: 1 });
+  storage.grid.begun += 1;
+  Object.defineProperty(replica.execution, "idle", { value: false });
+  reach(cluster, () => next.replica.isNormalPrimary, 1.5);
+  expect(next.replica.op).toBe(op + 1);
+});
+
+test("hiccups of the primary's disk or process move nothing", () => {
+  const [cluster, primary] = begin();
+  const { post } = otherClient(cluster);
+  const views = viewsOf(cluster);
+  for (let count = 0; count < 3; count += 1) {
+    slowDisk(cluster, primary, 1e9);
+    post(primary);
+    wait(cluster, 0.8);
+    slowDisk(cluster, primary, 0);
+    starve(cluster, primary, 30);
+    writeFor(cluster, 0.3);
+    starve(cluster, primary, 1);
+    writeFor(cluster, 3);
+  }
+  expect([viewsOf(cluster), codesOf(primary)]).toEqual([views, []]);
+});
+
+test("a primary that is late because it computes stays", () => {
+  const [cluster, primary] = begin();
+  const views = viewsOf(cluster);
+  starve(cluster, primary, 4);
+  Object.assign(cluster.time, { computedMs: () => cluster.time.monotonicMs() });
+  writeFor(cluster, 6);
+  expect([viewsOf(cluster), primary.replica.fitness.ailment]).toEqual([views, null]);
+});
+
+test("a primary stays if all replicas are starved alike", () => {
+  const [cluster, primary] = begin();
+  const views = viewsOf(cluster);
+  for (const node of cluster.nodes) starve(cluster, node, 10);
+  writeFor(cluster, 6);
+  expect([viewsOf(cluster), primary.replica.fitness.ailment]).toEqual([views, "starved"]);
+});
+
+test("a slow primary stays if its followers are only a little faster", () => {
+  const [cluster, primary, next, last] = begin();
+  const views = viewsOf(cluster);
+  slowDisk(cluster, primary, 150);
+  for (const node of [next, last]) slowDisk(cluster, node, 100);
+  writeFor(cluster, 8);
+  expect([viewsOf(cluster), primary.replica.fitness.ailment]).toEqual([views, "slow_disk"]);
+});
+
+test("a slow primary stays if the others would need its disk anyway", () => {
+  const [cluster, primary, next, last] = begin();
+  const { view } = primary.replica;
+  last.stop();
+  slowDisk(cluster, primary, 300);
+  writeFor(cluster, 15);
+  expect([primary.replica.view, next.replica.view]).toEqual([view, view]);
+});
+
+test("a sick primary passes over a sick follower", () => {
+  const [cluster, primary, next, last] = begin(5);
+  slowDisk(cluster, next, 300);
+  writeFor(cluster, 2);
+  slowDisk(cluster, primary, 300);
+  writeFor(cluster, 2);
+  expect(cluster.primary).toBe(last);
+  expect(codesOf(next)).not.toContain("primary_gave_way");
+});
+
+test("the ailment is named while it lasts, and for 30 s more", () => {
+  const [cluster, , follower] = begin();
+  slowDisk(cluster, follower, 300);
+  writeFor(cluster, 3);
+  slowDisk(cluster, follower, 0);
+  wait(cluster, restS - 1);
+  expect([follower.replica.fitness.ailment, codesOf(follower)]).toEqual([
+    "slow_disk",
+    ["replica_slow"],
+  ]);
+  wait(cluster, 2);
+  expect(follower.replica.fitness.ailment).toBeNull();
+});
+
+test("trouble that follows the primary moves it ever more rarely", () => {
+  const [cluster] = begin();
+  const movedS: number[] = [];
+  let sick: Node | null = null;
+  const beganMs = cluster.time.monotonicMs();
+  for (let step = 0; step < 2000; step += 1) {
+    const { primary } = cluster;
+    if (primary !== null && primary !== sick) {
+      for (const node of cluster.nodes) starve(cluster, node, node === primary ? 4 : 1);
+      if (sick !== null) movedS.push((cluster.time.monotonicMs() - beganMs) / 1000);
+      sick = primary;
+    }
+    // Under load, prepares tell the followers that it is alive.
+    primary?.replica.peers.heartbeat();
+    wait(cluster, 0.2);
+  }
+  const gaps = movedS.slice(1).map((at, index) => at - movedS[index]!);
+  expect(Math.min(...gaps)).toBeGreaterThanOrEqual(restS);
+  expect(gaps.at(-1)).toBeGreaterThanOrEqual(2 * restS);
+});
+
+test("a hung primary gives way even to a replica that was slow a moment ago", () => {
+  const [cluster, primary, next] = begin();
+  slowDisk(cluster, primary, 200);
+  writeFor(cluster, 2);
+  slowDisk(cluster, primary, 0);
+  writeFor(cluster, 3);
+  expect(cluster.primary).toBe(next);
+  slowDisk(cluster, next, 1e9);
+  expect(writeFor(cluster, 2)).toBeLessThanOrEqual(2000);
+  expect(cluster.primary!.index).toBe((next.index + 1) % 3);
+});
+
+test("a primary without room gives way only to a quorum that has some", () => {
+  const [cluster, primary, next, last] = begin();
+  last.replica.lacksRoom = true;
+  wait(cluster, 0.5);
+  primary.replica.lacksRoom = true;
+  wait(cluster, 3);
+  expect(cluster.primary).toBe(primary);
+  last.replica.lacksRoom = false;
+  reach(cluster, () => cluster.primary === next, 0.5);
+});
