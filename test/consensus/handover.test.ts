@@ -3,7 +3,16 @@ import { expect, test } from "vitest";
 import { WindDown } from "../../src/server/wind-down.ts";
 import { Command } from "../../src/wire/header.ts";
 import type { Cluster, Node } from "./cluster.ts";
-import { acknowledged, begin, commandOf, expectKept, otherClient, reach, replaceFile, wait } from "./schedules.ts";
+import {
+  acknowledged,
+  begin,
+  commandOf,
+  expectKept,
+  otherClient,
+  reach,
+  replaceFile,
+  wait,
+} from "./schedules.ts";
 import { slowDisk, viewsOf, writeFor } from "./sick.ts";
 
 test.each([
@@ -32,14 +41,27 @@ test("requests before and during a handover are all answered without a retry", (
     if (index === 4) expect(primary.replica.handover.begin()).toBe(true);
     post(primary);
   }
-  reach(cluster, () => clients.every(({ client }) => client.inFlight === null), 2);
+  reach(cluster, () => clients.every(({ client }) => client.inFlight === null));
   expect([cluster.primary, next.replica.op]).toEqual([next, op + clients.length]);
+});
+
+test("followers fetch the prepares that came while they adopted the log, before the primary repeats them", () => {
+  const [cluster, primary, next] = begin();
+  const { client, post } = otherClient(cluster);
+  wait(cluster, 0.2);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 10);
+  primary.replica.handover.begin();
+  cluster.tick();
+  post(next);
+  reach(cluster, () => client.inFlight === null);
+  expect([cluster.primary, next.replica.counters.primary.prepareRepeats]).toEqual([next, 0]);
 });
 
 test("a handover goes ahead although a request under way does not finish", () => {
   const [cluster, primary, next] = begin();
   const { client, send } = otherClient(cluster);
-  cluster.loses = (_from, to, bytes) => to === primary.index && commandOf(bytes) === Command.prepareOk;
+  cluster.loses = (_from, to, bytes) =>
+    to === primary.index && commandOf(bytes) === Command.prepareOk;
   send(primary);
   primary.replica.handover.begin();
   reach(cluster, () => cluster.primary === next && client.inFlight === null, 1);
@@ -68,7 +90,8 @@ const unfit: [string, (cluster: Cluster, node: Node) => void][] = [
   [
     "is far behind",
     (cluster, node) => {
-      cluster.loses = (_from, to, bytes) => to === node.index && commandOf(bytes) === Command.prepare;
+      cluster.loses = (_from, to, bytes) =>
+        to === node.index && commandOf(bytes) === Command.prepare;
       cluster.askTimes(18);
     },
   ],

@@ -17,7 +17,11 @@ type Fault = (cluster: Cluster, primary: Node, next: Node, last: Node) => void;
 const faults: [name: string, code: string, strike: Fault][] = [
   ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 200)],
   ["a hung disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 1e9)],
-  ["a tenth of a processor", "primary_gave_way", (cluster, primary) => starve(cluster, primary, 10)],
+  [
+    "a tenth of a processor",
+    "primary_gave_way",
+    (cluster, primary) => starve(cluster, primary, 10),
+  ],
   ["no incoming messages", "primary_cut_off", deafen],
   [
     "one link open in each direction",

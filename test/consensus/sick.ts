@@ -2,11 +2,7 @@
 import type { Cluster, Node } from "./cluster.ts";
 
 /** From now on each operation takes this long. Operations run in parallel. */
-export function slowDisk(
-  cluster: Cluster,
-  node: Node,
-  ms: number,
-): void {
+export function slowDisk(cluster: Cluster, node: Node, ms: number): void {
   const { io } = node;
   const since = new WeakMap<object, number>();
   const { queue } = io as unknown as { queue: object[] };
@@ -49,4 +45,5 @@ export function writeFor(cluster: Cluster, seconds: number): number {
 
 export const codesOf = ({ problems }: Node): string[] => problems.map(({ code }) => code);
 
-export const viewsOf = (cluster: Cluster): number[] => cluster.nodes.map(({ replica }) => replica.view);
+export const viewsOf = (cluster: Cluster): number[] =>
+  cluster.nodes.map(({ replica }) => replica.view);

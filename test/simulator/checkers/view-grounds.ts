@@ -2,7 +2,8 @@
  * Each step of a view change must follow from messages that this process has received or sent
  * (docs/protocol/replication.md §5).
  *
- *   entering view v    a quorum voted to leave v − 1, a peer named v, or the primary of v − 1 gives way
+ *   entering view v    a quorum voted to leave v − 1, a peer named v, the primary of v − 1 gives way, or the
+ *                      primary of a view less than n below v hands over
  *   choosing its log   a quorum offered logs for v, and the head comes from one with their highest log view
  *   adopting its log   the primary sent it, if the replica may have forgotten what it acknowledged
  *   after a lost file  also, so many peers have reported no view above v that no quorum can have been in one
@@ -90,7 +91,9 @@ export class ViewGrounds {
     }
   }
 
-  enters(view: number): void {
+  /** @param ledView - The view that the replica has begun as its primary and is leaving, or −1. */
+  enters(view: number, ledView = -1): void {
+    if (ledView !== -1 && view < ledView + this.replicaCount) return;
     // A primary gives up its view without a vote when it restarts or lags.
     if (this.of(view).named || this.leads(view - 1)) return;
     const { votes } = this.of(view - 1);

@@ -180,7 +180,7 @@ class Followed {
     };
     const enterView = replica.enterView.bind(replica);
     replica.enterView = (view) => {
-      grounds.enters(view);
+      grounds.enters(view, replica.isNormalPrimary ? replica.view : -1);
       enterView(view);
     };
     const replaceLog = replica.replaceLog.bind(replica);
