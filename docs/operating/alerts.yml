@@ -63,6 +63,17 @@ groups:
           summary: "Replica {{ $labels.instance }} cannot reach replica {{ $labels.peer }}."
           action: Read both logs, then check the firewall, the order of --addresses and the certificates.
 
+      # The gauge stays up for 30 s. The window lets a replica that is slow again and again count too.
+      - alert: PacioliReplicaSlow
+        expr: max_over_time(pacioli_ailment[2m]) == 1
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} is slow ({{ $labels.cause }}). If another fails, it holds up the cluster."
+          action: >-
+            For slow_disk, check the disk's health and its I/O quota. For starved, check the CPU quota, swapping and
+            other programs. Replace the machine if the cause lasts.
+
       - alert: PacioliFrequentViewChanges
         expr: max by (cluster) (increase(pacioli_view_changes_total[15m])) > 5
         for: 5m

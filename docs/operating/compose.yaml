@@ -8,7 +8,7 @@ x-common: &common
   # A replica listens on its own entry of ADDRESSES.
   network_mode: host
   restart: unless-stopped
-  # A data file that was deleted while in use is copied before the server ends.
+  # On SIGTERM a primary hands over, and a data file that was deleted while in use is copied.
   stop_grace_period: 10m
   read_only: true
   tmpfs: [/tmp]

@@ -39,7 +39,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A data file that was deleted while in use is copied before the server ends.
+      # On SIGTERM a primary hands over, and a data file that was deleted while in use is copied.
       terminationGracePeriodSeconds: 600
       securityContext:
         runAsNonRoot: true

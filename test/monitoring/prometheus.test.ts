@@ -186,7 +186,8 @@ test("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
   let left: unknown[] = [];
   await until(
     async () => {
-      left = await query(port, 'ALERTS{alertname!~"PacioliSlowDisk|PacioliFrequentViewChanges"}');
+      const ofBusyMachines = "PacioliSlowDisk|PacioliReplicaSlow|PacioliFrequentViewChanges";
+      left = await query(port, `ALERTS{alertname!~"${ofBusyMachines}"}`);
       return left.length === 0;
     },
     () => `the end of ${JSON.stringify(left)}`,

@@ -33,6 +33,7 @@ function on(instance: number | "backup", name: string, labels = "", cluster = "m
 }
 
 const restorable = "pacioli_backup_restorable_timestamp_seconds";
+const starved = on(1, "pacioli_ailment", 'cause="starved"');
 const scrubAge = "pacioli_scrub_age_seconds";
 const journal = "pacioli_journal_write_duration_seconds_bucket";
 
@@ -143,6 +144,8 @@ const cases: readonly Case[] = [
     { ...healthy("main", 0), [on(0, "pacioli_executed_op")]: from(10, 0, 1) },
   ],
   ["a cut link", ["PeerUnreachable"], { [on(1, "pacioli_peer_reachable", 'peer="2"')]: always(0) }],
+  ["a starved replica", ["ReplicaSlow"], { [starved]: (m) => m % 2 }],
+  ["a replica that was slow once", [], { [starved]: (m) => Number(m === 17) }],
   ["elections", ["FrequentViewChanges"], { [on(1, "pacioli_view_changes_total")]: (m) => m }],
   ...[0.6, -0.6].map(
     (offset): Case => [
