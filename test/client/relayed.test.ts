@@ -69,3 +69,14 @@ test("a primary is given its time", async () => {
   await pass(400);
   expect(requests(replica)).toHaveLength(2);
 });
+
+test("when the primary closes the connection, the request goes to the next replica without a wait", async () => {
+  const [primary, next] = [await start(), await start()];
+  next.index = 1;
+  const client = connect([primary, next]);
+  await inTime(client.lookupAccounts([1n]));
+  primary.onRequest = () => void primary.close();
+  // No time passes, so no timer can send it.
+  await client.createTransfers([transfer(1n)]);
+  expect(requests(next)).toHaveLength(1);
+});

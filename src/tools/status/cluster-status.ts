@@ -89,6 +89,8 @@ export function askCluster(
       clearTimeout(timer);
       for (const link of links) link.close();
       for (const reply of answers) {
+        // A request for a handover is refused after the first pong.
+        if (handover !== null && reply.report === undefined && reply.trouble !== "") continue;
         if (reply.answer !== null) reply.trouble = "";
         else if (reply.report !== undefined) reply.trouble = "does not serve clients";
         else reply.trouble ||= "does not answer, or is still opening";

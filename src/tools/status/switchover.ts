@@ -102,10 +102,10 @@ function readyLeader(replies: readonly ReplicaAnswer[]): Leader | null {
 }
 
 /** A view that has ended counts: an earlier request may have been granted, and its answer lost. */
-function hasBegun({ answer, report, refused, trouble }: ReplicaAnswer, old: Leader): boolean {
-  if (refused) throw new UserError(`${trouble}.`);
+function hasBegun({ answer, report, trouble }: ReplicaAnswer, old: Leader): boolean {
   if (report !== undefined) return report.handoverBegun === true || report.view > old.view;
   if (answer === null) return false;
+  if (trouble !== "") throw new UserError(`${trouble}.`);
   throw new UserError(
     `the primary, replica ${old.replica}, runs a version before 0.4.0, which cannot hand over; restart it instead.`,
   );
