@@ -13,7 +13,7 @@ import type * as clientModule from "../../src/client/index.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
-import { type Order, type Orders, repeat } from "./orders.ts";
+import { type Order, type Orders, openWallets } from "./orders.ts";
 
 /** Totals since the start. */
 export interface Usage {
@@ -56,19 +56,7 @@ export class BooksServer {
       await server.run("format", ...place, file).output();
     }
     await server.start();
-    await server.books.define({
-      zone: "UTC",
-      currencies: { USD: 2 },
-      accounts: {
-        bank: { type: "asset" },
-        "wallets:*": { type: "liability", min: "0" },
-        "merchants:*": { type: "liability", min: "0" },
-        tax: { type: "liability" },
-        "income:fees": { type: "income" },
-      },
-    });
-    const goesOn = () => orders.funded < orders.wallets;
-    await repeat(BooksServer.callers, goesOn, () => server.post(orders.nextDeposit()));
+    await openWallets(server.books, orders, BooksServer.callers);
     return server;
   }
 

@@ -2,7 +2,7 @@
  * The loads of the books benchmark. In both, a wallet with a minimum pays a merchant and a fee, and orders spread over
  * a year.
  */
-import type { NewEntry } from "../../src/books/index.ts";
+import type { Books, NewEntry } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 
 export const days = 365;
@@ -117,6 +117,26 @@ export class ApplicationOrders extends Orders {
     }
     return uuidBytes.toString("latin1");
   }
+}
+
+/** Defines the chart that the orders need, and funds their wallets. */
+export async function openWallets(books: Books, orders: Orders, callers: number): Promise<void> {
+  await books.define({
+    zone: "UTC",
+    currencies: { USD: 2 },
+    accounts: {
+      bank: { type: "asset" },
+      "wallets:*": { type: "liability", min: "0" },
+      "merchants:*": { type: "liability", min: "0" },
+      tax: { type: "liability" },
+      "income:fees": { type: "income" },
+    },
+  });
+  const deposit = (): Promise<unknown> => {
+    const { key, entry } = orders.nextDeposit();
+    return books.post(key, entry);
+  };
+  await repeat(callers, () => orders.funded < orders.wallets, deposit);
 }
 
 export async function repeat(

@@ -90,6 +90,11 @@ export class Program {
     throw this.failure(`ended with ${await this.ended}`);
   }
 
+  /** Sends a signal that it survives. */
+  signal(name: NodeJS.Signals): void {
+    this.child.kill(name);
+  }
+
   async stop(signal: NodeJS.Signals): Promise<void> {
     this.child.kill(signal);
     const status = await this.ended;

@@ -9,8 +9,8 @@
  *   slowBytes so many bytes per step of 20 ms pass, no more
  *   corrupt   one bit of the next bytes that pass is flipped
  *
- * `reset` ends all connections at once. As with TCP, bytes are never lost inside a connection: they
- * are late, or the connection ends.
+ * `reset` ends all connections at once, and `abandon` leaves them half-open. As with TCP, bytes are
+ * never lost inside a connection: they are late, or nothing follows them.
  */
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import type { Prng } from "../../../src/core/prng.ts";
@@ -113,6 +113,7 @@ export class FaultyLink {
   /** Bits that were flipped, by direction. */
   readonly flips = [0, 0];
   private readonly carried = new Set<Carried>();
+  private readonly abandoned = new Set<Carried>();
   private readonly random: Prng;
   private readonly target: number;
   private readonly server: Server;
@@ -163,6 +164,7 @@ export class FaultyLink {
   private forget(carried: Carried): void {
     for (const lane of carried.lanes) lane.stop();
     this.carried.delete(carried);
+    this.abandoned.delete(carried);
   }
 
   /** Flips a bit when the fault says so. */
@@ -186,6 +188,7 @@ export class FaultyLink {
   /** Lifts every fault. */
   heal(): void {
     for (const faults of this.faults) Object.assign(faults, noFaults());
+    this.end(this.abandoned);
     this.pump();
   }
 
@@ -195,8 +198,24 @@ export class FaultyLink {
 
   /** Ends every connection without a word; returns how many there were. */
   reset(): number {
-    const count = this.carried.size;
-    for (const carried of [...this.carried]) {
+    return this.end(this.carried);
+  }
+
+  /**
+   * The present connections carry nothing more, not even their end, while new ones work: a firewall has lost its state.
+   * `heal` resets them. Returns how many there are.
+   */
+  abandon(): number {
+    for (const carried of this.carried) {
+      for (const lane of carried.lanes) lane.stop();
+      this.abandoned.add(carried);
+    }
+    return this.carried.size;
+  }
+
+  private end(connections: ReadonlySet<Carried>): number {
+    const count = connections.size;
+    for (const carried of [...connections]) {
       for (const socket of carried.sockets) socket.resetAndDestroy();
       this.forget(carried);
     }
