@@ -165,7 +165,7 @@ groups:
         annotations:
           summary: "Replica {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
           action: >-
-            Free space or enlarge the volume now. All replicas grow alike, and each stops when its disk is full.
+            Free space or enlarge the volume now. All replicas grow alike, and writes wait once their disks are full.
 
       - alert: PacioliDiskFillingUp
         expr: |

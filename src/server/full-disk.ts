@@ -5,8 +5,8 @@
  * A change that runs out of space is already in the log. It stops the replica, and the next start must execute it.
  * Repeated restarts and client retries would soon use up the reserve, and the file could no longer be opened.
  *
- * When the file can grow again, it is reopened. This mode is for a cluster of one. In larger clusters, the replicas
- * that have space continue without this one.
+ * When the file can grow again, it is reopened. This mode is for a cluster of one; cluster-room.ts is for larger
+ * ones.
  */
 import type { Message } from "../bus/message-pool.ts";
 import { isFull } from "../io/write-failure.ts";
@@ -14,7 +14,16 @@ import { OperationKind, operationKind, operationMutates } from "../protocol/oper
 import { Command, requestHeader } from "../wire/header.ts";
 
 /** Interval between attempts to grow the file. Ticks of 10 ms. */
-const lookTicks = 100;
+export const retryTicks = 100;
+
+/** Whether a request with this operation changes the ledger. */
+export function isWrite(operation: number): boolean {
+  return operationKind[operation] !== OperationKind.none && operationMutates[operation] !== 0;
+}
+
+export function growthFailureText(path: string, result: number): string {
+  return `growing '${path}' failed with errno ${-result}. Check the disk, then restart this replica.`;
+}
 
 interface FullDiskOptions {
   readonly path: string;
@@ -39,21 +48,16 @@ export class FullDisk {
 
   takes(message: Message): boolean {
     if (message.command !== Command.request) return true;
-    const operation = message.bytes[requestHeader.at.operation]!;
-    return operationKind[operation] === OperationKind.none || operationMutates[operation] === 0;
+    return !isWrite(message.bytes[requestHeader.at.operation]!);
   }
 
   tick(): void {
     this.ticks += 1;
-    if (this.ticks % lookTicks !== 0) return;
+    if (this.ticks % retryTicks !== 0) return;
     const { path, probe, onRoom, onFatal } = this.options;
     probe((result) => {
       if (result === 0) onRoom();
-      else if (!isFull(result)) {
-        onFatal(
-          `growing '${path}' failed with errno ${-result}. Check the disk, then restart this replica.`,
-        );
-      }
+      else if (!isFull(result)) onFatal(growthFailureText(path, result));
     });
   }
 }

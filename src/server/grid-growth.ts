@@ -92,25 +92,34 @@ export class GridGrowth {
   roomBytes(gridBytes: number): number {
     const grows = !this.options.file.isDevice && !this.refused;
     const free = grows ? (this.options.freeBytes?.() ?? this.freeBytes()) - diskReserve : 0;
-    return this.usableBytes - this.options.gridAt - gridBytes + free;
+    return this.spareBytes(gridBytes) + free;
+  }
+
+  /** The part of `roomBytes` that the file has already. Negative if the grid reaches into the reserve. */
+  spareBytes(gridBytes: number): number {
+    return this.usableBytes - this.options.gridAt - gridBytes;
   }
 
   /** See `StorageOptions.extend`. */
   readonly extend = (gridBytes: number, onDone: (result: number) => void): void => {
     assert(this.waiting === null, "the grid asks for one growth at a time");
-    if (this.growing) this.waiting = () => this.grow(gridBytes, onDone);
-    else this.grow(gridBytes, onDone);
+    const grow = (): void =>
+      this.grow(gridBytes, this.options.gridAt + gridBytes > this.reserveEnd, onDone);
+    if (this.growing) this.waiting = grow;
+    else grow();
   };
 
   /**
-   * For a replica that waits for space: tries to add twice the reserve. Only an attempt can tell, because free space
-   * says nothing about quotas and file size limits. While the file is growing, does nothing and does not call back.
+   * Tries to add at least `bytes` to the file. Only an attempt can tell whether there is room, because free space says
+   * nothing about quotas and file size limits. While the file is growing, does nothing and does not call back.
    */
-  probe(onDone: (result: number) => void): void {
-    if (!this.growing) this.grow(this.sizeBytes - this.options.gridAt + startReserve, onDone);
+  probe(onDone: (result: number) => void, bytes = 2 * startReserve): void {
+    if (this.growing) return;
+    this.grow(this.sizeBytes + bytes - startReserve - this.options.gridAt, true, onDone);
   }
 
-  private grow(gridBytes: number, onDone: (result: number) => void): void {
+  /** @param serves - The reserve and the disk's last space are not to be used. */
+  private grow(gridBytes: number, serves: boolean, onDone: (result: number) => void): void {
     assert(!this.growing, "one step runs at a time");
     this.growing = true;
     const wanted = this.options.gridAt + gridBytes;
@@ -118,7 +127,7 @@ export class GridGrowth {
     // `error` says why the file did not grow beyond `sizeBytes`, which may still be enough.
     const end = (error: number): void => {
       this.refused = missing > 0 && this.sizeBytes === before;
-      const needed = wanted <= this.reserveEnd ? wanted : wanted + startReserve;
+      const needed = serves ? wanted + startReserve : wanted;
       const { waiting } = this;
       this.waiting = null;
       this.growing = false;
@@ -128,7 +137,6 @@ export class GridGrowth {
     };
     const missing = wanted + startReserve - this.sizeBytes;
     const free = this.options.freeBytes?.() ?? this.freeBytes();
-    const serves = wanted > this.reserveEnd;
     if (missing <= 0 || this.options.file.isDevice || (serves && missing + diskReserve > free)) {
       this.options.defer(() => end(Errno.noSpace));
       return;
@@ -137,7 +145,7 @@ export class GridGrowth {
       this.options.defer(() => end(Errno.canceled));
       return;
     }
-    const step = Math.min(stepMax, gridBytes, free / stepShare);
+    const step = Math.min(stepMax, Math.max(0, gridBytes), free / stepShare);
     const sizes = [wanted + startReserve + step, wanted + startReserve];
     if (!serves) sizes.push(wanted);
     const error = this.writes ? null : this.allocate(sizes);

@@ -66,7 +66,7 @@ export class DiskRoom {
   /** Checks the free space asynchronously. */
   check(): void {
     statfs(this.path, (error, room) => {
-      // No warning if free space is unknown: a write that finds no space stops the replica anyway.
+      // No warning if free space is unknown: the attempt to grow the file will show.
       if (error === null && room.blocks > 0) this.note(room.bavail * room.bsize);
     });
   }
@@ -76,7 +76,7 @@ export class DiskRoom {
     if (free >= this.warnBelow) return;
     this.warnBelow = free / 2;
     this.warn(
-      `${sizeText(free)} are left on the file system of '${this.path}'. This replica stops when it ` +
+      `${sizeText(free)} are left on the file system of '${this.path}'. This replica takes no writes when it ` +
         "is full: free some space, or move the data file to a larger one.",
     );
   }

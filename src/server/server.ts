@@ -22,6 +22,7 @@ import { burstBlocksDefault } from "../storage/grid/write-bursts.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { type BackupSource, backupSourceOf } from "./backup-source/backup-source.ts";
+import { ClusterRoom } from "./cluster-room.ts";
 import { composeReplica } from "./compose.ts";
 import { FileWatch } from "./file-watch.ts";
 import { FullDisk } from "./full-disk.ts";
@@ -77,6 +78,8 @@ export class Server {
   private onOpened: () => void = () => {};
   /** Null while the disk has space, and always in a cluster of several replicas. */
   private fullDisk: FullDisk | null = null;
+  /** Null in a cluster of one. */
+  private room: ClusterRoom | null = null;
   private moved = false;
   private ticks = 0;
   private sawBooks = false;
@@ -129,6 +132,7 @@ export class Server {
     this.io.start(() => {
       const more = this.parts?.replica.flush();
       this.windDown?.flush();
+      if (!this.stopping) this.room?.flush();
       return more;
     });
     whenDataFileLockLost(this.file.fd, (text) => {
@@ -237,6 +241,16 @@ export class Server {
       holds: dataFileGuard(file.fd),
     });
     this.growth = growth;
+    if (format.replicaCount > 1) {
+      this.room = new ClusterRoom({
+        path: options.path,
+        growth,
+        parts: () => this.parts!,
+        conditionOf: (replica) => this.network.status?.conditionOf(replica) ?? null,
+        log: this.events.onLog,
+        onFatal: (text) => this.fail(text),
+      });
+    }
     const warn: LogProblem = (text, code) => this.events.onLog("warn", text, code);
     const backups = backupSourceOf(options, { io: io.files, file: file.fd, time, warn });
     this.backups = backups;
@@ -263,9 +277,9 @@ export class Server {
           pool,
           replica,
           counters,
-          takes: (message) => this.fullDisk?.takes(message) ?? true,
+          takes: (message) => (this.room ?? this.fullDisk)?.takes(message) ?? true,
           backups,
-          isDiskFull: () => this.fullDisk !== null,
+          isDiskFull: () => this.room?.servesOnlyReads ?? this.fullDisk !== null,
           hasSession: (client, at) => (this.parts?.sessions.find(client, at) ?? -1) !== -1,
           seed: superblock.sequence,
         }),
@@ -281,7 +295,7 @@ export class Server {
       allocateWords: wordArena(allocateLarge, commitPages),
       commitAhead: (buffer, at, sizeBytes) => commitPages(buffer, at, sizeBytes, () => {}),
       sparseMemory: sparseMemoryOf(options, warn),
-      extend: growth.extend,
+      extend: (this.room ?? growth).extend,
       gridBlocksMax: levelLatest.gridBlocksMax,
       log: (text) => this.events.onLog("info", text),
       warn,
@@ -295,12 +309,15 @@ export class Server {
     // Pause pulses until it is known whether the disk has space for their writes.
     parts.replica.primary.pulsesPaused = format.replicaCount === 1;
     this.onOpened = () => {
+      if (this.room !== null) {
+        this.room.opened();
+        return;
+      }
       const hasRoom = growth.opened(parts.storage.summary().blocksHigh * blockSize);
-      const servesAlone = format.replicaCount === 1 && options.createLocalBus === undefined;
-      const isFull = !hasRoom && servesAlone;
+      const isFull = !hasRoom && options.createLocalBus === undefined;
       parts.replica.primary.pulsesPaused = isFull;
       if (isFull) this.waitForRoom(growth);
-      else if (format.replicaCount === 1) parts.replica.primary.pulseIfDue();
+      else parts.replica.primary.pulseIfDue();
     };
     if (options.createLocalBus !== undefined) {
       this.open(parts, time, () => {
@@ -368,6 +385,7 @@ export class Server {
     this.backups?.tick();
     this.fileWatch?.tick();
     this.fullDisk?.tick();
+    this.room?.tick();
     this.ticks += 1;
     if (this.opened && this.ticks % gridCheckTicks === 0) {
       this.checkGridLimit();

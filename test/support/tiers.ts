@@ -44,7 +44,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     ...files("src/io/uring", "uring-io"),
     ...files("test/consensus", "cut-off file-time first-release health history levels log-alone"),
     ...files("test/consensus", "odd-file odd-format outage reads restored stop-opening"),
-    ...files("test/consensus", "late-messages without-vote"),
+    ...files("test/consensus", "full-disks late-messages without-vote"),
     ...files("test/books", "budgets fuzz groups history kernel model padding post-many races"),
     ...files("test/bus", "message-bus-fuzz"),
     ...files("test/docs", "samples"),
