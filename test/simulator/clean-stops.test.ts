@@ -1,9 +1,8 @@
-/** Seeds with one replica run the final checkpoint to each of its ends. */
+/** Seeds with one replica run the final checkpoint to each of its ends, and a cluster's primary hands over. */
 import { expect, test } from "vitest";
 import { createLoad } from "./clients/load.ts";
 import { runSeed } from "./seed-run.ts";
 import { Simulation } from "./simulation.ts";
-import { drawSwarm } from "./swarm.ts";
 
 const seed = 26n;
 
@@ -35,6 +34,8 @@ test("after damage that follows a stop, the server refuses to start or has every
   }
 });
 
-test("a cluster of several is never stopped", () => {
-  expect(drawSwarm(seed, { replicas: 2 }).faults.stopUs).toBe(0);
+test("the primary of a cluster hands over before it stops", () => {
+  const overrides = { replicas: 3, trials: [["planned", "stop"]] } as const;
+  const { failure, coverage } = runSeed(27n, { overrides, canary: undefined, twice: false });
+  expect([failure, coverage["clean stop: the primary has handed over"]]).toEqual([null, 1]);
 });

@@ -1,8 +1,9 @@
 /**
- * An operator stops a single server, which runs its real wind-down (server/wind-down.ts) in the order of `Server.stop`:
+ * An operator stops a replica, which runs its real wind-down (server/wind-down.ts) in the order of `Server.stop`:
  *
- *   signal ─▶ pulses and the final checkpoint ─▶ the replica stops ─▶ the log is closed ─▶ exit ─▶ start
+ *   signal ─▶ wind-down ─▶ the replica stops ─▶ the log is closed ─▶ exit ─▶ start
  *
+ * A single server winds down with pulses and a final checkpoint, and the primary of a cluster with a handover.
  * The signal often waits for a request in flight, and the process often dies on the way. Other faults go on meanwhile.
  *
  * Invariant: each stop draws from a stream of its own, so it is the same whichever faults a shrunk seed leaves out.
@@ -22,6 +23,7 @@ const second = 1_000_000;
 
 const completed = situation("final checkpoint: the next start has nothing to replay");
 const interrupted = situation("final checkpoint: the process dies before its exit");
+const handedOver = situation("clean stop: the primary has handed over");
 
 /** Few stops take more loop turns. */
 const turnsMax = 100;
@@ -29,10 +31,10 @@ const turnsMax = 100;
 /** Apart from the other streams of the swarm. */
 const stopsStream = 746;
 
-/** The mean time between stops, or 0. Only a cluster of one has a wind-down. Microseconds. */
+/** The mean time between stops, or 0. Microseconds. */
 export function drawStopUs(seed: bigint, replicaCount: number): number {
   const random = stream(seed, Stream.swarm, stopsStream);
-  if (replicaCount > 1 || !random.chance(0.6)) return 0;
+  if (!random.chance(replicaCount === 1 ? 0.6 : 0.3)) return 0;
   return logarithmicRange(random, 4 * second, 40 * second);
 }
 
@@ -48,6 +50,15 @@ interface Plan {
   readonly power: boolean;
   readonly downUs: number;
 }
+
+const plainPlan: Plan = {
+  requestTurns: null,
+  replayBytesMin: 1,
+  backup: "none",
+  deathTurns: null,
+  power: false,
+  downUs: second / 2,
+};
 
 function drawPlan(random: Prng): Plan {
   return {
@@ -73,12 +84,21 @@ export class CleanStops {
   strike(): void {
     const { faults } = this;
     this.drawn += 1;
-    const plan = drawPlan(stream(faults.world.seed, Stream.stops, this.drawn));
+    const { seed, places } = faults.world;
+    const random = stream(seed, Stream.stops, this.drawn);
+    const plan = drawPlan(random);
     faults.moments.strike("stop", () => {
-      const place = faults.world.places[0]!;
+      const any = places[random.below(places.length)]!;
+      const place = random.chance(0.6) ? (faults.primary() ?? any) : any;
       if (place.state !== PlaceState.up || place.launch.release !== thisRelease) return;
+      if (places.length > 1 && !faults.mayStop(place)) return;
       if (this.latest?.alive !== true) this.latest = new Stop(faults, place, plan);
     });
+  }
+
+  /** A stop that nothing disturbs. */
+  stopPlainly(place: Place): void {
+    this.latest = new Stop(this.faults, place, plainPlan);
   }
 
   /** The healed replica must stay up, so a stop in progress ends at once, as after a second signal. */
@@ -134,6 +154,10 @@ class Stop {
     return this.place.generation === this.generation;
   }
 
+  private get isAlone(): boolean {
+    return this.faults.world.replicaCount === 1;
+  }
+
   private get requestsInFlight(): number {
     return this.parts.replica.primary["clientsInFlight"].count;
   }
@@ -146,6 +170,8 @@ class Stop {
     } else if (faults.active && this.parts.replica.isNormalPrimary) {
       if (plan.requestTurns !== null && this.requestsInFlight > 0) this.turns += 1;
       if (plan.requestTurns === null || this.turns > plan.requestTurns) this.signal();
+    } else if (faults.active && !this.isAlone) {
+      this.signal();
     }
   }
 
@@ -170,8 +196,12 @@ class Stop {
 
   private stopNow(): void {
     this.stopped = true;
+    if (this.windDown !== null && this.parts.replica.isNormalFollower) hit(handedOver);
     this.parts.replica.stop();
-    closeLog(this.parts, () => this.faults.world.callbacks.after(0, this.end));
+    const end = (): void => this.faults.world.callbacks.after(0, this.end);
+    // A replica that moves to another checkpoint has ended its journal.
+    if (this.parts.journal.ending) end();
+    else closeLog(this.parts, end);
   }
 
   private onFlushed(): void {
@@ -180,8 +210,10 @@ class Stop {
     const detail = `at op ${replica.op}, checkpoint ${superblock.checkpointOp}`;
     this.faults.world.note(this.place, "stopped", detail);
     const { world } = this.faults;
-    checkClosedLog(this.place.disk, world.layout, replica.commitMax, (why) => world.fail(why));
-    if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
+    if (this.isAlone) {
+      checkClosedLog(this.place.disk, world.layout, replica.commitMax, (why) => world.fail(why));
+      if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
+    }
     // Operators also stop a server to switch its machine off.
     this.exit(this.plan.power);
     this.faults.wrecks.onCleanStop(this.place, replica.commitMin);
@@ -192,7 +224,7 @@ class Stop {
     const { faults, plan } = this;
     faults.moments.strike(`death in ${faults.moments.origin}`, () => {
       if (!this.alive) return;
-      if (this.windDown !== null) hit(interrupted);
+      if (this.windDown !== null && this.isAlone) hit(interrupted);
       const name = plan.power ? "power cuts during a stop" : "kills during a stop";
       faults.happened(name, this.place, () => `for ${plan.downUs} µs`);
       this.exit(plan.power);

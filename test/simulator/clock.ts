@@ -120,6 +120,11 @@ export class ReplicaClock implements Time {
     return Math.floor((this.localUs() + this.uptimeOffsetUs) / 1000);
   }
 
+  /** Computing takes no simulated time, so all the time of a pause is lost. */
+  computedMs(): number {
+    return 0;
+  }
+
   /** Local microseconds as the queue counts them, for timers of the replica's. */
   toQueueUs(localUs: number): number {
     return Math.max(1, localUs - Math.floor((localUs * this.driftPpm) / 1_000_000));

@@ -85,6 +85,8 @@ export class SimulatedDisk {
   garbles = false;
   /** Multiplies the times while the disk is slow. */
   slowness = 1;
+  /** Added to every operation while the disk is sick. Microseconds. */
+  lagUs = 0;
   /** The next write, or sync, fails with −EIO, and every one after it. */
   failing = false;
   /** The process writes through the system's page cache, for want of Direct I/O. */
@@ -111,6 +113,8 @@ export class SimulatedDisk {
   private completedWrites = 0;
   private readonly inFlight: DiskOperation[] = [];
   private readonly free: DiskOperation[] = [];
+  /** While the disk hangs: the operations whose time has come. */
+  private overdue: DiskOperation[] | null = null;
 
   constructor(
     private readonly queue: EventQueue,
@@ -183,7 +187,17 @@ export class SimulatedDisk {
     // A gigabyte per second beside the time that a small one takes.
     const transfer = Math.floor(length / 1000);
     const time = Math.floor(mean / 2) + exponential(this.random, mean / 2) + transfer;
-    return Math.floor(time * this.slowness);
+    return Math.floor(time * this.slowness) + this.lagUs;
+  }
+
+  /** No operation ends until the returned function is called. */
+  hang(): () => void {
+    const overdue: DiskOperation[] = [];
+    this.overdue = overdue;
+    return () => {
+      this.overdue = null;
+      for (const operation of overdue) this.queue.schedule(operation, 0);
+    };
   }
 
   private takeContent(operation: DiskOperation): void {
@@ -203,6 +217,10 @@ export class SimulatedDisk {
   finish(operation: DiskOperation): void {
     if (operation.dead) {
       this.free.push(operation);
+      return;
+    }
+    if (this.overdue !== null) {
+      this.overdue.push(operation);
       return;
     }
     const completion = operation.completion!;

@@ -23,6 +23,7 @@ import type { Rollout } from "./levels/rollout.ts";
 import type { Moments } from "./moments.ts";
 import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
+import { Handovers, Sicknesses } from "./sickness.ts";
 import type { Sockets } from "./sockets.ts";
 import { StaleReads } from "./stale-reads.ts";
 import { Stragglers } from "./stragglers.ts";
@@ -78,13 +79,15 @@ export class Faults {
   readonly amnesia: Amnesia;
   readonly echoes: Echoes;
   readonly staleReads: StaleReads;
+  readonly stops: CleanStops;
   private readonly ambush: Ambush;
   private readonly stragglers: Stragglers;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
   private readonly traps: DiskTraps;
   private readonly failovers: Failovers;
-  private readonly stops: CleanStops;
+  private readonly sicknesses: Sicknesses;
+  private readonly handovers: Handovers;
   /** Per replica: the fault that it died of, or "". */
   private readonly deaths: string[] = [];
   /** Machines that have lost their power since their last start. */
@@ -104,6 +107,8 @@ export class Faults {
     this.traps = new DiskTraps(this, this.damage);
     this.failovers = new Failovers(this);
     this.stops = new CleanStops(this);
+    this.sicknesses = new Sicknesses(this);
+    this.handovers = new Handovers(this);
     this.amnesia = new Amnesia(this, this.damage);
     this.echoes = new Echoes(this);
     this.staleReads = new StaleReads(this);
@@ -149,7 +154,9 @@ export class Faults {
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     this.again("stop", options.stopUs, () => this.stops.strike(), this.stops.random);
-    const { amnesia, staleReads } = this;
+    const { amnesia, staleReads, sicknesses, handovers } = this;
+    this.again("sickness", options.sicknessUs, () => sicknesses.strike(), sicknesses.random);
+    this.again("handover", options.handoverUs, () => handovers.strike(), handovers.random);
     this.again("lost-head", options.lostHeadUs, () => amnesia.loseHead(), amnesia.random);
     this.again("rebuild-gap", options.rebuildGapUs, () => amnesia.rebuildWithGap(), amnesia.random);
     const readStale = (): void => staleReads.strike(this.primary());
@@ -445,13 +452,14 @@ export class Faults {
     this.happened("full disks", place, () => `for ${durationUs} µs`);
   }
 
-  /** Ends what lasts: paused, slow, full and failing machines, cut and clogged links. */
+  /** Ends what lasts: paused, slow, sick, full and failing machines, cut and clogged links. */
   heal(): void {
     const { network, places, queue } = this.owner;
     this.active = false;
     this.moments.end(queue.nowUs);
     this.ambush.disarm();
     this.stops.heal();
+    this.sicknesses.heal();
     network.healed = true;
     network.restoreLinks();
     network.unclog();

@@ -24,6 +24,8 @@ export interface LoadOptions {
   readonly clients: number;
   /** This many of them, at the end, are programs that use our own client (`src/client`). They need byte streams. */
   readonly programs: number;
+  /** Programs set no time limits and keep their clients, so that nothing hides a pause. */
+  readonly patient?: boolean;
   /** Accounts that the workload works on, roughly. */
   readonly accounts: number;
   /** Events of a request at most. */
@@ -157,6 +159,8 @@ export interface Load {
   readonly prompts?: Prompts;
   /** No request is waiting for an answer. */
   readonly idle: boolean;
+  /** The longest time for which a program has now had a call open and no answer. Microseconds. */
+  readonly pauseUs?: number;
   /** Describes each waiting client, its request and its start time, for the report. */
   readonly waitingText?: string;
   /**

@@ -22,7 +22,7 @@ function simulate(
 }
 
 const seeds = [4n, 29n, 60n, 15n, 5n, 26n, 181n];
-/** Only a single server stops cleanly. */
+/** Only a single server is damaged after a clean stop. */
 const stoppingSeed = 10n;
 
 test("these seeds have every kind of fault between them", () => {

@@ -17,6 +17,7 @@ import type { Simulation } from "./simulation.ts";
 import { holdLog } from "./state-query.ts";
 import { waitsForOthers } from "./stuck-quorum.ts";
 import { Kind } from "./trace.ts";
+import type { Trials } from "./trials.ts";
 
 /** Progress must be seen in this time once the core is healed. Microseconds. */
 const progressUsMax = 120_000_000;
@@ -56,8 +57,8 @@ export class Phases {
   constructor(
     private readonly simulation: Simulation,
     private readonly replicas: Replicas,
-    /** Power failures are all that happens, one after the other; null: faults as drawn. */
-    private readonly outages: Outages | null,
+    /** Power failures or trials are all that happens, one after the other; null: faults as drawn. */
+    private readonly script: Outages | Trials | null,
     /** Of the faults. */
     private readonly random: Prng,
   ) {
@@ -93,7 +94,7 @@ export class Phases {
   private startFaults(): void {
     const { simulation } = this;
     simulation.faults.start();
-    this.outages?.start();
+    this.script?.start();
     this.watch(simulation.nowUs + simulation.swarm.safetyUs);
   }
 
@@ -105,13 +106,13 @@ export class Phases {
   }
 
   private reconsider(safetyUntilUs: number): void {
-    const { replicas, outages } = this;
+    const { replicas, script } = this;
     const { nowUs, load, swarm } = this.simulation;
     replicas.noticeRecovered();
     const { committedMax } = replicas;
     const long = committedMax >= this.opsWanted;
     if (this.phase === Phase.safety) {
-      if (outages?.done === false) return;
+      if (script?.done === false) return;
       if (nowUs >= safetyUntilUs || committedMax >= swarm.opsMax) this.heal();
       else this.simulation.rollout.step();
       return;

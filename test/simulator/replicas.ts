@@ -181,6 +181,7 @@ export class Replicas {
     faults.echoes.onComposed(place, parts);
     faults.staleReads.onComposed(place, parts);
     slowDownSync(faults, place, parts);
+    simulation.trials?.onComposed(parts);
     this.canary?.install(parts, { place, simulation });
   }
 

@@ -39,6 +39,7 @@ import { Sockets } from "./sockets.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } from "./swarm.ts";
 import { addCounts, type Counts, Kind, type LogEvent, Trace } from "./trace.ts";
+import { Trials } from "./trials.ts";
 import { hasWideBudget } from "./wide-faults.ts";
 import { Acquaintances } from "./words.ts";
 
@@ -105,6 +106,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   readonly faults: Faults;
   readonly phases: Phases;
   readonly rollout: Rollout;
+  readonly trials: Trials | null;
   /** For the log alone. */
   readonly acquaintances = new Acquaintances();
   private readonly replicas: Replicas;
@@ -171,7 +173,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     this.faults = new Faults(this, swarm.faults, faultRandom, new Moments(faultRandom, use));
     const wanted = options.overrides.outages;
     const outages = wanted === undefined ? null : new Outages(this, this.random("outages"), wanted);
-    this.phases = new Phases(this, this.replicas, outages, faultRandom);
+    this.trials = swarm.trials.length === 0 ? null : new Trials(this, swarm.trials);
+    this.phases = new Phases(this, this.replicas, outages ?? this.trials, faultRandom);
     this.load = options.createLoad(this);
   }
 
@@ -222,7 +225,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     const own = drawn.runs.kernels;
     const kernels = crowdedFilters ? crowdFilters(own) : own;
     const computing = stream(this.seed, Stream.computing, index);
-    const computeUs = computing.chance(0.5) ? 0 : logarithmicRange(computing, 10, 30_000);
+    const computeUsMax = this.swarm.trials.length === 0 ? 30_000 : 300;
+    const computeUs = computing.chance(0.5) ? 0 : logarithmicRange(computing, 10, computeUsMax);
     const segmentEntries = logarithmicRange(computing, 1, 1000);
     const runs = { ...drawn.runs, ...constants, kernels, segmentEntries };
     const { pulseEntriesMax } = this.swarm.load;

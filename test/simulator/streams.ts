@@ -23,8 +23,14 @@ export const Stream = {
   scrub: "scrub",
   /** When which fault happens. */
   faults: "faults",
-  /** When and how a single server is stopped cleanly. */
+  /** When and how a replica is stopped cleanly. */
   stops: "stops",
+  /** When and how machines are sick. */
+  sickness: "sickness",
+  /** When a primary is asked to hand over, and to which replica. */
+  handovers: "handovers",
+  /** Whether a seed consists of trials, and what happens in them. */
+  trials: "trials",
   /** When and how replicas forget their heads. */
   amnesia: "amnesia",
   /** Which old messages they get then. */

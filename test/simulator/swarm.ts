@@ -19,8 +19,10 @@ import type { LoadOptions } from "./interfaces.ts";
 import { drawOrigin } from "./levels/large-rows.ts";
 import { drawRollout, type RolloutPlan, towardsBooks } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
+import { drawSickFaults } from "./sickness.ts";
 import { drawStaleReadUs } from "./stale-reads.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
+import { drawTrials, type Trial, withTrials } from "./trial-plans.ts";
 import { drawWideFaults, hasWideBudget, noWideFaults, type WideFaults } from "./wide-faults.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
@@ -70,8 +72,12 @@ export interface FaultOptions extends WideFaults {
   readonly failoverUs: number;
   /** Share of the steps of a raise of the format level at which a fault strikes. */
   readonly raiseAmbushShare: number;
-  /** A single server is stopped cleanly. */
+  /** A replica is stopped cleanly. */
   readonly stopUs: number;
+  /** One machine is sick for a while, or all are. */
+  readonly sicknessUs: number;
+  /** The primary is asked to hand over. */
+  readonly handoverUs: number;
   /** Damage hides the newest op of a replica. */
   readonly lostHeadUs: number;
   /** A disk is lost, and one prepare is withheld from its replacement. */
@@ -116,6 +122,8 @@ export interface Swarm {
   /** The real message bus over simulated byte streams, instead of packets. */
   readonly streams: boolean;
   readonly faults: FaultOptions;
+  /** If there are any, they are the only faults. */
+  readonly trials: readonly Trial[];
   readonly rollout: RolloutPlan;
   readonly replicas: readonly ReplicaOptions[];
 }
@@ -138,6 +146,8 @@ export interface SwarmOverrides {
   readonly copies?: boolean;
   /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
+  /** The only faults are those of these trials (`trials.ts`). */
+  readonly trials?: readonly Trial[];
   /** Of all replicas. */
   readonly checksum?: ChecksumImplementation;
   /** Kinds that are left out, by the names of `faultNames`; all other draws stay the same. */
@@ -173,6 +183,10 @@ export const faultNames = {
   failover: "failoverUs",
   "raise-ambush": "raiseAmbushShare",
   stop: "stopUs",
+  sickness: "sicknessUs",
+  handover: "handoverUs",
+  /** Without them, such a seed is an ordinary one. */
+  trials: "trials",
   "lost-head": "lostHeadUs",
   "rebuild-gap": "rebuildGapUs",
   echo: "echoShare",
@@ -303,9 +317,10 @@ export function cutSwarm(swarm: Swarm, cuts: Cuts, endUs: number): Swarm {
   const { load, opsMin, safetyUs } = swarm;
   const kinds = faults?.kinds ?? messageFaultKinds;
   const without = messageFaultKinds.filter((kind) => !kinds.includes(kind));
+  const clientsLeft = Math.min(load.clients, clients ?? load.clients);
   return {
     ...swarm,
-    load: { ...load, clients: Math.min(load.clients, clients ?? load.clients) },
+    load: { ...load, clients: clientsLeft, programs: Math.min(load.programs, clientsLeft) },
     opsMin: Math.min(opsMin, ops ?? opsMin),
     opsMax: ops ?? growthMax * opsMin,
     safetyUs: Math.min(
@@ -322,6 +337,12 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const random = stream(seed, Stream.swarm);
   const drawnReplicas = random.range(1, replicasMax);
   const replicaCount = overrides.replicas ?? drawnReplicas;
+  const trials = drawTrials(seed, overrides);
+  if (trials.length > 0) {
+    const without = ["themes", "books", "copies"];
+    const calm = { ...overrides, replicas: Math.max(3, replicaCount), calm: true, without };
+    return withTrials(drawSwarm(seed, { ...calm, trials: [] }), trials);
+  }
   const standbys = overrides.standbys ?? drawStandbys(seed, replicaCount);
   const journal = journals[random.below(journals.length)]!;
   const clientsDrawn = clientsMaxes[random.below(clientsMaxes.length)]!;
@@ -408,6 +429,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       calm ? noFaults : drawFaults(seed, random, replicaCount, hasWideBudget(rollout)),
       without,
     ),
+    trials,
     rollout: bookShare > 0 || copies ? towardsBooks(rollout) : rollout,
     replicas,
   };
@@ -530,6 +552,8 @@ const noFaults: FaultOptions = {
   failoverUs: 0,
   raiseAmbushShare: 0,
   stopUs: 0,
+  sicknessUs: 0,
+  handoverUs: 0,
   lostHeadUs: 0,
   rebuildGapUs: 0,
   echoShare: 0,
@@ -577,6 +601,7 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number, wide: bool
     failoverUs: every(0.3, 2, 20),
     raiseAmbushShare: random.chance(0.3) ? 0 : random.range(3, 9) / 10,
     stopUs: drawStopUs(seed, replicaCount),
+    ...drawSickFaults(seed, replicaCount),
     ...drawAmnesia(seed, replicaCount),
     staleReadUs: drawStaleReadUs(seed, replicaCount),
     ...(wide ? drawWideFaults(seed, replicaCount) : noWideFaults),

@@ -1,5 +1,6 @@
 /** What the log says of messages: read back from the bytes alone, so also of those that are damaged. */
 import { expect, test } from "vitest";
+import { FitnessFlag, writeFitness } from "../../src/wire/fitness-message.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { joinViewHeader } from "../../src/wire/replica-headers.ts";
 import { encodeMultiBatch } from "../reference/codec.ts";
@@ -60,6 +61,17 @@ test("a join_view: which ops its sender has, and which it denies", () => {
   expect(told(5, 0b11111, 0)).toBe("has 1–5, denies none");
   expect(told(20, 0b110110110, 0b1001)).toBe("has 12–13 and 15–16 and 18–19, denies 17 and 20");
   expect(told(40, 2 ** 32 - 1, 2 ** 31)).toBe("has 9–40, denies 9");
+});
+
+test("a fitness report: its figures, the replicas that it reaches, and its flags", () => {
+  const words = new Uint32Array(64);
+  const bytes = new Uint8Array(words.buffer);
+  const flags = FitnessFlag.votes | FitnessFlag.resting;
+  const fields = { diskMs: 300, lostMs: 20, lag: 2, reaches: 0b101, flags };
+  writeFitness(bytes, words, new Uint32Array(4), 7, 1, fields);
+  expect(new Acquaintances().message(bytes)).toBe(
+    "fitness view 7, disk 300 ms, lost 20 ms, lag 2, reaches r0 r2, votes resting",
+  );
 });
 
 test("messages that are cut off, or that nobody knows", () => {

@@ -9,6 +9,7 @@ import {
   operationMultiBatch,
 } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
+import { FitnessFlag, fitnessHeader } from "../../src/wire/fitness-message.ts";
 import {
   Command,
   evictionHeader,
@@ -45,6 +46,7 @@ export function namesOf(numbers: Readonly<Record<string, number>>): ReadonlyMap<
 
 const commandNames = namesOf(Command);
 const operationNames = namesOf(Operation);
+const fitnessFlagNames = namesOf(FitnessFlag);
 const reasonNames = namesOf(EvictionReason);
 
 export function operationName(operation: number): string {
@@ -188,6 +190,8 @@ export class Acquaintances {
           : `answer ${op(readIndexHeader.at.op)}`;
       case Command.levels:
         return levelsText(bytes);
+      case Command.fitness:
+        return `${view}, ${fitnessText(bytes)}`;
       default:
         return "";
     }
@@ -200,6 +204,19 @@ function levelsText(bytes: Uint8Array): string {
   const question = bytes[ready] === 0 ? "question" : `get ready for ${bytes[ready]}`;
   const kind = bytes[answer] === 0 ? question : "answer";
   return `${kind}, at ${bytes[level]}, allows ${bytes[max]}, file version ${u32(bytes, fileVersion)}`;
+}
+
+/** `disk 300 ms, lost 0 ms, lag 2, reaches r0 r2, votes may_lead`. */
+function fitnessText(bytes: Uint8Array): string {
+  const field = (name: keyof typeof fitnessHeader.at): number => u32(bytes, fitnessHeader.at[name]);
+  const members = Array.from({ length: 32 }, (_, member) => member);
+  const reached = members.filter((member) => (field("reaches") >>> member) & 1);
+  const flags = [...fitnessFlagNames].filter(([flag]) => field("flags") & flag);
+  return [
+    `disk ${field("diskMs")} ms, lost ${field("lostMs")} ms, lag ${field("lag")}`,
+    `reaches ${reached.map((member) => `r${member}`).join(" ") || "none"}`,
+    flags.map(([, name]) => name).join(" ") || "no flags",
+  ].join(", ");
 }
 
 /** Describes a set whose bit i refers to op `head` − i: `1–3 and 5`. */

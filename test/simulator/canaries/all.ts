@@ -20,6 +20,7 @@ import {
   unsyncedReplies,
 } from "./durability.ts";
 import { equalTimeCanaries } from "./equal-times.ts";
+import { fitnessCanaries } from "./fitness.ts";
 import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
@@ -79,4 +80,5 @@ export const canaries: readonly Canary[] = [
   ...shortcutCanaries,
   ...readCanaries,
   ...promiseCanaries,
+  ...fitnessCanaries,
 ];

@@ -131,6 +131,17 @@ test.each(
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
 });
 
+test.each(
+  firstInCi(1, [
+    ["deaf-primary-speaks", 1n, "no answer for over 2000 ms"],
+    ["never-gives-way", 1n, "with a sick primary"],
+    ["gives-way-to-equals", 1n, "the view changes too often with all machines alike"],
+    ["fixed-election-timeout", 1n, "with a crashed primary"],
+  ] as const),
+)("%s is found by a trial", sweep, async (canary, first, reason) => {
+  expect(await search(canary, 3, first, 200)).toContain(reason);
+});
+
 test("a canary whose patch is broken is not found", async () => {
   const canary = canaries[0]!;
   const { install } = canary;

@@ -178,6 +178,10 @@ class SimulatedLoad implements Load {
     return this.checkers.liveness.idle;
   }
 
+  get pauseUs(): number {
+    return Math.max(0, ...this.programs.map((program) => program.pauseUs));
+  }
+
   get waitingText(): string {
     return this.checkers.liveness.waitingText;
   }

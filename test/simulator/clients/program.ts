@@ -80,6 +80,8 @@ export class Program {
   private readonly transfers: Facts<Transfer>;
   /** Calls of this round that are not settled. */
   private open = 0;
+  /** When this round began, or had its last answer. */
+  private heardAtUs = 0;
   private hastyRounds = 0;
   /** Of calls that have limits. */
   private readonly hurry: number;
@@ -98,12 +100,18 @@ export class Program {
     const blame = (reason: string): never => this.house.world.fail(`${this.name}: ${reason}`);
     this.accounts = new Facts<Account>("account", accountStatuses, blame);
     this.transfers = new Facts<Transfer>("transfer", transferStatuses, blame);
-    this.hurry = random.below(4) / 8;
-    this.endShare = random.chance(0.5) ? 0 : random.range(1, 5) / 100;
+    const { patient } = house.world.options;
+    this.hurry = patient ? 0 : random.below(4) / 8;
+    this.endShare = patient || random.chance(0.5) ? 0 : random.range(1, 5) / 100;
   }
 
   private get name(): string {
     return `c${this.endpoint}`;
+  }
+
+  /** See `Load.pauseUs`. */
+  get pauseUs(): number {
+    return this.open === 0 ? 0 : this.house.world.nowUs - this.heardAtUs;
   }
 
   start(): void {
@@ -220,6 +228,7 @@ export class Program {
     checkers.liveness.check(world.nowUs);
     const calls = random.range(1, callsMax);
     this.open = calls;
+    this.heardAtUs = world.nowUs;
     for (let call = 0; call < calls; call += 1) this.call();
     if (random.chance(this.endShare)) {
       // The program closes its client with calls in flight, or restarts.
@@ -378,6 +387,7 @@ export class Program {
       this.after(0, () => {
         world.digest(digestEnded, this.endpoint, 0, 0);
         counts.answered += 1;
+        this.heardAtUs = world.nowUs;
         onResult(result);
         this.settled();
       });

@@ -10,14 +10,11 @@ export const rare: Readonly<Record<string, string>> = {
   "RepairQueue.offer: no": "test/storage/repair.test.ts",
   "RepairQueue.schedule: no": "test/storage/repair-line.test.ts",
   "NewLog.supply: yes": "test/consensus/without-vote.test.ts",
-  "PeerWatch.answersPings": "test/consensus/health.test.ts",
   "PeerWatch.belongs: no": "test/consensus/odd-file.test.ts",
   "PeerWatch.hasDiverged: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.hasOtherHistory: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.isOddFormat": "test/consensus/odd-format.test.ts",
-  "PeerWatch.mayLeaveFor": "test/consensus/peer-watch.test.ts",
   "PeerWatch.mayLeaveFor: no": "test/consensus/peer-watch.test.ts",
-  "PeerWatch.mayLeaveFor: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.oddFormatText": "test/consensus/odd-format.test.ts",
   "PeerWatch.stopIfOdd": "test/consensus/odd-file.test.ts",
   "PeerWatch.strangerText": "test/consensus/odd-format.test.ts",
@@ -25,7 +22,6 @@ export const rare: Readonly<Record<string, string>> = {
   "StateSync.mustKeepCheckpoint": "test/consensus/without-vote.test.ts",
   "StateSync.mustKeepCheckpoint: yes": "test/consensus/without-vote.test.ts",
   "StateSync.move: no": "test/consensus/view-change.test.ts",
-  "ViewChange.followAsker": "test/consensus/view-change.test.ts",
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
   "a quorum lacks a prepare, and waits for the other replicas":
     "test/consensus/without-vote.test.ts",
@@ -45,6 +41,8 @@ export const rare: Readonly<Record<string, string>> = {
   "journal of one of several: cut": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond the end of the log is removed": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond what can be committed is removed": "test/wal/journal-recovery.test.ts",
+  // Usually its followers miss its heartbeats first.
+  "log: a primary gives way for its processor": "test/consensus/sick-primary.test.ts",
   "log: more blocks are damaged than are named": "test/replica/block-repair.test.ts",
   "queryAccounts: finds more than 100": "test/ledger/queries.test.ts",
 };

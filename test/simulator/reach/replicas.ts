@@ -53,6 +53,11 @@ const sayings: Sayings = [
   ["a lost file is rebuilt", /^rebuilt from the other replicas/],
   ["more blocks are damaged than are named", /^more blocks are damaged/],
   ["a block is long in coming", /^no other replica has sent .* so far/],
+  ["a primary gives way for its disk", /^this primary gives way .*: its disk is much slower/],
+  ["a primary gives way for its processor", /^this primary gives way .*: it gets much less/],
+  ["a primary is cut off", /^too few followers answer/],
+  ["a primary is heard again", /^enough followers answer again/],
+  ["it follows a handover", /^changing from view .* because replica \d+ hands over/],
   ["it is up to date again", /^up to date with the cluster/],
 ];
 const said = sayings.map(([name]) => situation(`log: ${name}`));

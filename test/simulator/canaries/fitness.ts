@@ -1,0 +1,44 @@
+/** Mistakes about sick machines. They lose nothing, so only the trials find them (trials.ts). */
+import type { Canary } from "./canary.ts";
+
+export const fitnessCanaries: readonly Canary[] = [
+  {
+    name: "never-gives-way",
+    what: "a primary stays, however slow its disk is",
+    replicasMin: 3,
+    overrides: { trials: [["primary", "slow disk"]] },
+    install({ replica }) {
+      replica.handover["giveWay"] = () => false;
+    },
+  },
+  {
+    name: "gives-way-to-equals",
+    what: "a slow primary gives way without comparing its disk with those of its followers",
+    replicasMin: 3,
+    overrides: { trials: [["all", "slow disk"]] },
+    install({ replica: { followers } }) {
+      const reporting = followers.reporting.bind(followers);
+      followers.reporting = (all, none) => reporting(all, none);
+    },
+  },
+  {
+    name: "fixed-election-timeout",
+    what: "an election gets the same time, however slow the disks are",
+    replicasMin: 3,
+    overrides: { trials: [["all", "slow disk"]] },
+    install({ replica }) {
+      for (const field of ["persistTicksMax", "viewsFailed"] as const) {
+        Object.defineProperty(replica.viewChange, field, { get: () => 0, set() {} });
+      }
+    },
+  },
+  {
+    name: "deaf-primary-speaks",
+    what: "a primary that hears nobody keeps sending heartbeats",
+    replicasMin: 3,
+    overrides: { trials: [["primary", "deaf"]] },
+    install({ replica }) {
+      replica.progress["watchContact"] = () => {};
+    },
+  },
+];

@@ -1,0 +1,215 @@
+/**
+ * Seeds that measure pauses and count view changes in simulated time. Their disks and links are fast, their clients
+ * are our own, and a trial's fault is the only one.
+ *
+ *   load ─▶ the fault ─▶ the cure ─▶ an idle rest, after which no replica is shunned ─▶ the next trial
+ *
+ * A *pause* is the time for which a client has a call open and gets no answer.
+ *
+ *   fault                             longest pause                  view changes, until the rest is over
+ *   a sick primary                    `sickPauseUs`                  1
+ *   a sick follower or standby        `sickPauseUs`                  0
+ *   all equally slow or starved       that, plus `delaysMax` delays  0, and 1 once the primary has crashed
+ *   a handover, or a stopped primary  `plannedPauseUs`               1
+ *
+ * Invariant: each trial draws from a stream of its own, so it is the same whichever trials a shrunk seed leaves out.
+ */
+import { restTicks } from "../../src/consensus/fitness/fitness.ts";
+import { slowDiskMs } from "../../src/consensus/fitness/gauges.ts";
+import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import { tickMs } from "../../src/core/limits.ts";
+import type { Prng } from "../../src/core/prng.ts";
+import type { Place } from "./place.ts";
+import { type Ailment, afflict, drawSickness, handOver, sicknessText } from "./sickness.ts";
+import type { Simulation } from "./simulation.ts";
+import { Stream, stream } from "./streams.ts";
+import type { Trial } from "./trial-plans.ts";
+
+const second = 1_000_000;
+const pollUs = 10_000;
+
+/**
+ * The slowest case is a primary that hears nobody. It falls silent after 0.7 s, its followers vote within 0.6 s, and
+ * they repeat their votes within 0.3 s. The election takes 0.05 s, and the client asks for the view within 0.15 s. That
+ * makes 1.8 s. A slow or hung disk is evident after 1 s, and a client waits 1 s for a read at a follower.
+ */
+const sickPauseUs = 2 * second;
+
+/**
+ * The election takes 0.05 s. A reply that is being built while the view changes is not sent, so its client must ask for
+ * the view, which it does within 0.15 s.
+ */
+const plannedPauseUs = 200_000;
+
+/**
+ * Delays in a row before an answer. A starved process has one tick per delay, and needs up to 90 ticks to vote. With slow
+ * disks, an election has up to four superblock updates of eight I/Os, and a checkpoint may follow it.
+ */
+const delaysMax = 100;
+
+/** Trouble is evident after a second, or two if it is mild. */
+const sickUs = 5 * second;
+
+/** Followers measure their disks over two seconds of writes. */
+const loadUs = 2.5 * second;
+
+const restUs = 1000 * restTicks * tickMs + 2 * second;
+
+/** With all machines slow, a trial lasts for so many answers before the crash, and as many after it. */
+const answersMin = 8;
+
+/** Longer than any run. Microseconds. */
+const never = 1e15;
+
+/** Yields once per poll. */
+type Steps = Generator<void, void, void>;
+
+export class Trials {
+  done = false;
+  /** What the cluster is going through, and what is expected of it. */
+  private what = "no fault";
+  private pauseUsMax = sickPauseUs;
+  private changesMax = Number.POSITIVE_INFINITY;
+  /** The views that any replica has entered since the trial began. */
+  private readonly views = new Set<number>();
+
+  constructor(
+    private readonly world: Simulation,
+    private readonly trials: readonly Trial[],
+  ) {}
+
+  start(): void {
+    const steps = this.steps();
+    const poll = (): void => {
+      this.checkPause();
+      this.done = steps.next().done === true;
+      if (!this.done) this.world.after(pollUs, poll);
+    };
+    poll();
+  }
+
+  onComposed({ replica: { state } }: ReplicaParts): void {
+    const enterView = state.enterView.bind(state);
+    state.enterView = (view) => {
+      enterView(view);
+      if (this.done) return;
+      this.views.add(view);
+      if (this.views.size <= this.changesMax) return;
+      const views = [...this.views].join(" and ");
+      this.world.fail(`the view changes too often with ${this.what}: to ${views}`);
+    };
+  }
+
+  private checkPause(): void {
+    const { pauseUs = 0 } = this.world.load;
+    if (pauseUs <= this.pauseUsMax) return;
+    this.world.fail(
+      `a client has had no answer for over ${this.pauseUsMax / 1000} ms with ${this.what}`,
+    );
+  }
+
+  private *steps(): Steps {
+    const { world } = this;
+    for (const [index, trial] of this.trials.entries()) {
+      if (index > 0) {
+        world.phases.nightUntilUs = world.nowUs + restUs;
+        yield* this.wait(restUs);
+      }
+      yield* this.wait(loadUs + (index === 0 ? second : 0));
+      const random = stream(world.seed, Stream.trials, 1 + index);
+      let kept = false;
+      world.faults.moments.strike("trial", () => {
+        kept = true;
+        const detail = trial.join(": ");
+        world.faults.happened("trials", null, () => detail);
+      });
+      if (kept) yield* this.run(trial, random);
+    }
+    yield* this.wait(second);
+  }
+
+  private *wait(durationUs: number): Steps {
+    const untilUs = this.world.nowUs + durationUs;
+    while (this.world.nowUs < untilUs) yield;
+  }
+
+  /** The limit on pauses ends this wait. */
+  private *awaitAnswers(): Steps {
+    const wanted = this.world.answered + answersMin;
+    while (this.world.answered < wanted) yield;
+  }
+
+  private expect(what: string, pauseUsMax: number, changesMax: number): void {
+    this.what = what;
+    this.pauseUsMax = pauseUsMax;
+    this.changesMax = changesMax;
+    this.views.clear();
+    this.world.note("-", "trial", what);
+  }
+
+  private *run(trial: Trial, random: Prng): Steps {
+    const { world } = this;
+    const primary = world.faults.primary() ?? world.fail(`there is no primary after ${this.what}`);
+    const others = world.places.filter((place) => place !== primary);
+    switch (trial[0]) {
+      case "primary":
+        return yield* this.sickOne(primary, true, trial[1], random);
+      case "follower":
+        return yield* this.sickOne(others[random.below(others.length)]!, false, trial[1], random);
+      case "all":
+        return yield* this.sickAll(primary, trial[1], random);
+      case "planned":
+        return yield* this.planned(primary, trial[1] === "stop", random);
+    }
+  }
+
+  private *sickOne(place: Place, leads: boolean, ailment: Ailment, random: Prng): Steps {
+    const sickness = drawSickness(random, ailment);
+    const role = leads ? "primary" : "follower";
+    this.expect(`a sick ${role}, ${place.name}: ${sicknessText(sickness)}`, sickPauseUs, +leads);
+    const cure = afflict(this.world, [place], sickness, random);
+    yield* this.wait(sickUs);
+    // A primary may keep a disk that is faster than this.
+    const mild = ailment === "slow disk" && sickness.delayUs <= 1000 * (slowDiskMs + tickMs);
+    if (leads && !mild) this.checkReplaced(place);
+    cure();
+  }
+
+  private *sickAll(primary: Place, ailment: Ailment, random: Prng): Steps {
+    const { world } = this;
+    const sickness = drawSickness(random, ailment);
+    const what = `all machines alike: ${sicknessText(sickness)}`;
+    const pauseUsMax = sickPauseUs + delaysMax * sickness.delayUs;
+    this.expect(what, pauseUsMax, 0);
+    const cure = afflict(world, world.places, sickness, random);
+    yield* this.wait(sickUs);
+    yield* this.awaitAnswers();
+    this.expect(`a crashed primary, and ${what}`, pauseUsMax, 1);
+    world.crash(primary, random.chance(0.5), never);
+    while (world.faults.primary() === undefined) yield;
+    yield* this.awaitAnswers();
+    cure();
+    world.startPlace(primary);
+  }
+
+  private *planned(primary: Place, stops: boolean, random: Prng): Steps {
+    const { world } = this;
+    const { faults, replicaCount } = world;
+    const next = (primary.index + random.range(1, replicaCount - 1)) % replicaCount;
+    const to = stops || random.chance(0.3) ? -1 : next;
+    this.expect(`a ${stops ? "stop" : "handover"} of ${primary.name}`, plannedPauseUs, 1);
+    while (world.load.idle) yield;
+    if (stops) faults.stops.stopPlainly(primary);
+    else if (!handOver(faults, primary, to)) world.fail(`${primary.name} refuses to hand over`);
+    yield* this.wait(2 * second);
+    const successor = this.checkReplaced(primary);
+    if (to !== -1 && successor.index !== to)
+      world.fail(`${successor.name} leads instead of r${to}`);
+  }
+
+  private checkReplaced(old: Place): Place {
+    const primary = this.world.faults.primary();
+    if (primary !== undefined && primary !== old) return primary;
+    return this.world.fail(`no other replica has taken over with ${this.what}`);
+  }
+}
