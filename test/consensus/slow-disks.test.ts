@@ -66,3 +66,26 @@ test("an election passes over a replica whose disk hangs, without waiting longer
   expect(cluster.primary!.replica.view).toBe(view + 2);
   cluster.ask();
 });
+
+test("a disk that hung once during an election does not lengthen the wait for a dead replica", () => {
+  const [cluster, primary, next, last] = begin();
+  next.stop();
+  slowDisk(cluster, last, Number.POSITIVE_INFINITY);
+  // The view of the dead replica comes next.
+  primary.restart();
+  wait(cluster, 30);
+  expect(last.replica.view).toBe(primary.replica.view);
+  slowDisk(cluster, last, 0);
+  reach(cluster, () => cluster.primary !== null, 6);
+});
+
+test("after all disks have hung, a primary whose disk does not come back gives way", () => {
+  const [cluster, primary, next, last] = begin();
+  const { send } = otherClient(cluster);
+  for (const node of cluster.nodes) slowDisk(cluster, node, Number.POSITIVE_INFINITY);
+  send(primary);
+  wait(cluster, 30);
+  expect(cluster.primary).toBe(primary);
+  for (const node of [next, last]) slowDisk(cluster, node, 0);
+  reach(cluster, () => cluster.primary === next, 2);
+});

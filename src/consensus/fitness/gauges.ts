@@ -48,6 +48,9 @@ export class QueueWait {
   }
 }
 
+/** What an idle disk keeps of its peak. A longer wait was a hang, which has ended. */
+const idlePeakMsMax = 2000;
+
 export class DiskGauge {
   /** The present wait. */
   waitMs = 0;
@@ -55,6 +58,7 @@ export class DiskGauge {
   private peakNowMs = 0;
   private peakBeforeMs = 0;
   private ageMs = 0;
+  private idleMs = 0;
   private used = false;
 
   /** @param wrote - A write has begun since the last tick. An idle disk keeps its last peak. */
@@ -72,6 +76,10 @@ export class DiskGauge {
       this.used = false;
     }
     this.peakNowMs = Math.max(this.peakNowMs, waitMs);
+    this.idleMs = waitMs === 0 ? this.idleMs + tickMs : 0;
+    if (this.idleMs !== spanMs) return;
+    this.peakNowMs = Math.min(this.peakNowMs, idlePeakMsMax);
+    this.peakBeforeMs = Math.min(this.peakBeforeMs, idlePeakMsMax);
   }
 
   get peakMs(): number {

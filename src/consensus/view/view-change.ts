@@ -33,6 +33,7 @@ import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 import { LogEnds } from "./log-ends.ts";
 import { LogDecision, NewLog } from "./new-log.ts";
+import { UpdatePace } from "./update-pace.ts";
 import { stallRemedy } from "./view-questions.ts";
 
 type Parts = Pick<
@@ -59,13 +60,6 @@ const patienceMax = 7;
 /** Between two looks at a view that has not begun: 2 s. */
 const statusTicks = 200;
 
-/**
- * An election is three updates of superblocks in a row, and may find one under way. A replica allows that many times
- * what its own update took. Every quorum of votes includes a disk as slow as the slowest that the fastest quorum needs.
- * So the fastest quorum has the time to elect one of its own, however slow the disks are.
- */
-const serialUpdatesMax = 6;
-
 export class ViewChange {
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
@@ -75,9 +69,7 @@ export class ViewChange {
   private logChosen = false;
   private readonly ownLog: OwnLog;
   private persisting = false;
-  /** For how many ticks the present update has run, and the longest since this replica last left a view. */
-  private persistTicks = 0;
-  private persistTicksMax = 0;
+  private readonly pace = new UpdatePace();
   private readonly exitTimer: Timer;
   private readonly joinTimer: Timer;
   private readonly statusTimer: Timer;
@@ -231,7 +223,7 @@ export class ViewChange {
     this.parts.takingOver.stop();
     this.viewsFailed = state.status === Status.viewChange ? this.viewsFailed + 1 : 0;
     state.enterView(view);
-    this.persistTicksMax = 0;
+    this.pace.reset();
     this.exitVotes = 0;
     this.exitTimer.stop();
     this.joinTimer.stop();
@@ -246,7 +238,6 @@ export class ViewChange {
     const { state } = this;
     if (this.persisting) return;
     this.persisting = true;
-    this.persistTicks = 0;
     const count = this.ownLog.known();
     const { view, logView, commitMax, superblock } = state;
     superblock.updateView(view, logView, commitMax, this.ownLog.headers, count, () => {
@@ -553,8 +544,7 @@ export class ViewChange {
     if (this.forgetTimer.tick()) this.exitVotes &= 1 << state.replica;
     this.ends.tick();
     if (state.status !== Status.viewChange) return;
-    if (this.persisting) this.persistTicks += 1;
-    this.persistTicksMax = Math.max(this.persistTicksMax, this.persistTicks);
+    this.pace.tick(state.superblock.busy ? state.superblock.steps : -1);
     if (this.logChosen && this.progressTimer.tick()) this.tellProgress();
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
@@ -565,7 +555,7 @@ export class ViewChange {
     }
     // If every replica has failed to lead, links or processors may be slower than the timeout.
     const forRounds = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
-    const forDisk = Math.floor((serialUpdatesMax * this.persistTicksMax) / statusTicks);
+    const forDisk = Math.floor(this.pace.electionTicks / statusTicks);
     if (this.statusTimer.attempts > forRounds + forDisk) this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();
