@@ -530,8 +530,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.blocksStuck) this.questions.tickOpening();
   }
 
-  /** Every 10 ms. */
-  tick(): void {
+  /** Every 10 ms. @param madeUp - It follows another tick at once, so no I/O can have ended since. */
+  tick(madeUp = false): void {
     if (this.status === Status.stopped) return;
     this.assertInvariants();
     this.storage.tick();
@@ -551,7 +551,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.isNormalPrimary) this.primary.tick();
     this.checkpointer.saveReplies();
     if (this.replicaCount === 1) return;
-    this.fitness.tick();
+    if (!madeUp) this.fitness.tick();
     if (this.isNormalPrimary) this.handover.tick();
     this.noticeCheckpoint();
     this.requests.tick();

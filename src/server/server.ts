@@ -30,6 +30,7 @@ import { GridGrowth } from "./grid-growth.ts";
 import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
+import { MissedTicks } from "./missed-ticks.ts";
 import { superblockFailure } from "./open-failures.ts";
 import { DiskRoom } from "./room.ts";
 import { booksMisfit, memoryOf, sparseMemoryOf } from "./server-memory.ts";
@@ -67,6 +68,7 @@ export class Server {
   /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
   private stalls: StallReport | null = null;
+  private missedTicks: MissedTicks | null = null;
   private deviceBytes: number | null = null;
   private growth: GridGrowth | null = null;
   /** Set while a clean stop writes a final checkpoint, before `stopping`. */
@@ -306,6 +308,7 @@ export class Server {
     });
     this.parts = parts;
     this.stalls = new StallReport(parts, time, this.events.onLog);
+    this.missedTicks = new MissedTicks(parts.replica, time);
     // Pause pulses until it is known whether the disk has space for their writes.
     parts.replica.primary.pulsesPaused = format.replicaCount === 1;
     this.onOpened = () => {
@@ -382,6 +385,10 @@ export class Server {
     this.parts?.replica.tick();
     this.parts?.journal.tick();
     this.network.tick();
+    for (let left = this.missedTicks?.count() ?? 0; left > 0 && !this.stopping; left -= 1) {
+      this.parts?.replica.tick(true);
+      this.network.tick();
+    }
     this.backups?.tick();
     this.fileWatch?.tick();
     this.fullDisk?.tick();

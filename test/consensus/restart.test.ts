@@ -81,6 +81,17 @@ test("after a crash of all, one election overlaps an opening that outlasts its t
   cluster.ask();
 });
 
+test("ticks that make up for long turns do not count against the disk", () => {
+  const [cluster, , , last] = running();
+  slowGrid(cluster, last, 0).writeMs = 10;
+  const { tick } = last.replica;
+  last.replica.tick = () => {
+    for (let made = 0; made < 20; made += 1) tick.call(last.replica, made > 0);
+    expect(last.replica.fitness.symptom).toBe(null);
+  };
+  cluster.askTimes(40);
+});
+
 test("a new primary whose opening hangs loses its view", () => {
   const [cluster, , next, last] = running();
   for (const node of cluster.nodes) node.stop();

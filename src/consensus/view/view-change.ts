@@ -137,7 +137,7 @@ export class ViewChange {
     assert(view === state.view, "a vote counts only in its own view");
     this.options.debug?.(`view: replica ${from} votes to leave view ${view}`);
     this.exitVotes |= 1 << from;
-    // The peer has waited already, and this replica's ticks are slow while its state opens.
+    // The peer has waited for the primary already.
     if (this.parts.follower.awaitsPrimary) this.vote();
     this.countVotes();
   }
