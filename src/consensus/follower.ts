@@ -110,7 +110,7 @@ export class Follower {
   }
 
   /** It follows a primary that it has not heard since it opened, and whose time is not up yet. */
-  get awaitsPrimary(): boolean {
+  private get awaitsPrimary(): boolean {
     return !this.heard && this.state.isNormalFollower && this.hearsPrimary;
   }
 

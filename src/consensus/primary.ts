@@ -207,6 +207,10 @@ export class Primary {
     return this.pipeline.length === 0 && this.queue.length === 0;
   }
 
+  get owesReplies(): boolean {
+    return this.clientsInFlight.count > 0;
+  }
+
   inFlight(words: Uint32Array, clientAt: number): boolean {
     return this.clientsInFlight.get(words, clientAt) !== -1;
   }
@@ -483,7 +487,7 @@ export class Primary {
     if (this.pulseInFlight || this.pulsesPaused) return false;
     const { stateMachine } = this.options;
     // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
-    const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds && !this.parts.handover.isDraining;
+    const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
     return (stateMachine.hasBacklog && hasTurn) || stateMachine.pulseDue(time[0]!, time[1]!);
   }
 

@@ -67,6 +67,15 @@ test("a handover goes ahead although a request under way does not finish", () =>
   reach(cluster, () => cluster.primary === next && client.inFlight === null, 1);
 });
 
+test("a handover does not wait for pulses", () => {
+  const [cluster, primary, next] = begin();
+  for (const node of cluster.nodes) slowDisk(cluster, node, 10);
+  primary.replica.stateMachine.pulseDue = () => true;
+  wait(cluster, 0.2);
+  primary.replica.handover.begin();
+  reach(cluster, () => next.replica.view > next.replica.logView, 0.02);
+});
+
 test("without a name, the handover passes over a follower that was slow", () => {
   const [cluster, primary, next, last] = begin();
   slowDisk(cluster, next, 300);
@@ -83,8 +92,10 @@ const unfit: [string, (cluster: Cluster, node: Node) => void][] = [
   [
     "has no vote",
     (cluster, node) => {
-      cluster.lost.add(Command.view);
+      // It follows the view, but the prepares that it needs for a vote do not reach it.
+      cluster.lost.add(Command.getPrepare);
       replaceFile(node);
+      reach(cluster, () => node.replica.isNormalFollower && node.replica.follower.hasCaughtUp);
     },
   ],
   [
@@ -127,9 +138,11 @@ test("if the successor goes away first, the primary serves what it kept aside", 
 test("if the successor dies after the summons, another replica is elected", () => {
   const [cluster, primary, , last] = begin();
   const op = acknowledged(cluster);
-  primary.replica.handover.begin(last.index);
+  const { view } = primary.replica;
+  expect(primary.replica.handover.begin(last.index)).toBe(true);
   last.stop();
   cluster.ask();
+  expect(cluster.primary!.replica.view).toBe(view + 3);
   expectKept(
     cluster,
     op,

@@ -185,7 +185,6 @@ export class OneReplica {
         start: ignore,
         stop: ignore,
         hearsPrimary: true,
-        awaitsPrimary: false,
         catchUp: () => {
           this.longer += 1;
         },

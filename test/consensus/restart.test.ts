@@ -46,7 +46,7 @@ function connect(...nodes: Node[]): void {
 
 const never = Number.POSITIVE_INFINITY;
 
-test("it votes and acknowledges before its state is open, without waiting for its own timeout", () => {
+test("it votes and acknowledges before its state is open", () => {
   const [cluster, primary, next, last] = running();
   primary.stop();
   last.stop();
@@ -54,7 +54,7 @@ test("it votes and acknowledges before its state is open, without waiting for it
   const delay = slowGrid(cluster, last, never);
   last.start();
   connect(next, last);
-  expect(cluster.until(() => cluster.primary === next, 0.35)).toBe(true);
+  expect(cluster.until(() => cluster.primary === next, 0.7)).toBe(true);
   cluster.askTimes(2);
   expect(last.opened).toBe(false);
   const around = {
@@ -66,6 +66,18 @@ test("it votes and acknowledges before its state is open, without waiting for it
   expect(healthOf(last.replica, around)).toMatchObject({ role: "follower", condition: "opening" });
   delay.ms = 0;
   expect(cluster.until(() => cluster.level([next.index, last.index]))).toBe(true);
+});
+
+test("it does not depose a working primary together with a peer that cannot hear it", () => {
+  const [cluster, primary, deaf, last] = running();
+  const { view } = primary.replica;
+  cluster.cut.add(`${primary.index} ${deaf.index}`);
+  for (let count = 0; count < 12; count += 1) {
+    cluster.until(() => false, 0.63);
+    last.restart();
+    connect(...cluster.nodes);
+  }
+  expect([cluster.primary, primary.replica.view]).toEqual([primary, view]);
 });
 
 test("after a crash of all, one election overlaps an opening that outlasts its timeout", () => {

@@ -177,6 +177,29 @@ test("trouble that follows the primary moves it ever more rarely", () => {
   expect(gaps.at(-1)).toBeGreaterThanOrEqual(2 * restS);
 });
 
+test("a very slow disk that follows the primary moves it once around, and no further", () => {
+  const [cluster, first] = begin();
+  const { view } = first.replica;
+  for (let step = 0; step < 25; step += 1) {
+    const { primary } = cluster;
+    for (const node of cluster.nodes) slowDisk(cluster, node, node === primary ? 550 : 0);
+    writeFor(cluster, 0.01);
+    wait(cluster, 1.2);
+  }
+  expect(cluster.primary!.replica.view).toBe(view + 3);
+});
+
+test("a follower's hiccup of long ago does not keep a hung primary in place", () => {
+  const [cluster, primary, next, last] = begin();
+  slowDisk(cluster, last, 450);
+  writeFor(cluster, 0.01);
+  wait(cluster, 5);
+  slowDisk(cluster, last, 0);
+  slowDisk(cluster, primary, Number.POSITIVE_INFINITY);
+  writeFor(cluster, 0.01);
+  reach(cluster, () => cluster.primary === next, 1.2);
+});
+
 test("a hung primary gives way even to a replica that was slow a moment ago", () => {
   const [cluster, primary, next] = begin();
   slowDisk(cluster, primary, 200);

@@ -5,7 +5,8 @@
  * Invariants:
  * - A follower reports only after it has heard its primary, so a report proves that messages pass both ways.
  * - A replica that was slow *rests*: its primary gives way to it only in an emergency. Each time that it has given way
- *   itself within an hour, the rest doubles. So leadership cannot flap, even if the trouble follows the primary.
+ *   itself within an hour, its rest doubles, and so does its idea of an emergency. Leadership therefore settles, even
+ *   if the trouble follows the primary.
  * - Nothing here bears on safety. A wrong figure can cause or prevent a view change, and no more.
  */
 import { FitnessFields, FitnessFlag } from "../../wire/fitness-message.ts";
@@ -74,6 +75,12 @@ export class Fitness {
     this.doublings = repeated ? Math.min(this.doublings + 1, doublingsMax) : 0;
     this.gaveWayAt = this.ticks;
     this.restedAt = this.ticks + restTicks * 2 ** this.doublings;
+  }
+
+  /** One wait for the disk of this length is an emergency: 1 s, or up to 8 s if this replica keeps giving way. */
+  get hungMs(): number {
+    const repeated = this.ticks - this.gaveWayAt < repetitionTicks;
+    return 1000 * 2 ** (repeated ? Math.min(this.doublings + 1, 3) : 0);
   }
 
   /** Every 10 ms, in a cluster of several. */

@@ -60,13 +60,24 @@ export class DiskGauge {
   private ageMs = 0;
   private idleMs = 0;
   private used = false;
+  /** The peak is from before an idle time, and the first write since has not ended. */
+  private retrying = false;
 
-  /** @param wrote - A write has begun since the last tick. An idle disk keeps its last peak. */
+  /** @param wrote - A write has begun since the last tick. An idle disk keeps its peak until the next write ends. */
   tick(waitMs: number, wrote: boolean): void {
     this.waitMs = waitMs;
     // A wait that turns out to be slow counts from its start.
     const badMs = waitMs === slowDiskMs ? slowDiskMs : waitMs > slowDiskMs ? tickMs : 0;
     this.strain.add(badMs, tickMs);
+    if (this.retrying && waitMs === 0) {
+      this.peakBeforeMs = 0;
+      this.retrying = false;
+    } else if (wrote && this.idleMs >= spanMs) {
+      // The new span below moves the whole peak out of the way.
+      this.peakNowMs = this.peakMs;
+      this.ageMs = spanMs;
+      this.retrying = true;
+    }
     this.used ||= wrote;
     this.ageMs += tickMs;
     if (this.ageMs >= spanMs && this.used) {
@@ -76,7 +87,7 @@ export class DiskGauge {
       this.used = false;
     }
     this.peakNowMs = Math.max(this.peakNowMs, waitMs);
-    this.idleMs = waitMs === 0 ? this.idleMs + tickMs : 0;
+    this.idleMs = waitMs === 0 && !wrote ? this.idleMs + tickMs : 0;
     if (this.idleMs !== spanMs) return;
     this.peakNowMs = Math.min(this.peakNowMs, idlePeakMsMax);
     this.peakBeforeMs = Math.min(this.peakBeforeMs, idlePeakMsMax);

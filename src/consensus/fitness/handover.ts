@@ -23,9 +23,6 @@ import { slowDiskMs } from "./gauges.ts";
 /** "Much better": a follower waits or loses at most this share of the primary's time. */
 const betterShare = 1 / 4;
 
-/** One wait of this length is an emergency, in which even a resting follower is better. */
-const hungMs = 1000;
-
 /** Requests under way have this long to be answered: 500 ms. The next primary finishes the rest. */
 const drainTicksMax = 50;
 
@@ -87,7 +84,7 @@ export class Handover {
 
   /** Once per loop turn while this replica is the primary. */
   flush(): void {
-    if (!this.isDraining || (!this.parts.primary.isIdle && this.drainTicks < drainTicksMax)) return;
+    if (!this.isDraining || (this.parts.primary.owesReplies && this.drainTicks < drainTicksMax)) return;
     const successor = this.planned(this.candidates);
     if (successor !== -1) {
       this.passTo(successor);
@@ -106,24 +103,24 @@ export class Handover {
     // Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all.
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
     if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
-    if (fitness.lacksRoom) {
-      this.giveWay("its disk is full", 0, Infinity, Infinity);
-    } else if (symptom === "slow_disk") {
-      const shunned = disk.waitMs >= hungMs ? 0 : FitnessFlag.resting;
+    const { lacksRoom, resting } = FitnessFlag;
+    if (fitness.lacksRoom && this.giveWay("its disk is full", lacksRoom, Infinity, Infinity)) return;
+    if (symptom === "slow_disk") {
+      // In an emergency any faster follower is better. Even a full one answers reads.
+      const shunned = disk.waitMs >= fitness.hungMs ? 0 : resting | lacksRoom;
       const why = "its disk is much slower than those of the followers";
       if (this.giveWay(why, shunned, betterShare * disk.peakMs, Infinity)) fitness.gaveWay();
     } else if (symptom === "starved") {
       const why = "it gets much less processor time than the followers";
       const lostMsMax = betterShare * processor.peakMs;
-      if (this.giveWay(why, FitnessFlag.resting, Infinity, lostMsMax)) fitness.gaveWay();
+      if (this.giveWay(why, resting | lacksRoom, Infinity, lostMsMax)) fitness.gaveWay();
     }
   }
 
   /** Returns false if too few followers are within these limits and without the `shunned` flags. */
   private giveWay(why: string, shunned: number, diskMsMax: number, lostMsMax: number): boolean {
     const { followers } = this.parts;
-    const { votes, lacksRoom } = FitnessFlag;
-    const better = followers.reporting(votes, shunned | lacksRoom, diskMsMax, lostMsMax);
+    const better = followers.reporting(FitnessFlag.votes, shunned, diskMsMax, lostMsMax);
     const successor = followers.successor(better, better);
     if (successor === -1) return false;
     this.options.warn(`this primary gives way to replica ${successor}: ${why}`, "primary_gave_way");

@@ -137,8 +137,6 @@ export class ViewChange {
     assert(view === state.view, "a vote counts only in its own view");
     this.options.debug?.(`view: replica ${from} votes to leave view ${view}`);
     this.exitVotes |= 1 << from;
-    // The peer has waited for the primary already.
-    if (this.parts.follower.awaitsPrimary) this.vote();
     this.countVotes();
   }
 
@@ -376,13 +374,13 @@ export class ViewChange {
 
   /**
    * True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. Also while
-   * the state opens, if the next view's primary has executed more: that one can begin sooner.
+   * the state opens, if a peer has executed more: that one can begin sooner.
    */
   private lags(): boolean {
     const { op } = this.newLog;
-    const { journal, commitMin, stateOpen, view } = this.state;
-    const next = this.ends.list[this.state.primaryOf(view + 1)]!;
-    if (!stateOpen && next.known && next.commitMin > commitMin) return true;
+    const { journal, commitMin, stateOpen } = this.state;
+    if (!stateOpen && this.ends.list.some((end) => end.known && end.commitMin > commitMin))
+      return true;
     return op > journal.opMax || op - journal.slotCount >= commitMin;
   }
 

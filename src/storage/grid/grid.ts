@@ -82,7 +82,7 @@ export class Grid {
   readonly freeSet: FreeSet;
   /** Handed out since the scrubber began its pass. */
   readonly newAddresses = new AddressSet();
-  /** Reads, writes and tasks so far. */
+  /** Reads and writes so far. */
   begun = 0;
   readonly seals: BlockSeals;
   readonly staging: IoBuffer;
@@ -108,6 +108,7 @@ export class Grid {
   private onSynced: (() => void) | null = null;
   /** Reads and tasks in flight. They use memory that belongs to the grid's users. */
   private readsInFlight = 0;
+  private tasksInFlight = 0;
   private failed = false;
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
@@ -153,7 +154,7 @@ export class Grid {
 
   /** Those of `begun` that have not ended. */
   get inFlight(): number {
-    return this.readsInFlight + gridTransfersMax - this.idleCount;
+    return this.readsInFlight - this.tasksInFlight + gridTransfersMax - this.idleCount;
   }
 
   /** Bytes of the file that the grid may write to, from its start. */
@@ -322,13 +323,19 @@ export class Grid {
     this.io.read(completion, this.file, buffer, bufferAt, length, fileAt);
   }
 
-  /** Runs a task in another thread. It counts as a read, so its completion must call `endRead`. */
+  /** Runs a task in another thread. Its completion must call `endTask` first. */
   compute(completion: Completion, task: BuildTask): void {
     assert(!this.halted, "nothing is computed after the end");
     assert(this.computeIo !== null, "there is somebody to compute");
     this.readsInFlight += 1;
-    this.begun += 1;
+    this.tasksInFlight += 1;
     this.computeIo.compute(completion, task);
+  }
+
+  /** As `endRead`. */
+  endTask(): boolean {
+    this.tasksInFlight -= 1;
+    return this.endRead();
   }
 
   /** Records the end of a read. Returns false if the grid has halted; the reader must then do nothing more. */

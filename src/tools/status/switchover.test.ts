@@ -14,7 +14,7 @@ function answerOf(replica: number, view: number, more: Partial<StatusReport> = {
     address: `replica:${replica}`,
     answer: { replica, view, release: 1, levels, latencyMs: 1 },
     trouble: "",
-    report: { ...position, level: 5, role, condition: "ready", reaches: [], ...more },
+    report: { ...position, level: 5, role, condition: "ready", reaches: [], version: "0.4.0", ...more },
   };
 }
 
@@ -61,10 +61,15 @@ test.each([
   ["the view stays", 2, begun, 4, "no new primary has become ready"],
   ["another replica is elected", 2, begun, 6, "has made replica 0 the primary"],
   ["the same replica is elected", undefined, begun, 7, "has made replica 1 the primary"],
-  ["the primary drops the request", 2, unread, 4, "runs a version before 0.4.0"],
+  ["the request is refused", 2, { ...unread, trouble: "may not" }, 4, "may not."],
   ["there is no such replica", 3, begun, 4, "name one from 0 to 2"],
 ])("fails if %s", async (_name, to, reply, viewAfter, text) => {
   await expect(run(to, reply, viewAfter).result).rejects.toThrow(text);
+});
+
+test("a primary of an earlier version is not asked", async () => {
+  const ask = async () => [0, 1, 2].map((replica) => answerOf(replica, 4, { version: "0.3.0" }));
+  await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow("a version before 0.4.0");
 });
 
 test("needs the addresses of all replicas", async () => {

@@ -26,6 +26,7 @@ interface Leader {
   readonly view: number;
   /** Its position among the addresses. */
   readonly at: number;
+  readonly version: string | null;
 }
 
 /** @param wanted - Default: the primary chooses. */
@@ -52,6 +53,11 @@ export async function switchOver(
   });
   if (old === null) throw new UserError(`no primary is ready, so none can hand over; ${look}.`);
   if (old.replica === wanted) return { from: wanted, to: wanted, view: old.view };
+  if (old.version === null || /^0\.[1-3]\./.test(old.version)) {
+    throw new UserError(
+      `the primary, replica ${old.replica}, runs a version before 0.4.0, which cannot hand over; restart it instead.`,
+    );
+  }
 
   const request = { view: old.view, successor: wanted ?? -1 };
   const begun = await within(beginMs, async () => {
@@ -96,17 +102,14 @@ function readyLeader(replies: readonly ReplicaAnswer[]): Leader | null {
   const { leader, replicas } = judge(replies);
   if (leader === null) return null;
   const at = replicas.findIndex(({ replica }) => replica === leader.replica);
-  const { role, view, health } = replicas[at]!;
+  const { role, view, health, version } = replicas[at]!;
   const serves = health === "ready" || health === "disk_full" || health === "unknown";
-  return role === "primary" && view === leader.view && serves ? { ...leader, at } : null;
+  return role === "primary" && view === leader.view && serves ? { ...leader, at, version } : null;
 }
 
 /** A view that has ended counts: an earlier request may have been granted, and its answer lost. */
 function hasBegun({ answer, report, trouble }: ReplicaAnswer, old: Leader): boolean {
   if (report !== undefined) return report.handoverBegun === true || report.view > old.view;
-  if (answer === null) return false;
-  if (trouble !== "") throw new UserError(`${trouble}.`);
-  throw new UserError(
-    `the primary, replica ${old.replica}, runs a version before 0.4.0, which cannot hand over; restart it instead.`,
-  );
+  if (answer !== null && trouble !== "") throw new UserError(`${trouble}.`);
+  return false;
 }
