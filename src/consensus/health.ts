@@ -25,7 +25,7 @@ export const conditionText: Readonly<Record<Condition, string>> = {
   no_clock: "cannot agree on the time with a quorum; check the clocks",
   stalled: "has executed nothing for 10 s while requests wait; check the disks",
   behind: "is catching up with the primary",
-  disk_full: "serves only reads, because its disk is full",
+  disk_full: "takes no writes, because its disk is full or those of its followers are",
   stopping: "is stopping, or reopening its data file",
   certificate_invalid:
     "has a certificate or CA that is not valid now; renew it, or check the clock",
@@ -97,6 +97,11 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
   };
 }
 
+/** The replica's ledger and sessions are loaded, so figures about them mean something. */
+export function isOpen({ fetching, stateOpen, status }: Replica): boolean {
+  return fetching === null && stateOpen && status !== Status.recovering;
+}
+
 function roleOf(replica: Replica): Role {
   if (replica.isStandby) return "standby";
   if (replica.isNormalPrimary) return "primary";
@@ -110,9 +115,10 @@ function conditionOf(
 ): Condition {
   const { status, superblock, quorums } = replica;
   if (status === Status.stopped || replica.leaving) return "stopping";
+  // A state sync may be waiting for room, too.
+  if (around.diskFull) return "disk_full";
   if (replica.fetching !== null || (!replica.stateOpen && replica.lacksBlocks)) return "syncing";
   if (status === Status.recovering || !replica.stateOpen) return "opening";
-  if (around.diskFull) return "disk_full";
   const voters = peers.filter(({ reachable }) => reachable).length + (replica.isStandby ? 0 : 1);
   if (replica.isNormalPrimary) {
     if (voters < quorums.replication || replica.progress.isCutOff) return "no_quorum";

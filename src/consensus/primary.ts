@@ -24,6 +24,7 @@ import { opGapNs } from "../protocol/books/format.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
+import { FitnessFlag } from "../wire/fitness-message.ts";
 import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
 import { writeRegisterLimits } from "./clients/register-limits.ts";
@@ -369,8 +370,11 @@ export class Primary {
     const op = u64ReadNumber(words, prepareOkHeader.word.op);
     const executed = u64ReadNumber(words, prepareOkHeader.word.commitMin);
     this.parts.followers.onAnswer(from);
-    this.pace.heard(from, executed);
-    this.syncPace.heard(from, this.state.commitMin - executed);
+    // No delay helps a follower that waits for disk space.
+    if ((this.parts.followers.reporting(FitnessFlag.lacksRoom) & (1 << from)) === 0) {
+      this.pace.heard(from, executed);
+      this.syncPace.heard(from, this.state.commitMin - executed);
+    }
     this.acknowledge(op, words, prepareOkHeader.word.prepareChecksum, from);
   }
 

@@ -10,7 +10,7 @@
 import { type Connection, Peer } from "../bus/connection.ts";
 import type { MessageBus } from "../bus/message-bus.ts";
 import type { Message } from "../bus/message-pool.ts";
-import { type Health, healthOf, type Surroundings } from "../consensus/health.ts";
+import { type Health, healthOf, isOpen, type Surroundings } from "../consensus/health.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { headerSize } from "../core/limits.ts";
 import { version } from "../core/version.ts";
@@ -115,8 +115,8 @@ export class StatusPort implements Surroundings {
     const { health } = this;
     const reaches = health.peers.filter((peer) => peer.reachable).map((peer) => peer.replica);
     const expiryMs = this.options.security?.expiryMs;
-    const isOpen = health.condition !== "opening" && health.condition !== "syncing";
-    const copyUnfinished = isOpen ? this.options.replica().stateMachine.awaitsCopies : undefined;
+    const replica = this.options.replica();
+    const copyUnfinished = isOpen(replica) ? replica.stateMachine.awaitsCopies : undefined;
     const report = { ...health, reaches, version, expiryMs, copyUnfinished, handoverBegun };
     writeStatusAnswer(message, bus.cluster, report);
     bus.sendOn(connection, message);

@@ -14,6 +14,7 @@ import { ClusterRoom } from "../../src/server/cluster-room.ts";
 import { composeReplica } from "../../src/server/compose.ts";
 import { GridGrowth, startReserve } from "../../src/server/grid-growth.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { Command } from "../../src/wire/header.ts";
 import {
   accountCodec,
   decodeArray,
@@ -300,6 +301,22 @@ test("a follower of a full cluster keeps no write for the time when it leads", (
   world.expectReads();
 });
 
+test("a full primary drops the writes that it kept before it was full", () => {
+  const world = new World(any, small, small);
+  const [primary, next] = [world.nodes[1]!, world.nodes[2]!];
+  const late = world.connect();
+  wait(world, 0.5);
+  const account = encodeArray(accountCodec, [makeAccount(3n)]);
+  late.request(Operation.createAccounts, encodeRequest(Operation.createAccounts, [account]));
+  world.lost.add(Command.request);
+  next.receive(late.inFlight!, fromClient);
+  world.fill();
+  primary.stop();
+  reach(world, () => world.primary === next);
+  wait(world, 2);
+  expect(late.inFlight).not.toBeNull();
+});
+
 test("a write whose reply was lost is answered again", () => {
   const world = new World(small, small, small);
   world.fill();
@@ -346,7 +363,7 @@ test("a full follower stops no write, waits through a state sync and a restart, 
   reach(world, () => said(node, "moving to the cluster's checkpoint"));
   wait(world, 2);
   expect(node.replica.fetching).not.toBeNull();
-  expect(node.replica.lacksRoom).toBe(true);
+  expect(world.conditionOf(0)).toBe("disk_full");
   node.restart();
   wait(world, 2);
   expect(world.write()).toBe(true);

@@ -214,9 +214,12 @@ export class ClientRequests implements RequestContext {
     return false;
   }
 
-  /** A full ledger drops requests that would add to it, because the protocol has no status for this case. */
+  /** A full ledger or disk drops requests that would add to it, because the protocol has no status for this case. */
   private isFull(request: Message): boolean {
-    if (!this.stateMachine.isFull(request.bytes[requestHeader.at.operation]!)) return false;
+    const operation = operationOf(request);
+    // The server drops new writes itself, but not those that this replica has kept.
+    if (this.parts.primary.pulsesPaused && operation >= 128 && !isRead(operation)) return true;
+    if (!this.stateMachine.isFull(operation)) return false;
     if (!this.toldFull) {
       const raiseHelps = formatLevel(this.state.headLevel)!.transfersMax < levelLatest.transfersMax;
       this.options.warn(

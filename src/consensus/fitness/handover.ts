@@ -84,7 +84,8 @@ export class Handover {
 
   /** Once per loop turn while this replica is the primary. */
   flush(): void {
-    if (!this.isDraining || (this.parts.primary.owesReplies && this.drainTicks < drainTicksMax)) return;
+    if (!this.isDraining || (this.parts.primary.owesReplies && this.drainTicks < drainTicksMax))
+      return;
     const successor = this.planned(this.candidates);
     if (successor !== -1) {
       this.passTo(successor);
@@ -104,7 +105,8 @@ export class Handover {
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
     if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
     const { lacksRoom, resting } = FitnessFlag;
-    if (fitness.lacksRoom && this.giveWay("its disk is full", lacksRoom, Infinity, Infinity)) return;
+    if (fitness.lacksRoom && this.giveWay("its disk is full", lacksRoom, Infinity, Infinity))
+      return;
     if (symptom === "slow_disk") {
       // In an emergency any faster follower is better. Even a full one answers reads.
       const shunned = disk.waitMs >= fitness.hungMs ? 0 : resting | lacksRoom;

@@ -7,7 +7,7 @@
  * - Labels take their values from fixed sets, never from clients, and no metric shows an id or an amount.
  */
 import { CloseCause, DropCause } from "../../bus/causes.ts";
-import type { Health } from "../../consensus/health.ts";
+import { type Health, isOpen } from "../../consensus/health.ts";
 import type { ReplicaParts } from "../../consensus/open-replica.ts";
 import type { Counters } from "../../core/counters.ts";
 import { blockSize } from "../../core/limits.ts";
@@ -157,8 +157,7 @@ export const counterFigures: readonly Figure<Counts>[] = [
 
 /** A replica that is opening knows only the position of its checkpoint. */
 function ifOpen(read: (parts: ReplicaParts) => number): Figure<Position>["read"] {
-  return ({ health, parts }) =>
-    health.condition === "opening" || health.condition === "syncing" ? null : read(parts);
+  return ({ parts }) => (isOpen(parts.replica) ? read(parts) : null);
 }
 
 export const gaugeFigures: readonly Figure<Position>[] = [

@@ -14,7 +14,15 @@ function answerOf(replica: number, view: number, more: Partial<StatusReport> = {
     address: `replica:${replica}`,
     answer: { replica, view, release: 1, levels, latencyMs: 1 },
     trouble: "",
-    report: { ...position, level: 5, role, condition: "ready", reaches: [], version: "0.4.0", ...more },
+    report: {
+      ...position,
+      level: 5,
+      role,
+      condition: "ready",
+      reaches: [],
+      version: "0.4.0",
+      ...more,
+    },
   };
 }
 
