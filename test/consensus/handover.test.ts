@@ -2,7 +2,8 @@
 import { expect, test } from "vitest";
 import { WindDown } from "../../src/server/wind-down.ts";
 import { Command } from "../../src/wire/header.ts";
-import type { Cluster, Node } from "./cluster.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { type Cluster, fromClient, type Node } from "./cluster.ts";
 import {
   acknowledged,
   begin,
@@ -55,6 +56,17 @@ test("followers fetch the prepares that came while they adopted the log, before 
   post(next);
   reach(cluster, () => client.inFlight === null);
   expect([cluster.primary, next.replica.counters.primary.prepareRepeats]).toEqual([next, 0]);
+});
+
+test("a read at the new primary is answered as soon as a follower has adopted the log", () => {
+  const [cluster, primary, next, last] = begin();
+  for (const node of cluster.nodes) slowDisk(cluster, node, 30);
+  primary.replica.handover.begin();
+  reach(cluster, () => next.replica.isNormalPrimary);
+  const body = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
+  next.receive(cluster.client.request(Operation.lookupAccounts, body), fromClient);
+  reach(cluster, () => last.replica.isNormalFollower);
+  expect(cluster.client.inFlight).toBeNull();
 });
 
 test("a handover goes ahead although a request under way does not finish", () => {

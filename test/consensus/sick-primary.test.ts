@@ -220,5 +220,8 @@ test("a primary without room gives way only to a quorum that has some", () => {
   wait(cluster, 3);
   expect(cluster.primary).toBe(primary);
   last.replica.lacksRoom = false;
+  // Its own next look may find room too.
+  wait(cluster, 1);
+  expect(cluster.primary).toBe(primary);
   reach(cluster, () => cluster.primary === next, 0.5);
 });

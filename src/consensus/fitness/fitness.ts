@@ -47,6 +47,8 @@ export class Fitness {
   private readonly superblockWait = new QueueWait();
   private readonly gridWait = new QueueWait();
   private readonly fields = new FitnessFields();
+  /** The ailments that the log has named since the replica was last well. */
+  private readonly logged = new Set<Ailment>();
   private writesThen = 0;
   private ticks = 0;
   /** The ticks at which these last happened, or will. */
@@ -115,12 +117,14 @@ export class Fitness {
   private diagnose(): void {
     const { symptom, ailment } = this;
     if (symptom !== null) {
-      if (ailment === null)
+      if (!this.logged.has(symptom))
         this.options.warn(`this replica ${ailmentText[symptom]}`, "replica_slow");
+      this.logged.add(symptom);
       this.ailment = symptom;
       this.ailedAt = this.ticks;
     } else if (ailment !== null && this.ticks - this.ailedAt >= restTicks) {
       this.ailment = null;
+      this.logged.clear();
       this.options.log("this replica has not been slow for 30 s");
     }
   }

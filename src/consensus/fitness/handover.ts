@@ -26,6 +26,9 @@ const betterShare = 1 / 4;
 /** Requests under way have this long to be answered: 500 ms. The next primary finishes the rest. */
 const drainTicksMax = 50;
 
+/** Equal disks fill at the same op, and each replica looks for new room once a second. So a full primary waits 1.2 s. */
+const fullTicksMax = 120;
+
 type Parts = Pick<
   ConsensusParts,
   "fitness" | "followers" | "primary" | "requests" | "state" | "viewChange"
@@ -37,6 +40,8 @@ export class Handover {
   /** While requests are kept aside: a bit for each replica that may take over. Otherwise 0. */
   private candidates = 0;
   private drainTicks = 0;
+  /** For how long this primary has lacked room while a quorum of followers had some. */
+  private fullTicks = 0;
 
   constructor(
     private readonly parts: Parts,
@@ -80,6 +85,7 @@ export class Handover {
   /** The view has ended. */
   stop(): void {
     this.candidates = 0;
+    this.fullTicks = 0;
   }
 
   /** Once per loop turn while this replica is the primary. */
@@ -105,9 +111,11 @@ export class Handover {
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
     if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
     const { lacksRoom, resting } = FitnessFlag;
-    if (fitness.lacksRoom && this.giveWay("its disk is full", lacksRoom, Infinity, Infinity))
-      return;
-    if (symptom === "slow_disk") {
+    const othersHaveRoom = fitness.lacksRoom && this.better(lacksRoom, Infinity, Infinity) !== -1;
+    this.fullTicks = othersHaveRoom ? this.fullTicks + 1 : 0;
+    if (this.fullTicks >= fullTicksMax) {
+      this.giveWay("its disk is full", lacksRoom, Infinity, Infinity);
+    } else if (symptom === "slow_disk") {
       // In an emergency any faster follower is better. Even a full one answers reads.
       const shunned = disk.waitMs >= fitness.hungMs ? 0 : resting | lacksRoom;
       const why = "its disk is much slower than those of the followers";
@@ -119,11 +127,16 @@ export class Handover {
     }
   }
 
-  /** Returns false if too few followers are within these limits and without the `shunned` flags. */
-  private giveWay(why: string, shunned: number, diskMsMax: number, lostMsMax: number): boolean {
+  /** The successor from a quorum of followers within these limits and without the `shunned` flags, or −1. */
+  private better(shunned: number, diskMsMax: number, lostMsMax: number): number {
     const { followers } = this.parts;
     const better = followers.reporting(FitnessFlag.votes, shunned, diskMsMax, lostMsMax);
-    const successor = followers.successor(better, better);
+    return followers.successor(better, better);
+  }
+
+  /** Returns false if there is no such successor. */
+  private giveWay(why: string, shunned: number, diskMsMax: number, lostMsMax: number): boolean {
+    const successor = this.better(shunned, diskMsMax, lostMsMax);
     if (successor === -1) return false;
     this.options.warn(`this primary gives way to replica ${successor}: ${why}`, "primary_gave_way");
     this.passTo(successor);

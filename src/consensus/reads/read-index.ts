@@ -48,6 +48,9 @@ export class ReadIndex {
   /** By member: the round that its question waits for or 0, and the question's nonce. */
   private readonly askerRounds: Float64Array;
   private readonly askerNonces: Uint32Array;
+  /** The primary's last question while this replica was still adopting its log: the view or −1, and the nonce. */
+  private earlyView = -1;
+  private readonly earlyNonce = new Uint32Array(4);
 
   constructor(
     private readonly parts: Parts,
@@ -75,7 +78,12 @@ export class ReadIndex {
 
   /** Once per loop turn, so that the reads of a turn share a round. */
   flush(): void {
-    if (!this.isWanted || this.state.status !== Status.normal) return;
+    const { state } = this;
+    if (this.earlyView === state.view && state.isNormalFollower) {
+      this.earlyView = -1;
+      this.confirm(state.primaryOf(state.view), this.earlyNonce, 0);
+    }
+    if (!this.isWanted || state.status !== Status.normal) return;
     this.endIfConfirmed();
     if (this.isOpen || !this.isWanted) return;
     this.begin();
@@ -130,13 +138,19 @@ export class ReadIndex {
   onMessage({ bytes, words }: Message): void {
     const { state } = this;
     const from = bytes[frame.at.replica]!;
-    if (words[frame.word.view] !== state.view || state.status !== Status.normal) return;
+    if (words[frame.word.view] !== state.view) return;
     if (!state.isPrimary && from !== state.primaryOf(state.view)) return;
+    if (state.status === Status.viewChange && words[word.answer] === 0) {
+      // Answered later, as if the network had delayed it. The primary would repeat it only after 50 ms.
+      this.earlyView = state.view;
+      u128Copy(this.earlyNonce, 0, words, word.nonce);
+    }
+    if (state.status !== Status.normal) return;
     const op = u64ReadNumber(words, word.op);
     if (words[word.answer] === 0) {
       this.options.sessions.readers.learn(words, Math.max(op, state.commitMax), state.isPrimary);
       if (state.isPrimary) this.noteAsker(from, words);
-      else this.confirm(from, words);
+      else this.confirm(from, words, word.nonce);
     } else if (this.isOpen && u128Equal(words, word.nonce, this.nonce, 0)) {
       if (state.isPrimary) this.onConfirmation(from);
       else this.onIndex(op);
@@ -150,12 +164,12 @@ export class ReadIndex {
     askerRounds[from] = this.request();
   }
 
-  private confirm(primary: number, words: Uint32Array): void {
+  private confirm(primary: number, words: Uint32Array, nonceAt: number): void {
     const { state } = this;
     if (state.isStandby || state.superblock.recovering) return;
     if (!this.parts.watch.mayCommitWith(primary)) return;
     assert(state.viewDurable, "a view is durable before a follower confirms it");
-    this.parts.peers.answerReadIndex(primary, words, word.nonce, 0);
+    this.parts.peers.answerReadIndex(primary, words, nonceAt, 0);
   }
 
   private onConfirmation(from: number): void {
