@@ -10,6 +10,8 @@ export interface Bounds {
   readonly ops: number | "checkpoints";
   /** The faults of one history are a part of one of these lists. */
   readonly faults: readonly (readonly Fault[])[];
+  /** Every history begins with a round that has this fault. */
+  readonly firstFault?: Fault;
 }
 
 export const fullBounds = {
@@ -24,6 +26,13 @@ export const fullBounds = {
   },
   "one-fault": { rounds: 2, ops: 2, faults: [["lost file"], ["late messages"]] },
   damage: { rounds: 2, ops: 2, faults: [["damage"]] },
+  handover: {
+    rounds: 2,
+    ops: 1,
+    faults: [["handover", "lost file", "late messages"]],
+    firstFault: "handover",
+  },
+  "late-state": { rounds: 2, ops: 1, faults: [["late state", "damage"]] },
   sync: { rounds: 2, ops: "checkpoints", faults: [["lost file"]] },
 } as const satisfies Record<string, Bounds>;
 

@@ -13,6 +13,7 @@ import { TestClient } from "../../replica/test-client.ts";
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import { OwnMessages } from "../../simulator/checkers/own-messages.ts";
 import { FileOperation } from "../../support/submitted-file-io.ts";
+import { hang, LateStates } from "../delays.ts";
 import { follow } from "../follow.ts";
 import { type Fact, fail, type Letter } from "../judge.ts";
 import { reuseMemory, shrink } from "../small-replica.ts";
@@ -33,6 +34,13 @@ export interface Plan {
   readonly withoutBlocks?: boolean;
   /** A replica receives the latest old message of each kind and sender again whenever its view or status changes. */
   readonly late?: boolean;
+  /**
+   * Right after preparing the last request, the primary hands over to the replica so many places on, even if that is
+   * down. With `hangs`, its superblock waits until the others have answered the request.
+   */
+  readonly handover?: { readonly places: number; readonly hangs: boolean };
+  /** This replica's state opens when the others have answered, or with `mayLead` once it has chosen a log. */
+  readonly lateState?: { readonly replica: number; readonly mayLead: boolean };
 }
 
 export interface RoundOptions {
@@ -81,6 +89,7 @@ export class Round {
   private readonly packets: (Letter & { clock: Clock })[] = [];
   /** By sender, receiver and command: the clock of the last message that the timeline has. */
   private readonly lettersNoted = new Map<string, Clock>();
+  private readonly lateStates = new LateStates();
   private ticks = 0;
   private changedAt = 0;
   private electedAt: number | null = null;
@@ -141,10 +150,15 @@ export class Round {
     );
   }
 
+  private get hasAnswered(): boolean {
+    const { others } = this.cluster;
+    return others.length === this.plan.requests && !others.some(isWaiting);
+  }
+
   /** Every request is answered, and every running replica has executed it and has a vote. */
   private get hasServed(): boolean {
     const { cluster, plan } = this;
-    if (cluster.others.length < plan.requests || cluster.others.some(isWaiting)) return false;
+    if (!this.hasAnswered) return false;
     const isWhole = ({ position }: Member) => !position.replacing && !position.syncing;
     return this.running.every(isWhole) && cluster.level(plan.running);
   }
@@ -162,9 +176,13 @@ export class Round {
       const ns = time.monotonicMs() * 1e6;
       target.set([ns % 2 ** 32, Math.floor(ns / 2 ** 32)], at);
     };
+    if (this.plan.lateState !== undefined) this.lateStates.delay(this.plan.lateState.replica);
     for (const member of this.running) {
       const { node } = member;
-      shrink(node, canary, (parts) => this.follow(member, parts));
+      shrink(node, canary, (parts) => {
+        this.lateStates.onStart(parts);
+        this.follow(member, parts);
+      });
       node.io = this.state.disks[node.index]!.copy();
       const carryOut = node.io["carryOut"].bind(node.io);
       node.io["carryOut"] = (operation) => {
@@ -179,12 +197,23 @@ export class Round {
   private tick(): void {
     this.ticks += 1;
     this.cluster.time.now += tickNs;
+    this.endDelays();
     for (const { node } of this.running) node.replica.tick();
     do this.settle();
     while (this.request());
     if (this.ticks % retryTicks !== 0) return;
     for (const { inFlight } of this.cluster.others.filter(isWaiting)) {
       this.cluster.primary?.receive(inFlight!, fromClient);
+    }
+  }
+
+  private endDelays(): void {
+    const { hasAnswered, plan } = this;
+    for (const { node } of this.running) {
+      const leads = node.replica.isPrimary && node.replica.hasLog;
+      if (hasAnswered || (leads && plan.lateState?.mayLead === true))
+        this.lateStates.open(node.index);
+      if (hasAnswered) node.io.stalled.clear();
     }
   }
 
@@ -202,6 +231,11 @@ export class Round {
       others.push(client);
       primary.receive(client.register(), fromClient);
     } while (plan.together === true && others.length < plan.requests);
+    if (plan.handover !== undefined && others.length === plan.requests) {
+      primary.replica.flush();
+      if (plan.handover.hangs) hang(primary, "superblock");
+      primary.replica.handover["passTo"]((primary.index + plan.handover.places) % replicas.length);
+    }
     return true;
   }
 

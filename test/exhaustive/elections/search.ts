@@ -83,7 +83,7 @@ class Search {
     this.story = () => story;
     this.result.rounds += 1;
     const { canary } = this;
-    const faults: readonly Fault[] = plan.late ? [...state.faults, "late messages"] : state.faults;
+    const faults = [...state.faults, ...faultsOf(plan)];
     const round = new Round({ ...state, story, faults }, plan, {
       depth,
       everyStep,
@@ -115,6 +115,7 @@ class Search {
 
   private allows({ faults }: State, fault: Fault): boolean {
     const all = [...faults, fault];
+    if (all[0] !== (this.bounds.firstFault ?? all[0])) return false;
     const fits = (list: readonly Fault[]) => all.every((each) => list.includes(each));
     return !faults.includes(fault) && this.bounds.faults.some(fits);
   }
@@ -150,16 +151,37 @@ class Search {
   }
 
   private *plans(state: State): Generator<Plan> {
-    const late = this.allows(state, "late messages");
     for (const running of quorums) {
       const plans =
         this.bounds.ops === "checkpoints"
           ? longPlans(running)
           : shortPlans(running, this.opsLeft(state));
-      yield* plans;
+      if (this.bounds.firstFault === undefined || state.faults.length > 0) yield* plans;
       if (running === replicas) yield* slowRebuilds(state);
-      if (late) yield { ...plans[0]!, late };
+      for (const plan of faultyPlans(plans[0]!, state)) {
+        if (this.allows(state, faultsOf(plan)[0]!)) yield plan;
+      }
     }
+  }
+}
+
+function faultsOf({ late, handover, lateState }: Plan): Fault[] {
+  if (late === true) return ["late messages"];
+  if (handover !== undefined) return ["handover"];
+  return lateState === undefined ? [] : ["late state"];
+}
+
+/** The plan with one fault each. A superblock hangs only where the other two replicas can serve without it. */
+function* faultyPlans(plan: Plan, { faults }: State): Generator<Plan> {
+  yield { ...plan, late: true };
+  const isHarmed = faults.includes("damage") || faults.includes("lost file");
+  const hasSpare = plan.running.length === replicas.length && !isHarmed;
+  for (const places of [1, 2]) {
+    yield { ...plan, handover: { places, hangs: false } };
+    if (hasSpare) yield { ...plan, handover: { places, hangs: true } };
+  }
+  for (const replica of plan.running) {
+    for (const mayLead of [false, true]) yield { ...plan, lateState: { replica, mayLead } };
   }
 }
 

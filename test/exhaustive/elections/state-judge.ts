@@ -2,6 +2,7 @@
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import type { Restarted } from "../../simulator/checkers/after-power-cut.ts";
 import { Judge } from "../judge.ts";
+import { ViewBound } from "../view-bound.ts";
 import { layout } from "./disk.ts";
 import type { State } from "./state.ts";
 
@@ -19,10 +20,16 @@ export class StateJudge extends Judge {
 
   checkState(): void {
     this.checkDisks(this.disks, this.isHarmed);
+    if (this.disks.some(({ replacing }) => replacing)) return;
+    const bound = new ViewBound();
+    for (const fact of this.state.facts) {
+      if (fact.kind === "sent") bound.sent(fact.letter.to, fact.letter.bytes);
+    }
+    bound.check(this.disks);
   }
 
   get isHarmed(): boolean {
-    return this.state.faults.some((fault) => fault !== "late messages");
+    return this.state.faults.some((fault) => fault === "damage" || fault === "lost file");
   }
 
   /**

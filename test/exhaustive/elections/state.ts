@@ -5,13 +5,15 @@
  * - Checksums, timestamps and requests. A prepare is known by its op, view, commit number and parent.
  * - The numbers of past views. Only their order remains.
  * - The names of the replicas. They are counted from the primary of the newest view.
- * - Blocks, file ids, and messages that may still arrive. The first history that reaches a state supplies them.
+ * - Blocks, file ids, and messages that may still arrive. The first history that reaches a state supplies them. Only
+ *   the view of a summons counts, because a handover need not have changed any disk.
  */
 import { createHash } from "node:crypto";
 import type { Fact } from "../judge.ts";
+import { invitesTo } from "../view-bound.ts";
 import { type Disk, type Header, replicas } from "./disk.ts";
 
-export type Fault = "damage" | "lost file" | "late messages";
+export type Fault = "damage" | "lost file" | "late messages" | "handover" | "late state";
 
 export interface State {
   readonly disks: readonly Disk[];
@@ -31,6 +33,13 @@ export function committedOf({ facts }: State): { op: number; checksum: number } 
     if (fact.kind === "committed" && fact.promised.op > highest.op) highest = fact.promised;
   }
   return highest;
+}
+
+/** The highest view that a message of the history can make a replica enter. */
+function invitedOf({ facts }: State): number {
+  return Math.max(
+    ...facts.map((fact) => (fact.kind === "sent" ? invitesTo(fact.letter.bytes) : 0)),
+  );
 }
 
 /** The prepares that some disk knows of, by checksum. */
@@ -73,6 +82,7 @@ export function keyOf(state: State): string {
   });
   const { op, checksum } = committedOf(state);
   const history = [[...state.faults].sort(), op, rankOf(checksum), behind(state.lostView)];
+  if (state.faults.includes("handover")) history.push(Math.max(0, invitedOf(state) - newest));
   return createHash("sha1")
     .update([...described, ...history].join("|"))
     .digest("base64");

@@ -1,6 +1,6 @@
 /**
- * Each canary takes out one rule about repeated losses, clusters of two or lagging checkpoints. Seeds and the other
- * searches do not reach these situations, so storms have to find them.
+ * Each canary takes out one rule about repeated losses, clusters of two, lagging checkpoints or handovers. Seeds do not
+ * reach these situations, so storms have to find them.
  */
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { u64ReadNumber } from "../../../src/core/u128.ts";
@@ -92,6 +92,18 @@ export const stormCanaries: readonly StormCanary[] = [
         return view;
       };
       Object.defineProperty(watch, "viewToAskFor", { get });
+    },
+  ),
+  canary(
+    "handovers",
+    "handover-too-far",
+    "a primary hands over to its successor's next view but one",
+    "a replacement would assume view",
+    ({ viewChange, questions, replicaCount }) => {
+      viewChange.summon = (view, why) => {
+        viewChange.enter(view + replicaCount, why);
+        questions.askVoters();
+      };
     },
   ),
   canary(

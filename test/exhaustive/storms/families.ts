@@ -3,7 +3,8 @@
  * families each keep to the faults that one part of the protocol has to survive, and draw them much more often.
  */
 import { Prng } from "../../../src/core/prng.ts";
-import type { Kind, Move, Storm, Traffic, Who, Zone } from "./moves.ts";
+import type { Zone } from "../delays.ts";
+import type { Kind, Move, Storm, Traffic, Who } from "./moves.ts";
 
 class Dice extends Prng {
   pick<Item>(...items: Item[]): Item {
@@ -76,6 +77,8 @@ const mixed: Family = (dice) => {
     () => ({ do: dice.pick("kill", "cut power"), who: who(), restart: dice.chance(0.7) }),
     () => loseFile(who(), dice.chance(0.1)),
     () => (dice.chance(0.8) ? { do: "hang", who: who(), zone } : { do: "free disks" }),
+    () => ({ do: "open late", who: who() }),
+    () => ({ do: "hand over", to: who(), planned: dice.chance(0.5) }),
     () => drop(traffic()),
     () => drop({ only: ["block"] }),
     () => ({ do: "withhold", who: who(), ahead: dice.range(1, 3) }),
@@ -194,7 +197,51 @@ const deposed: Family = (dice) => {
   return { replicas: dice.pick(3, 3, 5), checkpointInterval: 6, moves };
 };
 
-const families = { mixed, pairs, replacements, checkpoints, deposed };
+/** Primaries hand over while superblocks hang and states open late. Their summonses outlive their process or file. */
+const handovers: Family = (dice) => {
+  const replicas = dice.pick(2, 3, 3, 3, 5);
+  const anyone = (): number => dice.below(replicas);
+  const summons: Traffic = { only: ["getView"] };
+  const episode = (): Move[] => {
+    const [one, other] = [anyone(), anyone()];
+    return [
+      ...dice.maybe(0.4, { do: "open late", who: other }, dice.crash(other), wait(0.2)),
+      ...dice.maybe(0.5, {
+        do: "hang",
+        who: dice.pick<Who>("primary", "primary", one),
+        zone: "superblock",
+      }),
+      ...dice.pick(
+        [],
+        [drop(summons)],
+        [drop({ ...summons, to: one })],
+        [drop({ from: "primary" })],
+      ),
+      ...dice.maybe(0.3, { do: "lose a reply" }),
+      {
+        do: "hand over",
+        to: dice.pick<Who>("follower", "other follower", one),
+        planned: dice.chance(0.3),
+      },
+      ...dice.maybe(0.7, wait(dice.pick(0.05, 1.5))),
+      ...dice.pick(
+        [],
+        [dice.crash(dice.pick<Who>("primary", one))],
+        [loseFile(dice.pick<Who>("primary", one))],
+      ),
+      ...dice.maybe(0.6, healAll),
+      write(dice.pick(1, 1, 8)),
+      ...dice.maybe(0.5, dice.repeat(dice.pick(summons, { only: ["getView", "joinView"] }), false)),
+      { do: "read" },
+      ...dice.maybe(0.7, { do: "free disks" }, healAll),
+      wait(1),
+    ];
+  };
+  const moves: Move[] = [write(4), wait(0.3), ...dice.several(1, 3, episode)];
+  return { replicas, checkpointInterval: 6, moves };
+};
+
+const families = { mixed, pairs, replacements, checkpoints, deposed, handovers };
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
 

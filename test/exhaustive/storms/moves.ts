@@ -1,10 +1,10 @@
 /** What can happen in a storm. A storm is plain data, so that it can be printed and shortened. */
 import type { Command } from "../../../src/wire/header.ts";
+import type { Zone } from "../delays.ts";
 
 /** A replica by its index, or by its role when the move begins. */
 export type Who = number | "primary" | "follower" | "other follower" | "furthest" | "replaced";
 export type Kind = keyof typeof Command;
-export type Zone = "superblock" | "journal" | "grid";
 
 /** Messages. What is left out matches all. */
 export interface Traffic {
@@ -21,6 +21,10 @@ export type Move =
   | { do: "kill" | "cut power"; who: Who; restart: boolean }
   | { do: "lose file"; who: Who; clockBehind: boolean }
   | { do: "hang"; who: Who; zone: Zone }
+  /** From its next start until the disks are freed, the replica's state does not open. */
+  | { do: "open late"; who: Who }
+  /** Every replica that believes it leads hands over. Unless `planned`, it does so at once, and to any replica. */
+  | { do: "hand over"; to: Who; planned: boolean }
   | { do: "drop"; traffic: Traffic }
   /** The replica never gets one of the next prepares. */
   | { do: "withhold"; who: Who; ahead: number }

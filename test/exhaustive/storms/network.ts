@@ -41,12 +41,12 @@ export class Network {
 
   constructor(
     private readonly cluster: Cluster,
-    onSent: (route: Route, view: number) => void,
+    onSent: (to: number, bytes: Uint8Array) => void,
   ) {
     cluster.loses = (from, to, bytes) => {
       const route = { from, to, command: bytes[frame.at.command]! };
       const view = new Uint32Array(bytes.buffer)[frame.word.view]!;
-      onSent(route, view);
+      onSent(to, bytes);
       this.keep(route, view, bytes);
       return this.faults.some(({ drops }) => drops?.(route, bytes));
     };

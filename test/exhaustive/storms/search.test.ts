@@ -9,7 +9,7 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
   expect(searchStorms(family, { first: 1, count: 5 })).toEqual({ cases: 5, failure: null });
 });
 
-// One for each check that only storms have.
+// One for each check that storms add to the judge's.
 test.each([
   ["recover-runs-ahead", 11],
   ["rely-on-executed", 276],

@@ -7,20 +7,20 @@
  * - One file at a time is lost. The same replica may lose its replacement too.
  */
 import { sectorSize } from "../../../src/core/limits.ts";
-import { DataFileLayout, superblockCopySpacing } from "../../../src/wal/data-file.ts";
 import { Command } from "../../../src/wire/header.ts";
 import { blankFile, Cluster, type Node } from "../../consensus/cluster.ts";
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import { type Restarted, restartNow } from "../../simulator/checkers/after-power-cut.ts";
 import { OwnMessages } from "../../simulator/checkers/own-messages.ts";
+import { hang, LateStates } from "../delays.ts";
 import { follow } from "../follow.ts";
 import { type Fact, fail, Judge } from "../judge.ts";
 import { reuseMemory, shrink } from "../small-replica.ts";
+import { ViewBound } from "../view-bound.ts";
 import { Clients } from "./clients.ts";
-import type { Kind, Move, Storm, Traffic, Who, Zone } from "./moves.ts";
+import type { Kind, Move, Storm, Traffic, Who } from "./moves.ts";
 import { type Filter, Network } from "./network.ts";
 import { checkReliance } from "./reliance.ts";
-import { ViewBound } from "./view-bound.ts";
 
 const ticksPerSecond = 100;
 /** Elections that fail again and again wait up to 16 s for the next. */
@@ -41,6 +41,7 @@ class Run {
   private readonly nodes: readonly Node[];
   private readonly judge: Judge;
   private readonly viewBound = new ViewBound();
+  private readonly lateStates = new LateStates();
   private readonly network: Network;
   private readonly clients: Clients;
   private readonly messages: readonly OwnMessages[];
@@ -62,7 +63,7 @@ class Run {
     this.cluster = new Cluster(replicas, { format, stopped: true });
     this.nodes = this.cluster.nodes;
     this.judge = new Judge(this.nodes[0]!.format, canary);
-    this.network = new Network(this.cluster, (route, view) => this.viewBound.sent(route, view));
+    this.network = new Network(this.cluster, (to, bytes) => this.viewBound.sent(to, bytes));
     this.clients = new Clients(this.cluster);
     this.messages = this.nodes.map(({ index }) => new OwnMessages(index, fail));
     for (const node of this.nodes) this.watch(node);
@@ -151,11 +152,20 @@ class Run {
         return;
       case "hang": {
         const node = this.nodeOf(move.who);
-        if (node.up) for (const at of offsetsOf(node, move.zone)) node.io.stalled.add(at);
+        if (node.up) hang(node, move.zone);
         return;
       }
+      case "open late":
+        this.lateStates.delay(this.nodeOf(move.who).index);
+        return;
       case "free disks":
-        for (const { io } of this.nodes) io.stalled.clear();
+        for (const { io, index } of this.nodes) {
+          io.stalled.clear();
+          this.lateStates.open(index);
+        }
+        return;
+      case "hand over":
+        this.handOver(this.nodeOf(move.to).index, move.planned);
         return;
       case "drop":
         network.drop(this.filterOf(move.traffic));
@@ -180,6 +190,15 @@ class Run {
     for (let left = ops; left > 0; ) {
       left -= clients.write(Math.min(left, atOnce));
       if (!this.wait(3, () => !clients.areWriting)) return;
+    }
+  }
+
+  private handOver(to: number, planned: boolean): void {
+    for (const node of this.nodes) {
+      if (!node.up || !node.replica.isNormalPrimary || node.index === to) continue;
+      const { handover } = node.replica;
+      if (planned) handover.begin(to);
+      else handover["passTo"](to);
     }
   }
 
@@ -280,6 +299,7 @@ class Run {
     };
     shrink(node, this.canary, (parts) => {
       const { superblock } = parts;
+      this.lateStates.onStart(parts);
       if (this.storm.eager.includes(index)) {
         Object.assign(parts.checkpointer["options"], { earlyFinishOps: 1 });
       }
@@ -319,14 +339,4 @@ class Run {
     this.judge.checkDisks(disks, isHarmed);
     if (!isHarmed) this.viewBound.check(disks);
   }
-}
-
-/** Where the writes to a zone begin. */
-function offsetsOf({ format }: Node, zone: Zone): number[] {
-  const layout = new DataFileLayout(format);
-  const each = (length: number, offset: (index: number) => number) =>
-    Array.from({ length }, (_, index) => offset(index));
-  if (zone === "superblock") return each(4, (copy) => copy * superblockCopySpacing);
-  if (zone === "journal") return each(format.slotCount, (slot) => layout.headerSectorAt(slot));
-  return each(200, (block) => layout.gridAt + block * format.blockSize);
 }
