@@ -17,6 +17,11 @@ export const proofs = [
   { name: "sync", bounds: "OPS=2 VOTES=2 SYNCS=1" },
   { name: "sync-loss", bounds: "OPS=2 VOTES=1 SYNCS=1 LOSSES=1", large: true },
   { name: "syncs-loss", bounds: "OPS=3 SYNCS=2 LOSSES=1", large: true },
+  { name: "handovers", bounds: "OPS=2 HANDOVERS=2" },
+  { name: "handover-restart", bounds: "OPS=1 VOTES=1 HANDOVERS=1 RESTARTS=1" },
+  { name: "handover-loss", bounds: "OPS=1 VOTES=1 HANDOVERS=1 LOSSES=1" },
+  { name: "handover-faults", bounds: "OPS=1 HANDOVERS=1 DAMAGES=1 LOSSES=1" },
+  { name: "late-starts", bounds: "OPS=1 VOTES=1 LATE_STARTS=2" },
   // Second lines of defence: within these bounds, breaking the rule alone does no harm.
   {
     name: "without-copy-rule",
@@ -48,6 +53,7 @@ export const breaches = [
   { bug: "rebuilt_from_old_view", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },
   { bug: "rebuilt_by_headers", bounds: "OPS=1 VOTES=1 LOSSES=1", finds: "lost" },
   { bug: "any_pong_counts", bounds: "OPS=1 VOTES=4 LOSSES=1 GUIDE=VOTES_FIRST", finds: "lost" },
+  { bug: "handover_too_far", bounds: "OPS=1 HANDOVERS=1 LOSSES=1", finds: "lost" },
   { bug: "sync_unguarded", bounds: "OPS=3 SYNCS=2 LOSSES=1", finds: "stuck" },
   { bug: "sync_skips_vote", bounds: "OPS=2 SYNCS=1 LOSSES=1", finds: "stuck" },
   { bug: "sync_keeps_old_headers", bounds: "OPS=2 VOTES=1 RESTARTS=1 SYNCS=1", finds: "lost" },
@@ -57,8 +63,10 @@ export const breaches = [
 
 /** Random walks through the unbroken model. Those with a `stored` seed are in runs/. */
 export const walks = [
-  { name: "walk-elections", bounds: "OPS=3 VOTES=4 RESTARTS=2", stored: 11 },
+  { name: "walk-elections", bounds: "OPS=3 VOTES=4 RESTARTS=2", stored: 1 },
   { name: "walk-damage", bounds: "OPS=3 VOTES=3 RESTARTS=1 DAMAGES=2 CALM=1", stored: 8 },
   { name: "walk-replacement", bounds: "OPS=3 VOTES=2 LOSSES=2 CALM=1", stored: 7 },
-  { name: "walk-sync", bounds: "OPS=3 VOTES=1 SYNCS=2 DAMAGES=1 LOSSES=1 CALM=3", stored: 2 },
+  { name: "walk-sync", bounds: "OPS=3 VOTES=1 SYNCS=2 DAMAGES=1 LOSSES=1 CALM=3", stored: 4 },
+  { name: "walk-handover", bounds: "OPS=3 HANDOVERS=2 RESTARTS=1 LOSSES=1 CALM=1", stored: 12 },
+  { name: "walk-late-start", bounds: "OPS=3 VOTES=3 LATE_STARTS=3 CALM=1", stored: 8 },
 ];

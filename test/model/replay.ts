@@ -17,6 +17,7 @@ import {
 } from "../../src/wire/replica-headers.ts";
 import { Cluster, fromClient, type Node, thisRelease } from "../consensus/cluster.ts";
 import { damage, type Part, replaceFile, wait } from "../consensus/schedules.ts";
+import { hang, LateStates } from "../exhaustive/delays.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Network, type Packet } from "./network.ts";
@@ -40,6 +41,7 @@ export class Replay {
   private readonly idle: TestClient[] = [];
   private readonly writers: TestClient[] = [];
   private readonly reader: TestClient;
+  private readonly lateStates = new LateStates();
   private sawStale = false;
   /** The size of `network.sent` when the last file was lost. */
   private lostAt = 0;
@@ -49,6 +51,9 @@ export class Replay {
     const composeReplica: typeof thisRelease.composeReplica = (options) => {
       const parts = thisRelease.composeReplica(options);
       for (const name of switches) breakRule(name, parts);
+      this.lateStates.onStart(parts);
+      // Until it has heard its primary, a replica puts off executing for half a second. The model has no time.
+      parts.replica.follower["heard"] = true;
       return parts;
     };
     const cluster = new Cluster(3, {
@@ -67,6 +72,8 @@ export class Replay {
     cluster.until(() => cluster.primary!.replica.readsSkipLog);
     if (cluster.primary!.replica.op % 2 === 0) cluster.ask();
     cluster.until(() => cluster.level([0, 1, 2]));
+    // No restart forgets that the set-up is committed.
+    for (const { replica } of cluster.nodes) replica.viewChange["persist"]();
     const { replica } = cluster.primary!;
     this.network.hold(replica.op);
     // The messages with which the model begins.
@@ -154,13 +161,24 @@ export class Replay {
       this.network.deliver(this.network.all({ command: Command.view, to, view })[0]),
     ask: (node, peer) => this.ask(node, peer),
 
+    "hand-over": (node, successor) => {
+      hang(node, "superblock");
+      if (node.replica.isNormalPrimary) node.replica.handover["passTo"](successor);
+    },
+    save: ({ io }) => io.stalled.clear(),
+    obey: ({ index: to }, from, view) =>
+      this.summon(to, this.network.all({ command: Command.getView, from, to, view })[0]),
+
     restart: (node) => this.restart(node),
+    "start-late": (node) => this.restart(node, () => this.lateStates.delay(node.index)),
+    open: ({ index }) => this.lateStates.open(index),
     "damage-prepare": (node, op) => this.damage(node, op, "prepare"),
     "damage-slot": (node, op) => this.damage(node, op, "prepare", "header"),
     lose: (node) => {
       this.network.told.clear();
       this.lostAt = this.network.sent.length;
       replaceFile(node);
+      this.lateStates.open(node.index);
       this.awaitOpen(node);
     },
     hear: (node, peer) => {
@@ -173,7 +191,7 @@ export class Replay {
       this.network.deliver(pongs[0]);
       this.cluster.until(() => this.summons(node).length > 0, 1);
     },
-    summon: (node, peer) => this.network.deliver(this.summons(node)[0], peer),
+    summon: (node, peer) => this.summon(peer, this.summons(node)[0]),
 
     sync: (node, peer) => {
       // Only this replica's timers run, for as long as it takes to count as stuck.
@@ -243,6 +261,13 @@ export class Replay {
     network.passing([{ command: Command.view, from: peer, to: index }], () => wait(cluster, 0.01));
   }
 
+  /** A replica follows a summons only if the third replica has answered a ping. */
+  private summon(to: number, summons: Packet | undefined): void {
+    this.node(to).replica.watch.pingSoon();
+    wait(this.cluster, 0.01);
+    this.network.deliver(summons, to);
+  }
+
   /** The requests of a replacement for a new view. */
   private summons({ index }: Node): Packet[] {
     const isSummons = ({ from, command, view }: Packet) =>
@@ -256,6 +281,7 @@ export class Replay {
 
   private restart(node: Node, meanwhile = (): void => {}): void {
     node.stop();
+    if (node.io.stalled.size > 0) node.io = node.io.durablePart();
     meanwhile();
     node.start();
     this.awaitOpen(node);
@@ -277,13 +303,17 @@ export class Replay {
   private stateOf({ replica }: Node): string {
     const { base } = this.network;
     const { journal, superblock, status } = replica;
-    const marks = `${superblock.recovering ? ",voteless" : ""}${superblock.syncing ? ",syncing" : ""}`;
-    const fields = [`${statusNames[status]}${marks}`];
+    const marks = [
+      status === Status.viewChange && !replica.viewDurable ? "leaving" : statusNames[status],
+      superblock.recovering && "voteless",
+      superblock.syncing ? "syncing" : !replica.stateOpen && "closed",
+    ];
+    const fields = [marks.filter(Boolean).join(",")];
     if (status === Status.recovering) return fields[0]!;
     const [executed, commit] = [replica.commitMin, replica.commitMax].map((op) =>
       Math.max(0, op - base),
     );
-    fields.push(`${replica.view}/${replica.logView}`, `${executed}/${commit}`);
+    fields.push(`${superblock.view}/${superblock.logView}`, `${executed}/${commit}`);
     for (let op = base + 1; op <= replica.op; op += 1) {
       const view = journal.hasHeader(op) ? headerView(journal.headers, journal.headerAt(op)) : 0;
       fields.push(
@@ -319,6 +349,10 @@ export class Replay {
     const { cluster } = this;
     const wanted = this.answered();
     this.network.heal();
+    for (const { io, index } of cluster.nodes) {
+      io.stalled.clear();
+      this.lateStates.open(index);
+    }
     for (let second = 0; second < 15; second += 1) {
       wait(cluster, 0.5);
       // A replica stops if the cluster's log contradicts an op that it has executed.

@@ -5,8 +5,9 @@
  * A step is one event at one replica, with everything that the replica then does by itself. It prints its name, its
  * arguments and the state of all replicas. replay.ts takes the same step on real replicas and compares that state.
  *
- * No message has to arrive. These may arrive at any later time: every prepare, every acknowledgement, the `view` with
- * which a view began, and the last `join_view` of each replica, even if its file is lost by then.
+ * No message has to arrive. These may arrive at any later time, even if their sender's file is lost by then: every
+ * prepare, every acknowledgement, the `view` with which a view began, the summons with which its primary handed over,
+ * and the last `join_view` of each replica.
  *
  * A primary prepares each op once, so the view in which a prepare was made stands for its checksum. 0 is "none".
  */
@@ -21,6 +22,12 @@
 #endif
 #ifndef RESTARTS
 #define RESTARTS 0
+#endif
+#ifndef LATE_STARTS
+#define LATE_STARTS 0 /* Further restarts, after which the state opens at any later time. */
+#endif
+#ifndef HANDOVERS
+#define HANDOVERS 0
 #endif
 #ifndef DAMAGES
 #define DAMAGES 0 /* Damaged journal slots. Each also restarts its replica. */
@@ -40,7 +47,12 @@
 #ifndef TRACE
 #define TRACE 0 /* Prints the states. */
 #endif
-#define VIEW_MAX (1 + VOTES + RESTARTS + DAMAGES + 4 * LOSSES)
+#ifdef BUG
+#define HANDOVER_VIEWS 5 /* Room for `handover_too_far`. */
+#else
+#define HANDOVER_VIEWS 2
+#endif
+#define VIEW_MAX (1 + VOTES + RESTARTS + 2 * LATE_STARTS + HANDOVER_VIEWS * HANDOVERS + DAMAGES + 4 * LOSSES)
 #if VIEW_MAX > 12 || OPS > 3
 #error "The model has room for 12 views and 3 ops."
 #endif
@@ -51,7 +63,8 @@ mtype = {
   log_by_op, count_old_join, drop_unheld, older_log_nacks, nack_outranks_copy, voteless_not_asked,
   nack_faulty, trust_hidden_head, report_stale_header, header_by_word, head_from_old_message, head_from_backup,
   late_view_shortens, rebuilt_in_same_view, rebuilt_from_old_view, rebuilt_by_headers, any_pong_counts,
-  sync_unguarded, sync_skips_vote, sync_keeps_old_headers, read_unconfirmed_view, read_index_too_low
+  sync_unguarded, sync_skips_vote, sync_keeps_old_headers, read_unconfirmed_view, read_index_too_low,
+  handover_too_far
 }
 #ifndef BUG
 #define BUG 0
@@ -83,7 +96,8 @@ mtype = {
 
 /* ── State ───────────────────────────────────────────────────────────────────────────────────── */
 
-mtype = { normal, changing, awaiting, opening } /* `awaiting` a head; `opening` only if a syncing replica stays out. */
+/* `awaiting` a head; `opening` only if a syncing replica stays out; `leaving` for a view that is not durable yet. */
+mtype = { normal, changing, awaiting, opening, leaving }
 mtype = { lost, stale, stuck }
 
 typedef Replica {
@@ -96,6 +110,7 @@ typedef Replica {
   unsigned savedCommit : 2;  /* The superblock's commit number. */
   unsigned checkpoint : 1;   /* 0, or op 1. That checkpoint is durable once op 2 has executed. */
   unsigned syncing : 1;      /* The checkpoint's blocks are missing. */
+  unsigned closed : 1;       /* The state is not open yet. */
   unsigned voteless : 1;     /* The file replaces a lost one. */
   unsigned hit : 1;          /* The disk has had a fault. */
   byte header[OPS + 1];      /* The journal's table, by op. */
@@ -106,7 +121,7 @@ typedef Replica {
 /* A `join_view`. View 0 means that there is none. */
 typedef Report {
   unsigned view : 4; unsigned logView : 4; unsigned head : 2; unsigned commit : 2;
-  unsigned present : 4; unsigned nack : 4;
+  unsigned present : 4; unsigned nack : 4; unsigned progress : 3;
   byte header[OPS + 1]
 }
 
@@ -114,6 +129,7 @@ typedef Report {
 typedef View {
   unsigned begun : 1; unsigned firstHead : 2; unsigned firstHeader : 4; unsigned firstCommit : 2; /* Its `view`. */
   unsigned lastHead : 2;
+  unsigned summons : 4; /* The view that it has handed over to. */
   byte parent[OPS + 1]; byte named[OPS + 1] /* The fields `parent` and `commit` of its prepares. */
 }
 
@@ -122,7 +138,7 @@ Report sent[3];
 View V[VIEW_MAX + 1];
 byte answered[OPS + 1];            /* The prepares that clients were told about. */
 byte heard, highest, recoverTo;    /* Of the replacement: the peers that have answered it, and their highest view. */
-byte votes, restarts, damages, losses, syncs;
+byte votes, restarts, lateStarts, handovers, damages, losses, syncs;
 byte x, y;                         /* The step's replica, and its peer, op or view. */
 bit all;                           /* The step's larger form. */
 mtype verdict;
@@ -147,6 +163,7 @@ hidden byte r, op, w, id, wanted, count, top, newHead, newCommit, decided, missi
 #define LEADS(a) (R[a].status == normal && PRIMARY(a))
 #define FOLLOWS(a) (R[a].status == normal && !PRIMARY(a))
 #define JOINED(a) (R[a].status == normal || R[a].status == changing)
+#define LISTENS(a) (JOINED(a) || R[a].status == awaiting)
 #define VOTER(a) (JOINED(a) && !R[a].voteless)
 #define HAS_LOG(a) (JOINED(a) && R[a].logView == R[a].view)
 #define TRUSTS(a, o) (R[a].trusted <= (o) && (o) <= R[a].head)
@@ -180,10 +197,13 @@ inline persist(a) {
   R[a].savedCommit = R[a].commit
 }
 
+/* Orders replicas by their executed ops. One that has not opened lacks even those that precede the model's op 1. */
+#define PROGRESS(a) (R[a].closed && !R[a].checkpoint -> 0 : R[a].executed + 1)
+
 inline describe(a, end) {
   collect(a);
   end.view = R[a].view; end.logView = R[a].logView; end.head = R[a].head; end.commit = MIN(R[a].commit, R[a].head);
-  end.present = 0; end.nack = 0;
+  end.present = 0; end.nack = 0; end.progress = (LATE_STARTS -> PROGRESS(a) : 0);
   EACH_OP {
     end.header[op] = known[op];
     IF(known[op] && HAS(a, op)) end.present = end.present | 1 << op END;
@@ -195,7 +215,7 @@ inline describe(a, end) {
 
 inline copyReport(from, to) {
   to.view = from.view; to.logView = from.logView; to.head = from.head; to.commit = from.commit;
-  to.present = from.present; to.nack = from.nack;
+  to.present = from.present; to.nack = from.nack; to.progress = from.progress;
   EACH_OP { to.header[op] = from.header[op] }
 }
 
@@ -409,6 +429,7 @@ inline join() {
 #define mayChoose(a, p) (VIEW_OF(p, a) % 3 == (a) && VIEW_OF(p, a) >= R[a].view && VIEW_OF(p, a) > R[a].logView && \
   VOTER(a) && !R[a].syncing && COUNTS(p, a))
 #define mayChooseFromAll(a, p) (mayChoose(a, p) && sent[THIRD(a, p)].view == sent[p].view && COUNTS(THIRD(a, p), a))
+#define EXECUTED_MORE(p, a) (ends[p].view && ends[p].progress > PROGRESS(a))
 inline choose() {
   printf("choose %d %d", x, y);
   IF(all) printf(" %d", THIRD(x, y)) END;
@@ -425,6 +446,10 @@ inline choose() {
     IF(all) able = 1 ELSE supplied[missing] = missingId fi
   od;
   all = 0;
+  /* While its state opens, it passes the view on if a peer has executed more. */
+  IF(decided && R[x].closed && (EXECUTED_MORE(y, x) || EXECUTED_MORE(THIRD(x, y), x)))
+    decided = 0; enter(R[x].view + 1)
+  END;
   IF(decided)
     EACH_OP { IF(op > newHead) R[x].header[op] = 0 END };
     op = newHead;
@@ -471,11 +496,12 @@ inline adopt() {
 }
 
 /* Peer y answers `get_view`. A replica that has forgotten its head or its file trusts only a primary. */
-#define OFFERS(p) (R[p].status == normal && !R[p].syncing && R[p].trusted <= R[p].checkpoint + 1)
+#define HAS_STATE(a) (!R[a].syncing && !R[a].closed)
+#define OFFERS(p) (R[p].status == normal && HAS_STATE(p) && R[p].trusted <= R[p].checkpoint + 1)
 #define ALL_HEARD(a) (heard == (7 ^ 1 << (a)))
 #define NOTHING_AFTER(a, v) (BROKEN(rebuilt_from_old_view) || \
   (ALL_HEARD(a) && (v) >= highest + (BROKEN(rebuilt_in_same_view) -> 0 : 3)))
-#define mayAsk(a, p) (OFFERS(p) && R[p].view >= R[a].view && R[p].view % 3 != (a) && R[a].status != opening && \
+#define mayAsk(a, p) (OFFERS(p) && R[p].view >= R[a].view && R[p].view % 3 != (a) && LISTENS(a) && \
   (PRIMARY(p) || ((VOTER(a) || BROKEN(head_from_backup)) && R[p].head >= R[a].executed)) && \
   (!R[a].voteless || JOINED(a) || NOTHING_AFTER(a, R[p].view)))
 #define mayLearn(a, p) (mayAsk(a, p) && \
@@ -484,6 +510,32 @@ inline ask() {
   printf("ask %d %d", x, y);
   w = R[y].view; newHead = R[y].head; id = R[y].header[newHead]; newCommit = MIN(R[y].commit, newHead);
   onView()
+}
+
+/* ── Handing over (fitness/handover.ts) ──────────────────────────────────────────────────────── */
+
+/* The primary summons the others to the next view of y, whatever state y is in. Its own disk has yet to follow. */
+#define mayHandOver(a, p) (handovers < HANDOVERS && STORMY && LEADS(a))
+inline handOver() {
+  printf("hand-over %d %d", x, y);
+  handovers++; w = R[x].view;
+  V[w].summons = w + (3 + y - x) % 3 + (BROKEN(handover_too_far) -> 3 : 0);
+  R[x].status = leaving; R[x].acked = 0
+}
+
+/* Its disk finishes. A restart before that finds the old view. */
+#define maySave(a) (R[a].status == leaving)
+inline save() {
+  printf("save %d", x);
+  enter(V[R[x].view].summons)
+}
+
+/* The summons from the primary of view y arrives. It counts unless the third replica is known to have no vote. */
+#define mayObey(a, v) (V[v].summons > R[a].view && (v) % 3 != (a) && VOTER(a) && \
+  !(R[THIRD(a, (v) % 3)].voteless && BIT(heard, a)))
+inline obey() {
+  printf("obey %d %d %d", x, y % 3, V[y].summons);
+  enter(V[y].summons)
 }
 
 /* ── Faults ──────────────────────────────────────────────────────────────────────────────────── */
@@ -495,6 +547,19 @@ inline ask() {
 inline restart() {
   printf("restart %d", x);
   restarts++; recover()
+}
+
+/* The replica joins with its journal alone (open-replica.ts). */
+#define mayStartLate(a) (lateStarts < LATE_STARTS && STORMY && RUNS(a) && !R[a].syncing)
+inline startLate() {
+  printf("start-late %d", x);
+  lateStarts++; R[x].closed = 1; recover()
+}
+
+#define mayOpen(a) (R[a].closed)
+inline open() {
+  printf("open %d", x);
+  R[x].closed = 0
 }
 
 /* The prepare of op y is damaged, and with `all` its redundant header too. */
@@ -514,17 +579,18 @@ inline lose() {
   losses++;
   R[x].status = awaiting; R[x].voteless = 1; R[x].hit = 1;
   R[x].view = 0; R[x].logView = 0; R[x].head = 0; R[x].commit = 0; R[x].executed = 0; R[x].acked = 0;
-  R[x].faulty = 0; R[x].savedCommit = 0; R[x].checkpoint = 0; R[x].syncing = 0;
+  R[x].faulty = 0; R[x].savedCommit = 0; R[x].checkpoint = 0; R[x].syncing = 0; R[x].closed = 0;
   EACH_OP { R[x].header[op] = 0; R[x].slot[op] = 0; R[x].recorded[op] = 0 }
 }
 
-/* Peer y gets the replacement's ping, and answers with its view. */
+/* Peer y gets the replacement's ping, and answers with its view once that is durable. */
 #define NEW_FILE(a) (R[a].voteless && R[a].status == awaiting)
+#define UNHEARD(a, p) (NEW_FILE(a) && !BIT(heard, p) && R[p].status != leaving)
 #ifdef WALK
 /* The code first brings both peers to the same view. Searches leave that out, and so allow more than the code does. */
-#define mayHear(a, p) (NEW_FILE(a) && !BIT(heard, p) && (!heard || R[p].view == highest))
+#define mayHear(a, p) (UNHEARD(a, p) && (!heard || R[p].view == highest))
 #else
-#define mayHear(a, p) (NEW_FILE(a) && !BIT(heard, p))
+#define mayHear(a, p) UNHEARD(a, p)
 #endif
 inline hear() {
   printf("hear %d %d", x, y);
@@ -551,9 +617,9 @@ inline summon() {
 
 /* A stuck follower gives up its checkpoint for that of y, if both peers are ahead. It rejoins with its journal. */
 #define RANK(a) (4 * R[a].checkpoint + 2 - (a))
-#define AHEAD(p, a) (!R[p].syncing && !NEW_FILE(p) && RANK(p) > RANK(a))
-#define maySync(a, p) (syncs < SYNCS && FOLLOWS(a) && !R[a].voteless && R[a].commit > R[a].executed && mayAsk(a, p) && \
-  R[p].checkpoint > R[a].executed && (AHEAD(THIRD(a, p), a) || BROKEN(sync_unguarded)))
+#define AHEAD(p, a) (HAS_STATE(p) && !NEW_FILE(p) && RANK(p) > RANK(a))
+#define maySync(a, p) (syncs < SYNCS && FOLLOWS(a) && !R[a].voteless && !R[a].closed && R[a].commit > R[a].executed && \
+  mayAsk(a, p) && R[p].checkpoint > R[a].executed && (AHEAD(THIRD(a, p), a) || BROKEN(sync_unguarded)))
 inline sync() {
   printf("sync %d %d", x, y);
   syncs++;
@@ -588,7 +654,7 @@ inline heal() {
   EACH_OP { supplied[op] = 0 };
   EACH_REPLICA {
     ends[r].view = 0;
-    IF(VOTER(r) || (R[r].status == opening && (COMPLETE(0) || COMPLETE(1) || COMPLETE(2))))
+    IF(VOTER(r) || maySave(r) || (R[r].status == opening && (COMPLETE(0) || COMPLETE(1) || COMPLETE(2))))
       describe(r, ends[r]); able++;
       IF(!R[r].syncing) y = MAX(y, R[r].checkpoint + 1) END /* The first op that the best primary has to execute. */
     END
@@ -620,7 +686,7 @@ inline settle() {
 
   op = R[x].executed + 1;
   do
-  :: op <= R[x].commit && HAS_LOG(x) && !R[x].syncing && TRUSTS(x, op) && HAS(x, op) ->
+  :: op <= R[x].commit && HAS_LOG(x) && HAS_STATE(x) && TRUSTS(x, op) && HAS(x, op) ->
     IF(R[x].header[op] != answered[op]) verdict = lost END;
     R[x].executed = op; op++
   :: else -> break
@@ -633,7 +699,7 @@ inline settle() {
     IF(op == top + 1 && TRUSTS(x, op) && (HAS(x, op) || (R[x].voteless && BROKEN(rebuilt_by_headers)))) top++ END
   };
   w = R[x].view;
-  IF(R[x].status == changing && HAS_LOG(x) && R[x].executed == R[x].commit && top == R[x].head)
+  IF(R[x].status == changing && HAS_LOG(x) && !R[x].closed && R[x].executed == R[x].commit && top == R[x].head)
     R[x].status = normal;
     V[w].begun = 1; V[w].firstHead = top; V[w].firstHeader = R[x].header[top]; V[w].firstCommit = R[x].commit;
     V[w].lastHead = top
@@ -670,7 +736,7 @@ inline forget() {
     w = sent[r].view;
     IF(w && (R[w % 3].view > w || R[w % 3].logView == w) && !BROKEN(count_old_join)) copyReport(none, sent[r]) END;
     IF(damages + losses == DAMAGES + LOSSES) R[r].hit = 0 END;
-    IF(OPS < 3 && restarts + damages + syncs == RESTARTS + DAMAGES + SYNCS)
+    IF(OPS < 3 && restarts + lateStarts + damages + syncs == RESTARTS + LATE_STARTS + DAMAGES + SYNCS)
       EACH_OP { R[r].recorded[op] = 0 };
       R[r].savedCommit = 0
     END
@@ -678,7 +744,9 @@ inline forget() {
   w = 1;
   do
   :: w < VIEW_MAX && PAST(0, w) && PAST(1, w) && PAST(2, w) ->
-    V[w].begun = 0; V[w].firstHead = 0; V[w].firstHeader = 0; V[w].firstCommit = 0; V[w].lastHead = 0; w++
+    V[w].begun = 0; V[w].firstHead = 0; V[w].firstHeader = 0; V[w].firstCommit = 0; V[w].lastHead = 0;
+    IF(PAST(0, V[w].summons - 1) && PAST(1, V[w].summons - 1) && PAST(2, V[w].summons - 1)) V[w].summons = 0 END;
+    w++
   :: else -> break
   od;
   x = 0; y = 0
@@ -690,6 +758,7 @@ inline printState() {
     printf(" | %e", R[r].status);
     IF(R[r].voteless) printf(",voteless") END;
     IF(R[r].syncing) printf(",syncing") END;
+    IF(R[r].closed) printf(",closed") END;
     IF(R[r].status != opening)
       printf(" %d/%d %d/%d", R[r].view, R[r].logView, R[r].executed, R[r].commit);
       for (op : 1 .. R[r].head) {
@@ -734,6 +803,11 @@ active proctype cluster() {
       :: if :: PAIR(mayChoose) :: PAIR(mayChooseFromAll); all = 1 fi; d_step { choose() }
       :: VIEW(mayAdopt); d_step { adopt() }
       :: PAIR(mayLearn); d_step { ask() }
+      :: PAIR(mayHandOver); d_step { handOver() }
+      :: ONE(maySave); d_step { save() }
+      :: VIEW(mayObey); d_step { obey() }
+      :: ONE(mayStartLate); d_step { startLate() }
+      :: ONE(mayOpen); d_step { open() }
       :: ONE(mayRestart); d_step { restart() }
       :: ONE(mayPrepareAndCrash); d_step { prepareAndCrash() }
       :: if :: OP(mayDamagePrepare) :: OP(mayDamageSlot); all = 1 fi; d_step { damage() }

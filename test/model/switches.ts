@@ -1,6 +1,7 @@
 /** Takes the rule behind a switch of the model out of a real replica. Most switches have a canary of the same name. */
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { assert } from "../../src/core/assert.ts";
+import { stormCanaries } from "../exhaustive/storms/canaries.ts";
 import { amnesiaCanaries } from "../simulator/canaries/amnesia.ts";
 import type { CanaryContext } from "../simulator/canaries/canary.ts";
 import { logChoiceCanaries } from "../simulator/canaries/log-choice.ts";
@@ -15,6 +16,7 @@ const canaries = [
   ...logEndCanaries,
   ...promiseCanaries,
   ...readCanaries,
+  ...stormCanaries,
 ];
 
 const others: Readonly<Record<string, (parts: ReplicaParts) => void>> = {
