@@ -7,11 +7,13 @@ import { renameSync } from "node:fs";
 import { join } from "node:path";
 import type { Prng } from "../../src/core/prng.ts";
 import { askCluster } from "../../src/tools/status/cluster-status.ts";
+import type { SocketAddress } from "../../src/wire/addresses.ts";
+import type { HandoverRequest } from "../../src/wire/status-message.ts";
 import { freePorts } from "../support/ports.ts";
 import { tlsArguments } from "../support/processes/connector.ts";
 import { ClusterCredentials, type Identity } from "../support/processes/fault-credentials.ts";
 import { FaultyNetwork } from "../support/processes/faulty-network.ts";
-import { pick } from "./draw.ts";
+import { slowableDisk } from "../support/processes/sickness.ts";
 import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";
 import { WatchedCluster } from "./watched-cluster.ts";
@@ -33,6 +35,8 @@ export class Cluster extends WatchedCluster {
   readonly services = new Map<Service, Program>();
   /** The replicas that still run the earlier release. */
   readonly released = new Set<number>();
+  /** The replicas whose disks can be slowed. There always is one. */
+  readonly slowable = new Set<number>();
 
   private constructor(
     folder: string,
@@ -87,10 +91,12 @@ export class Cluster extends WatchedCluster {
 
   start(replica: number): void {
     this.credentials.allow(replica, identitiesOf(this.released.has(replica)));
+    this.slowable.delete(replica);
+    if (this.random.chance(1 / 3) || this.slowable.size === 0) this.slowable.add(replica);
     const args = [
       ...["start", `--addresses=${this.network.addressesOf(replica)}`, "--development"],
       ...["--cache-grid=2MiB", "--cache-accounts=1MiB", "--cache-filters=1MiB"],
-      `--backend=${pick(this.random, ["auto", "auto", "portable"])}`,
+      ...(this.slowable.has(replica) ? [slowableDisk.startOption] : []),
       ...(this.tls ? this.credentials.startArguments(replica) : []),
       this.fileOf(replica),
     ];
@@ -115,12 +121,13 @@ export class Cluster extends WatchedCluster {
     this.services.set(name, this.run(name, args));
   }
 
-  protected answersOf(replicas: readonly number[]) {
-    const addresses = replicas.map((replica) => ({
-      host: "127.0.0.1",
-      port: this.ports[replica]!,
-    }));
-    return askCluster(addresses, 0n, this.tls ? { tls: this.credentials.read("auditor") } : {});
+  protected addressOf(replica: number): SocketAddress {
+    return { host: "127.0.0.1", port: this.ports[replica]! };
+  }
+
+  protected answersAt(addresses: readonly SocketAddress[], request: HandoverRequest | null) {
+    const security = this.tls ? { tls: this.credentials.read("auditor") } : {};
+    return askCluster(addresses, 0n, security, request);
   }
 
   private get backupFolder(): string {

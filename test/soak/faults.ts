@@ -19,6 +19,7 @@ import {
   lostPlaces,
   type RotKind,
 } from "../support/processes/file-damage.ts";
+import { hung, slowDisk } from "../support/processes/sickness.ts";
 import { Anomaly } from "./checker.ts";
 import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
@@ -35,8 +36,17 @@ const tracks = {
     "trickle",
     "changed-bytes",
     "reset",
+    "half-open",
   ],
-  rest: ["pause", "clock-jump", "kill-backup", "kill-connector"],
+  rest: [
+    "pause",
+    "slow-disk",
+    "hung-disk",
+    "switchover",
+    "clock-jump",
+    "kill-backup",
+    "kill-connector",
+  ],
 } as const;
 export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -47,6 +57,9 @@ export const tlsKinds: readonly FaultKind[] = ["renewal", "kill-connector"];
 const weights: Partial<Record<FaultKind, number>> = {
   kill: 3,
   pause: 6,
+  "slow-disk": 2,
+  "hung-disk": 2,
+  switchover: 4,
   damage: 2,
   "clock-jump": 4,
 };
@@ -157,6 +170,10 @@ export class Faults {
       trickle: () => this.trickle(),
       "changed-bytes": () => this.changeBytes(),
       reset: () => this.reset(),
+      "half-open": () => this.abandon(),
+      "slow-disk": () => this.slowDisk(kind),
+      "hung-disk": () => this.slowDisk(kind),
+      switchover: () => this.switchOver(),
       "clock-jump": () => this.jumpClock(),
       "kill-backup": () => this.killService("backup"),
       "kill-connector": () => this.killService("connector"),
@@ -384,6 +401,22 @@ export class Faults {
     if (links.length > 0) this.count("reset", `links ${links.map(({ name }) => name)}`);
   }
 
+  /** The connections of one replica to the others go silent, and sometimes those of its clients. New ones work. */
+  private async abandon(): Promise<void> {
+    const { indexes, network, random } = this.cluster;
+    await this.aim();
+    const replica = this.victim();
+    const others = indexes.filter((other) => other !== replica);
+    const links = others.map((other) => network.route(replica, other).link);
+    if (random.chance(0.3)) links.push(network.clientLinks[replica]!);
+    const hit = links.filter((link) => link.abandon() > 0);
+    if (hit.length === 0) return;
+    // Replicas and clients give up on a silent connection after 10 s. A short run has no time for that.
+    const isLong = !this.unseen.has("half-open") && random.chance(0.2);
+    this.count("half-open", `links ${hit.map(({ name }) => name)}`);
+    await this.healAfter(isLong ? 11_000 : 1000, isLong ? 14_000 : 2000);
+  }
+
   /** What was held up arrives late, or never. */
   private async healAfter(msMin: number, msMax: number): Promise<void> {
     await this.last(msMin, msMax);
@@ -405,6 +438,33 @@ export class Faults {
     this.count("pause", `replica ${replica}`);
     await this.last(200, this.struggling ? 1000 : 4000);
     program.signal("SIGCONT");
+  }
+
+  /** It lasts through a restart, and a kill loses the writes that wait. */
+  private async slowDisk(kind: FaultKind): Promise<void> {
+    const { cluster } = this;
+    const { indexes, random, slowable } = cluster;
+    await this.aim();
+    const primary = cluster.view % indexes.length;
+    const replica =
+      slowable.has(primary) && random.chance(0.7) ? primary : pick(random, [...slowable]);
+    if (!cluster.replicas[replica]!.serves) return;
+    const delayMs = kind === "hung-disk" ? hung : pick(random, [20, 200, 500]);
+    const cure = slowDisk(cluster.fileOf(replica), delayMs);
+    this.count(kind, `replica ${replica}, ${delayMs} ms per I/O`);
+    await this.last(1000, 4000);
+    cure();
+  }
+
+  /** Other faults may prevent it, and so does a replica of the earlier release. */
+  private async switchOver(): Promise<void> {
+    const { cluster } = this;
+    const { indexes, random, released } = cluster;
+    if (released.size > 0) return;
+    await this.aim();
+    const done = await cluster.switchOver(random.chance(0.5) ? pick(random, indexes) : undefined);
+    if (done === null || done.from === done.to) return;
+    this.count("switchover", `from replica ${done.from} to ${done.to}`);
   }
 
   private async jumpClock(): Promise<void> {

@@ -6,6 +6,7 @@
  * The restored cluster continues the same history, so the backup must hold exactly the state of the model.
  */
 import { lostPlaces } from "../support/processes/file-damage.ts";
+import { slowDisk } from "../support/processes/sickness.ts";
 import { Anomaly, Checker } from "./checker.ts";
 import { Clients } from "./clients.ts";
 import type { Cluster } from "./cluster.ts";
@@ -104,6 +105,7 @@ export class Life {
     if (!(failure instanceof Anomaly)) {
       this.cluster.network.heal();
       for (const replica of this.cluster.replicas) replica.signal("SIGCONT");
+      for (const replica of this.cluster.indexes) slowDisk(this.cluster.fileOf(replica), 0);
       await new Watch()
         .within("a last lookup", this.clients.findWitnesses(), 60_000)
         .catch((error) => {

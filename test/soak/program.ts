@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { type Release, releasedMain } from "../releases/released.ts";
 import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { slowableDisk } from "../support/processes/sickness.ts";
 import type { Watch } from "./watch.ts";
 
 const here = join(projectRoot, "test", "soak");
@@ -23,7 +24,7 @@ export function installCommands(release: Release, bug: string | undefined): Comm
     if (existsSync(from)) cpSync(from, join(copy, part), { recursive: true });
   }
   const dist = join(copy, "dist");
-  const node = [process.execPath, "--require", join(here, "preload.cjs")];
+  const node = [process.execPath, "--require", join(here, "preload.cjs"), slowableDisk.nodeOption];
   const main = bug ? [join(here, "planted.mjs"), dist, bug] : [join(dist, "command", "main.js")];
   return { current: [...node, ...main], released: [...node, releasedMain(release)] };
 }

@@ -1,11 +1,17 @@
-/** What a soak knows of a cluster: its files, what its replicas report, and a log of events. */
+/** What a soak knows of a cluster: its files, what its replicas report, its primary, and a log of events. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import type { askCluster } from "../../src/tools/status/cluster-status.ts";
-import type { StatusReport } from "../../src/wire/status-message.ts";
+import { UserError } from "../../src/core/user-error.ts";
+import type { ReplicaAnswer } from "../../src/tools/status/cluster-status.ts";
+import { switchOver } from "../../src/tools/status/switchover.ts";
+import type { SocketAddress } from "../../src/wire/addresses.ts";
+import type { HandoverRequest, StatusReport } from "../../src/wire/status-message.ts";
 import { checkpointOf } from "../support/processes/file-damage.ts";
 import { Anomaly } from "./checker.ts";
 import type { Watch } from "./watch.ts";
+
+/** Shorter than the command's, because other faults wait meanwhile. */
+const handoverPatience = { beginMs: 1000, endMs: 4000, retryMs: 200 };
 
 export abstract class WatchedCluster {
   /** The highest that any replica has reported. */
@@ -19,7 +25,12 @@ export abstract class WatchedCluster {
     readonly indexes: readonly number[],
   ) {}
 
-  protected abstract answersOf(replicas: readonly number[]): ReturnType<typeof askCluster>;
+  protected abstract addressOf(replica: number): SocketAddress;
+
+  protected abstract answersAt(
+    addresses: readonly SocketAddress[],
+    request: HandoverRequest | null,
+  ): Promise<readonly ReplicaAnswer[]>;
 
   fileOf(replica: number): string {
     return join(this.folder, `${replica}.pacioli`);
@@ -31,9 +42,27 @@ export abstract class WatchedCluster {
     appendFileSync(join(this.folder, "events.log"), line);
   }
 
+  private addressesOf(replicas: readonly number[]): SocketAddress[] {
+    return replicas.map((replica) => this.addressOf(replica));
+  }
+
+  /** Runs the code of `pacioli switchover` in this process. Null if it is refused, or another is elected. */
+  async switchOver(wanted?: number): Promise<{ from: number; to: number } | null> {
+    const addresses = this.addressesOf(this.indexes);
+    try {
+      const done = await switchOver(addresses, this.answersAt.bind(this), wanted, handoverPatience);
+      this.view = Math.max(this.view, done.view);
+      return done;
+    } catch (error) {
+      if (!(error instanceof UserError)) throw error;
+      this.note(`  no switchover: ${error.message}`);
+      return null;
+    }
+  }
+
   /** The reports of those that answer. */
   async ask(replicas = this.indexes): Promise<StatusReport[]> {
-    const answers = await this.answersOf(replicas);
+    const answers = await this.answersAt(this.addressesOf(replicas), null);
     const reports = answers.flatMap(({ report }) => report ?? []);
     this.view = Math.max(this.view, ...reports.map(({ view }) => view));
     this.commit = Math.max(this.commit, ...reports.map(({ commit }) => commit));

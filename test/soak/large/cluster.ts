@@ -3,6 +3,9 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { askCluster } from "../../../src/tools/status/cluster-status.ts";
+import type { SocketAddress } from "../../../src/wire/addresses.ts";
+import type { HandoverRequest } from "../../../src/wire/status-message.ts";
+import { slowableDisk } from "../../support/processes/sickness.ts";
 import { type Commands, Program } from "../program.ts";
 import type { Run } from "../run.ts";
 import { WatchedCluster } from "../watched-cluster.ts";
@@ -18,6 +21,8 @@ export const wholeFileMsMax = 30 * 60_000;
 export class LargeCluster extends WatchedCluster {
   readonly replicas: Program[] = [];
   readonly released = new Set(replicas);
+  /** The replica whose disk can be slowed, until its next start. */
+  private slowable: number | null = null;
 
   constructor(
     { folder, watch }: Run,
@@ -35,11 +40,12 @@ export class LargeCluster extends WatchedCluster {
     return statSync(this.fileOf(this.primary)).size / 2 ** 30;
   }
 
-  protected answersOf(asked: readonly number[]) {
-    return askCluster(
-      asked.map((replica) => ({ host: addressOf(replica), port })),
-      0n,
-    );
+  protected addressOf(replica: number): SocketAddress {
+    return { host: addressOf(replica), port };
+  }
+
+  protected answersAt(asked: readonly SocketAddress[], request: HandoverRequest | null) {
+    return askCluster(asked, 0n, null, request);
   }
 
   connect(readFrom: "primary" | "followers" = "primary"): ExtendedClient {
@@ -57,8 +63,27 @@ export class LargeCluster extends WatchedCluster {
     return this.run(replica, command, "--cluster=0", ...place).succeed();
   }
 
-  start(replica: number): void {
-    this.replicas[replica] = this.run(replica, "start", `--addresses=${addresses}`, ...caches);
+  start(replica: number, ...options: string[]): void {
+    if (replica === this.slowable) this.slowable = null;
+    const args = [`--addresses=${addresses}`, ...caches, ...options];
+    this.replicas[replica] = this.run(replica, "start", ...args);
+  }
+
+  /** Returns a replica whose disk can be slowed. If there is none, it restarts a follower as one. */
+  async makeSlowable(): Promise<number> {
+    if (this.slowable !== null) return this.slowable;
+    const replica = (this.primary + 1) % replicas.length;
+    await this.replicas[replica]!.stop();
+    this.start(replica, slowableDisk.startOption);
+    this.slowable = replica;
+    await this.untilReady(replicas, 0, wholeFileMsMax);
+    return replica;
+  }
+
+  /** On a busy machine, a follower may lag too far at first. */
+  makePrimary(replica: number): Promise<void> {
+    const leads = async (): Promise<boolean> => (await this.switchOver(replica)) !== null;
+    return this.watch.until(`a switchover to replica ${replica}`, leads);
   }
 
   /** Stops the replicas, and reads every block of every file. */

@@ -1,9 +1,10 @@
 /**
  * The faults of the large soak. One runs at a time, on a cluster whose replicas are all ready, so that its cost can be
- * measured. Each resolves when it is lifted: the links are open, and every process is started.
+ * measured. Each resolves when it is lifted: the links are open, the disks are fast, and every process is started.
  */
 import { rm } from "node:fs/promises";
 import type { Prng } from "../../../src/core/prng.ts";
+import { hung, slowDisk } from "../../support/processes/sickness.ts";
 import { pick } from "../draw.ts";
 import type { LargeCluster } from "./cluster.ts";
 import { hosts, replicas } from "./network.ts";
@@ -18,6 +19,17 @@ const healLater: Fault = async ({ watch, network }, random) => {
   await watch.pause(random.range(3000, 20_000));
   network.heal();
 };
+
+const diskFault =
+  (role: "primary" | "follower", delayMs: number): Fault =>
+  async (cluster, random) => {
+    const replica = await cluster.makeSlowable();
+    if (role === "primary") await cluster.makePrimary(replica);
+    else if (cluster.primary === replica) await cluster.makePrimary(followersOf(cluster)[0]!);
+    const cure = slowDisk(cluster.fileOf(replica), delayMs);
+    await cluster.watch.pause(random.range(3000, 20_000));
+    cure();
+  };
 
 export const largeFaults = {
   /** One packet in a hundred, on every link. */
@@ -60,6 +72,18 @@ export const largeFaults = {
     cluster.network.cut(pick(random, followersOf(cluster)), hosts);
     return healLater(cluster, random);
   },
+
+  "half-open"(cluster, random) {
+    cluster.network.abandon(cluster.primary, followersOf(cluster));
+    return healLater(cluster, random);
+  },
+
+  switchover: (cluster, random) => cluster.makePrimary(pick(random, followersOf(cluster))),
+
+  // The next fault restarts all replicas, so the portable backend does not bear on other figures.
+  "slow-primary": diskFault("primary", 500),
+  "hung-primary": diskFault("primary", hung),
+  "hung-follower": diskFault("follower", hung),
 
   async "kill-all"(cluster) {
     await Promise.all(cluster.replicas.map((replica) => replica.kill()));

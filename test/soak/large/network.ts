@@ -79,14 +79,26 @@ export class Network {
 
   /** Drops this share of the packets in one direction, without telling anybody. */
   lose(from: number, to: number, share: number): void {
+    this.set(from, to, share, false);
+  }
+
+  private set(from: number, to: number, loss: number, onlyNew: boolean): void {
     const delayMs = from === clientHost || to === clientHost ? 0 : this.roundTripMs / 2;
-    this.router.tell(`${from} ${to} ${Math.round(1000 * delayMs)} ${share}`);
+    this.router.tell(`${from} ${to} ${Math.round(1000 * delayMs)} ${loss} ${Number(onlyNew)}`);
   }
 
   cut(host: number, others: readonly number[]): void {
     for (const other of others) {
       this.lose(host, other, 1);
       this.lose(other, host, 1);
+    }
+  }
+
+  /** The present connections lose every packet, while new ones work: a firewall has lost its state. */
+  abandon(host: number, others: readonly number[]): void {
+    for (const other of others) {
+      this.set(host, other, 0, true);
+      this.set(other, host, 0, true);
     }
   }
 

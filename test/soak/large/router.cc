@@ -4,7 +4,8 @@
 // Usage: router HOSTS. Each host gets a device "wire", and the address that ends in its index + 1. The last host is in
 // the caller's network namespace. Each other gets a new one, which ends with the router and its users. The router
 // prints the path of each namespace, and then "listening on".
-// A line "FROM TO DELAY_US LOSS" on stdin sets one direction of a link. LOSS is from 0 to 1.
+// A line "FROM TO DELAY_US LOSS ONLY_NEW" on stdin sets one direction of a link. LOSS is from 0 to 1. If ONLY_NEW is 1,
+// the link carries only the TCP connections that begin after this line.
 //
 // Invariants:
 // - A packet leaves only through one of these devices.
@@ -19,10 +20,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <deque>
+#include <set>
 #include <vector>
 
 namespace {
@@ -41,6 +44,9 @@ struct Packet {
 struct Way {
   long delay_ns = 0;
   double loss = 0;
+  bool only_new = false;
+  // Of each connection that began while only_new was set: both ports.
+  std::set<std::uint32_t> begun;
   long free_ns = 0;
   std::deque<Packet> packets;
 };
@@ -72,12 +78,22 @@ int open_device() {
   return device;
 }
 
+bool is_new(Way& way, const unsigned char* ip) {
+  constexpr int flags_at = 13, syn = 2;
+  const unsigned char* tcp = ip + 4 * (ip[0] & 15);
+  std::uint32_t ports;
+  std::memcpy(&ports, tcp, sizeof ports);
+  if ((tcp[flags_at] & syn) != 0) way.begun.insert(ports);
+  return way.begun.count(ports) != 0;
+}
+
 void receive(int from) {
   static unsigned char bytes[ip_at + 65536];
   for (long size; (size = read(inputs[from].fd, bytes, sizeof bytes)) > host_at;) {
     const int to = bytes[host_at] - 1;
     if (bytes[ip_at] >> 4 != 4 || to < 0 || to >= hosts) continue;
     Way& way = ways[from][to];
+    if (way.only_new && !is_new(way, bytes + ip_at)) continue;
     const long now = now_ns();
     if (drand48() < way.loss || way.free_ns > now + queue_ns_max) continue;
     way.free_ns = std::max(way.free_ns, now) + size * ns_per_byte;
@@ -102,13 +118,15 @@ long deliver() {
 
 // Returns false at the end of stdin, which means that the soak has ended.
 bool obey() {
-  int from, to;
+  int from, to, only_new;
   long delay_us;
   double loss;
-  if (std::scanf("%d %d %ld %lf%*c", &from, &to, &delay_us, &loss) != 4) return false;
+  if (std::scanf("%d %d %ld %lf %d%*c", &from, &to, &delay_us, &loss, &only_new) != 5) return false;
   if (std::min(from, to) < 0 || std::max(from, to) >= hosts) return false;
   ways[from][to].delay_ns = delay_us * 1000;
   ways[from][to].loss = loss;
+  ways[from][to].only_new = only_new != 0;
+  ways[from][to].begun.clear();
   return true;
 }
 
