@@ -21,6 +21,10 @@ import { logarithmicRange, Stream, stream } from "./streams.ts";
 
 const second = 1_000_000;
 
+/** Many sicknesses begin with steady writes, for long enough that a primary gives way. */
+const promptedWrites = 8;
+const promptUs = 250_000;
+
 export const ailments = ["slow disk", "hung disk", "starved", "half-open links", "deaf"] as const;
 export type Ailment = (typeof ailments)[number];
 
@@ -144,6 +148,11 @@ export class Sicknesses {
       faults.happened(name, all ? null : one, () => `${sicknessText(sickness)} for ${lastsUs} µs`);
       this.cure = afflict(world, all ? world.places : [one], sickness, random);
       world.callbacks.after(lastsUs, () => this.heal());
+      // Clients think for seconds, and only a disk that is used shows that it is sick.
+      const writes = random.chance(0.7) ? promptedWrites : 0;
+      for (let write = 0; write < writes; write += 1) {
+        world.callbacks.after(write * promptUs, () => faults.active && world.load.prompts?.write());
+      }
     });
   }
 

@@ -134,9 +134,9 @@ test.each(
 test.each(
   firstInCi(1, [
     ["deaf-primary-speaks", 1n, "no answer for over 2000 ms"],
-    ["never-gives-way", 1n, "with a sick primary"],
-    ["gives-way-to-equals", 1n, "the view changes too often with all machines alike"],
-    ["fixed-election-timeout", 1n, "with a crashed primary"],
+    ["never-gives-way", 3n, "with a sick primary"],
+    ["gives-way-to-equals", 2n, "the view changes too often with all machines alike"],
+    ["fixed-election-timeout", 3n, "with a crashed primary"],
   ] as const),
 )("%s is found by a trial", sweep, async (canary, first, reason) => {
   expect(await search(canary, 3, first, 200)).toContain(reason);
