@@ -127,7 +127,7 @@ export class Moments {
 
   /** In a replay, the number of faults of the whole seed; otherwise null. */
   get recorded(): number | null {
-    return this.use?.kind === "replay" ? this.use.tape.names.size : null;
+    return this.use?.kind === "replay" ? Math.max(0, ...this.use.tape.names.keys()) : null;
   }
 
   /** Some seeds wait for a raise first. */

@@ -181,9 +181,9 @@ export class Handovers {
       if (primary?.launch.release !== thisRelease || primary.paused) return;
       // An operator may also name the primary itself, or a standby.
       const to = random.chance(0.5) ? -1 : random.below(world.places.length);
-      // Clients think for seconds, so the primary would rarely have a request to finish.
+      if (!handOver(faults, primary, to)) return;
+      // Clients think for seconds, so a request would rarely meet a handover.
       if (random.chance(0.5)) world.load.prompts?.write();
-      handOver(faults, primary, to);
     });
   }
 }

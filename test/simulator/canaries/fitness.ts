@@ -26,10 +26,13 @@ export const fitnessCanaries: readonly Canary[] = [
     what: "an election gets the same time, however slow the disks are",
     replicasMin: 3,
     overrides: { trials: [["all", "slow disk"]] },
-    install({ replica }) {
-      for (const field of ["persistTicksMax", "viewsFailed"] as const) {
-        Object.defineProperty(replica.viewChange, field, { get: () => 0, set() {} });
-      }
+    install({ replica: { viewChange } }) {
+      viewChange["pace"].tick = () => {};
+      const leave = viewChange["leave"].bind(viewChange);
+      viewChange["leave"] = (view, why) => {
+        leave(view, why);
+        viewChange["viewsFailed"] = 0;
+      };
     },
   },
   {
