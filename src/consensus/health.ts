@@ -116,14 +116,15 @@ function conditionOf(
   const { status, superblock, quorums } = replica;
   if (status === Status.stopped || replica.leaving) return "stopping";
   // A state sync may be waiting for room, too.
-  if (around.diskFull) return "disk_full";
+  if (around.diskFull && !replica.isNormalPrimary) return "disk_full";
   if (replica.fetching !== null || (!replica.stateOpen && replica.lacksBlocks)) return "syncing";
   if (status === Status.recovering || !replica.stateOpen) return "opening";
   const voters = peers.filter(({ reachable }) => reachable).length + (replica.isStandby ? 0 : 1);
   if (replica.isNormalPrimary) {
     if (voters < quorums.replication || replica.progress.isCutOff) return "no_quorum";
     if (!replica.clock.synchronized) return "no_clock";
-    return replica.progress.ticksStuck >= stalledTicks ? "stalled" : "ready";
+    if (replica.progress.ticksStuck >= stalledTicks) return "stalled";
+    return around.diskFull ? "disk_full" : "ready";
   }
   const follows = replica.isNormalFollower && hearsWorkingPrimary(replica, around);
   if (!follows && voters < replica.watch.viewChangeQuorum) return "no_quorum";

@@ -413,6 +413,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
         return;
       case Command.fitness:
         if (this.isNormalPrimary) this.followers.onReport(message);
+        else this.viewChange.onFitness(message);
         return;
       case Command.commit:
         this.follower.onCommit(message);

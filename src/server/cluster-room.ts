@@ -42,8 +42,11 @@ const mergeBytesMax = 1024 ** 3;
 /** The file grows by this much per slot at a time. Small steps do not delay the grid's own requests. Bytes. */
 const stepPerSlot = headroomPerSlot / 4;
 
+/** Conditions of a peer that has caught up. The last two only keep clients out. */
+const caughtUp = new Set<Condition | null>(["ready", "no_identity", "certificate_invalid"]);
+
 /** Conditions in which a peer can be counted on. A report of an election is soon outdated. */
-const takingPart = new Set<Condition | null>(["ready", "view_change", "no_primary"]);
+const takingPart = new Set<Condition | null>([...caughtUp, "view_change", "no_primary"]);
 
 export interface ClusterRoomOptions {
   readonly path: string;
@@ -181,21 +184,24 @@ export class ClusterRoom {
     const { replica } = parts();
     // Followers report to their primary ten times as often as peers exchange their conditions.
     let reported = replica.isNormalPrimary ? replica.followers.reporting(FitnessFlag.lacksRoom) : 0;
+    // One that is still opening or behind acknowledges all the same.
+    const voting = replica.isNormalPrimary ? replica.followers.reporting(FitnessFlag.votes) : 0;
     if (this.isFull) reported |= 1 << replica.replica;
     let withRoom = 0;
     for (let index = 0; index < replica.replicaCount; index += 1) {
       const condition = index === replica.replica ? "ready" : conditionOf(index);
       const bit = 1 << index;
       if ((reported & bit) !== 0 || condition === "disk_full") this.fullBits |= bit;
-      else if (condition === "ready") this.fullBits &= ~bit;
-      if ((this.fullBits & bit) === 0 && takingPart.has(condition)) withRoom += 1;
+      else if (caughtUp.has(condition)) this.fullBits &= ~bit;
+      if ((this.fullBits & bit) === 0 && (takingPart.has(condition) || (voting & bit) !== 0))
+        withRoom += 1;
     }
     const lacksQuorum = this.fullBits !== 0 && withRoom < replica.quorums.replication;
     if (lacksQuorum && !this.lacksQuorum && !this.isFull && replica.isNormalPrimary) {
       log(
         "error",
-        "too few other replicas have disk space: the cluster still serves reads, but writes " +
-          "wait; free some space on those that report disk_full.",
+        "too few other replicas run and have disk space, so writes wait; start those that are " +
+          "down, and free some space on those that report disk_full.",
         "disk_full",
       );
     }

@@ -32,6 +32,8 @@ export const FitnessFlag = {
   lacksRoom: 4,
   /** It was slow a short while ago. */
   resting: 8,
+  /** Its state is open and complete, in whatever status. */
+  open: 16,
 } as const;
 
 export class FitnessFields {

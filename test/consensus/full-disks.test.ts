@@ -386,7 +386,7 @@ test("a primary with room takes no writes while both followers are full", () => 
   for (const index of [0, 2]) {
     expect(world.volumes[index]!.leftBytes).toBeGreaterThan(startReserve + mebibyte);
   }
-  expect(said(world.nodes[1]!, "too few other replicas have disk space")).toBe(true);
+  expect(said(world.nodes[1]!, "too few other replicas run and have disk")).toBe(true);
   const reader = world.connect();
   expect(world.idleOps(reader, 40)).toBe(true);
   // A follower that is down, or has just started, does not report that it is full.

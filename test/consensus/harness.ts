@@ -178,6 +178,7 @@ export class OneReplica {
     const ignore = (): void => {};
     const parts: { [Name in keyof ConsensusParts]?: Partial<ConsensusParts[Name]> } = {
       openingReads: 0,
+      fitness: { lacksRoom: false },
       primary: { leave: ignore },
       execution: { drain: ignore },
       takingOver: { start: ignore, stop: ignore },

@@ -69,6 +69,8 @@ test("a closed connection, and a primary's own report, count at once", () => {
   expect(health(first, { conditionOf: () => "no_clock" }).condition).toBe("no_primary");
   vi.spyOn(primary.replica.clock, "synchronized", "get").mockReturnValue(false);
   expect(health(primary).condition).toBe("no_clock");
+  // A full disk hides nothing that stops reads too.
+  expect(health(primary, { diskFull: true }).condition).toBe("no_clock");
 });
 
 test("a primary that commits nothing is stalled, and an election without end says so", () => {

@@ -104,6 +104,16 @@ test("ticks that make up for long turns do not count against the disk", () => {
   cluster.askTimes(40);
 });
 
+test("a new primary that opens much more slowly than its peers passes the view on", () => {
+  const [cluster, , next, last] = running();
+  for (const node of cluster.nodes) node.stop();
+  for (const node of cluster.nodes) slowGrid(cluster, node, node === next ? 1000 : 50);
+  for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => cluster.primary === last, 4)).toBe(true);
+  expect(next.opened).toBe(false);
+  expect(next.notes.join()).toContain("opened its data file sooner");
+});
+
 test("a new primary whose opening hangs loses its view", () => {
   const [cluster, , next, last] = running();
   for (const node of cluster.nodes) node.stop();

@@ -212,6 +212,31 @@ test("a hung primary gives way even to a replica that was slow a moment ago", ()
   expect(cluster.primary!.index).toBe((next.index + 1) % 3);
 });
 
+test("a primary without room gives way to followers that send no reports, like earlier releases", () => {
+  const [cluster, primary] = begin();
+  cluster.lost.add(Command.fitness);
+  primary.replica.lacksRoom = true;
+  reach(cluster, () => cluster.primary !== null && cluster.primary !== primary, 2);
+});
+
+test("of four replicas, two with room are enough for a full primary to give way", () => {
+  const [cluster, primary, next, last] = begin(4);
+  next.stop();
+  primary.replica.lacksRoom = true;
+  reach(cluster, () => cluster.primary === last, 2);
+  cluster.ask();
+});
+
+test("a primary without room stays if one follower is full and the other dies", () => {
+  const [cluster, primary, next, last] = begin();
+  const { view } = primary.replica;
+  next.replica.lacksRoom = true;
+  last.stop();
+  primary.replica.lacksRoom = true;
+  wait(cluster, 5);
+  expect(primary.replica.view).toBe(view);
+});
+
 test("a primary without room gives way only to a quorum that has some", () => {
   const [cluster, primary, next, last] = begin();
   last.replica.lacksRoom = true;

@@ -136,11 +136,12 @@ export class Fitness {
     if (state.isPrimary || state.isStandby) return;
     const { superblock } = state;
     const votes = state.isNormalFollower && !superblock.recovering;
-    const whole = state.stateOpen && !superblock.syncing && this.parts.follower.hasCaughtUp;
+    const open = state.stateOpen && !superblock.syncing && !superblock.recovering;
     const resting = this.ailment !== null || this.ticks < this.restedAt;
     fields.flags =
       (votes ? FitnessFlag.votes : 0) |
-      (votes && whole ? FitnessFlag.mayLead : 0) |
+      (open ? FitnessFlag.open : 0) |
+      (votes && open && this.parts.follower.hasCaughtUp ? FitnessFlag.mayLead : 0) |
       (this.lacksRoom ? FitnessFlag.lacksRoom : 0) |
       (resting ? FitnessFlag.resting : 0);
     fields.diskMs = this.disk.peakMs;

@@ -3,8 +3,7 @@
  *
  * Invariants:
  * - Only a message that answers one of the primary's counts as contact, because a link may work in one direction.
- * - A report counts for half a second, and only in the view in which it was sent. A follower without one, such as an
- *   earlier release, is never chosen.
+ * - A report counts for half a second, and only in the view in which it was sent. Earlier releases send none.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { bitCount } from "../../core/bits.ts";

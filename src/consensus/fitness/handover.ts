@@ -10,7 +10,7 @@
  * Invariants:
  * - The successor's view is less than n above a view that has begun. A replacement file relies on that bound
  *   (membership/peer-watch.ts).
- * - A sick primary stays unless its followers could elect and commit without it, on much better machines.
+ * - A slow primary stays unless its followers could elect and commit without it, on much better machines.
  */
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
@@ -28,6 +28,9 @@ const drainTicksMax = 50;
 
 /** Equal disks fill at the same op, and each replica looks for new room once a second. So a full primary waits 1.2 s. */
 const fullTicksMax = 120;
+
+/** A follower that runs answers a ping within this time: 1.1 s. One that has died drops out before `fullTicksMax`. */
+const pingedTicks = 110;
 
 type Parts = Pick<
   ConsensusParts,
@@ -110,37 +113,55 @@ export class Handover {
     // Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all.
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
     if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
-    const { lacksRoom, resting } = FitnessFlag;
-    const othersHaveRoom = fitness.lacksRoom && this.better(lacksRoom, Infinity, Infinity) !== -1;
-    this.fullTicks = othersHaveRoom ? this.fullTicks + 1 : 0;
+    const withRoom = fitness.lacksRoom ? this.successorWithRoom() : -1;
+    this.fullTicks = withRoom === -1 ? 0 : this.fullTicks + 1;
+    const unfit = FitnessFlag.resting | FitnessFlag.lacksRoom;
     if (this.fullTicks >= fullTicksMax) {
-      this.giveWay("its disk is full", lacksRoom, Infinity, Infinity);
+      this.giveWay(withRoom, "its disk is full");
     } else if (symptom === "slow_disk") {
       // In an emergency any faster follower is better. Even a full one answers reads.
-      const shunned = disk.waitMs >= fitness.hungMs ? 0 : resting | lacksRoom;
+      const shunned = disk.waitMs >= fitness.hungMs ? 0 : unfit;
       const why = "its disk is much slower than those of the followers";
-      if (this.giveWay(why, shunned, betterShare * disk.peakMs, Infinity)) fitness.gaveWay();
+      this.giveWayToFaster(why, shunned, betterShare * disk.peakMs, Infinity);
     } else if (symptom === "starved") {
       const why = "it gets much less processor time than the followers";
-      const lostMsMax = betterShare * processor.peakMs;
-      if (this.giveWay(why, resting | lacksRoom, Infinity, lostMsMax)) fitness.gaveWay();
+      this.giveWayToFaster(why, unfit, Infinity, betterShare * processor.peakMs);
     }
   }
 
-  /** The successor from a quorum of followers within these limits and without the `shunned` flags, or −1. */
-  private better(shunned: number, diskMsMax: number, lostMsMax: number): number {
+  /**
+   * −1 unless enough followers have room to commit. Full replicas still vote. A follower that answers but sends no reports
+   * runs an earlier release, which stops when it is full.
+   */
+  private successorWithRoom(): number {
     const { followers } = this.parts;
-    const better = followers.reporting(FitnessFlag.votes, shunned, diskMsMax, lostMsMax);
-    return followers.successor(better, better);
+    const answering = followers.answering(pingedTicks);
+    const earlier = answering & ~followers.reporting(0);
+    const withRoom = followers.reporting(FitnessFlag.votes, FitnessFlag.lacksRoom);
+    if (bitCount(withRoom | earlier) < this.state.quorums.replication) return -1;
+    const successor = followers.successor(withRoom, answering | (1 << this.state.replica));
+    // Otherwise the highest of the earlier ones, or −1.
+    return successor === -1 ? 31 - Math.clz32(earlier) : successor;
   }
 
-  /** Returns false if there is no such successor. */
-  private giveWay(why: string, shunned: number, diskMsMax: number, lostMsMax: number): boolean {
-    const successor = this.better(shunned, diskMsMax, lostMsMax);
-    if (successor === -1) return false;
+  /** Does nothing unless a quorum of followers is within these limits and without the `shunned` flags. */
+  private giveWayToFaster(
+    why: string,
+    shunned: number,
+    diskMsMax: number,
+    lostMsMax: number,
+  ): void {
+    const { fitness, followers } = this.parts;
+    const faster = followers.reporting(FitnessFlag.votes, shunned, diskMsMax, lostMsMax);
+    const successor = followers.successor(faster, faster);
+    if (successor === -1) return;
+    fitness.gaveWay();
+    this.giveWay(successor, why);
+  }
+
+  private giveWay(successor: number, why: string): void {
     this.options.warn(`this primary gives way to replica ${successor}: ${why}`, "primary_gave_way");
     this.passTo(successor);
-    return true;
   }
 
   private passTo(successor: number): void {

@@ -22,6 +22,7 @@ import { headerWords } from "../../core/limits.ts";
 import { replicasText } from "../../core/log.ts";
 import { u64ReadNumber, u128IsZero } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
+import { FitnessFlag, fitnessHeader } from "../../wire/fitness-message.ts";
 import { frame } from "../../wire/header.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
@@ -39,6 +40,7 @@ import { stallRemedy } from "./view-questions.ts";
 type Parts = Pick<
   ConsensusParts,
   | "answers"
+  | "fitness"
   | "follower"
   | "chain"
   | "openingReads"
@@ -60,6 +62,9 @@ const patienceMax = 7;
 /** Between two looks at a view that has not begun: 2 s. */
 const statusTicks = 200;
 
+/** A new primary that is still opening keeps its view for this long after a peer has opened: 1 s. */
+const outrunTicksMax = 100;
+
 export class ViewChange {
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
@@ -77,6 +82,8 @@ export class ViewChange {
   /** Asks all peers for the log: the primary's heartbeats may arrive although requests do not reach it. */
   private readonly askTimer: Timer;
   private doneThen = -1;
+  /** Ticks since a peer first reported that its state is open, while this new primary's is not. −1: none has. */
+  private ticksOutrun = -1;
   /** Views in a row that this replica has left before they began here. */
   private viewsFailed = 0;
   /** Expires the votes of peers. A peer repeats its vote for as long as it stands. */
@@ -222,6 +229,7 @@ export class ViewChange {
     this.viewsFailed = state.status === Status.viewChange ? this.viewsFailed + 1 : 0;
     state.enterView(view);
     this.pace.reset();
+    this.ticksOutrun = -1;
     this.exitVotes = 0;
     this.exitTimer.stop();
     this.joinTimer.stop();
@@ -272,6 +280,13 @@ export class ViewChange {
     this.doneThen = done;
     this.hearProgress();
     this.parts.peers.heartbeat();
+  }
+
+  /** A peer answers the heartbeat of a new primary whose view has not begun. */
+  onFitness({ words }: Message): void {
+    if (!this.logChosen || words[frame.word.view] !== this.state.view) return;
+    const isOpen = (words[fitnessHeader.word.flags]! & FitnessFlag.open) !== 0;
+    if (isOpen && this.ticksOutrun === -1) this.ticksOutrun = 0;
   }
 
   /** The new primary is making progress towards beginning its view. */
@@ -374,12 +389,13 @@ export class ViewChange {
 
   /**
    * True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. Also while
-   * the state opens, if a peer has executed more: that one can begin sooner.
+   * the state opens or the disk is full, if a peer has executed more: that one can begin sooner.
    */
   private lags(): boolean {
     const { op } = this.newLog;
     const { journal, commitMin, stateOpen } = this.state;
-    if (!stateOpen && this.ends.list.some((end) => end.known && end.commitMin > commitMin))
+    const isHindered = !stateOpen || this.parts.fitness.lacksRoom;
+    if (isHindered && this.ends.list.some((end) => end.known && end.commitMin > commitMin))
       return true;
     return op > journal.opMax || op - journal.slotCount >= commitMin;
   }
@@ -543,6 +559,11 @@ export class ViewChange {
     this.ends.tick();
     if (state.status !== Status.viewChange) return;
     this.pace.tick(state.superblock.busy ? state.superblock.steps : -1);
+    if (this.ticksOutrun !== -1 && !state.stateOpen) this.ticksOutrun += 1;
+    if (this.ticksOutrun >= outrunTicksMax) {
+      this.enter(state.view + 1, "another replica has opened its data file sooner");
+      return;
+    }
     if (this.logChosen && this.progressTimer.tick()) this.tellProgress();
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();

@@ -8,7 +8,7 @@
  * - Liveness depends on nothing but this process. Replay, state sync, a lost quorum and a full or damaged disk leave it
  *   live, because a restart would only repeat or prolong them.
  */
-import { type Condition, conditions, conditionText } from "../../consensus/health.ts";
+import { type Condition, conditions, conditionText, isOpen } from "../../consensus/health.ts";
 import { blockSize } from "../../core/limits.ts";
 import { systemTime } from "../../native/clocks.ts";
 import type { ListenerOptions } from "../../service/metrics/listener.ts";
@@ -220,7 +220,7 @@ export class ServerMetrics {
   private get space(): Space | null {
     const { parts, deviceBytes } = this.server?.observed ?? {};
     if (!parts || !deviceBytes) return this.disk.space;
-    if (this.condition === "opening" || this.condition === "syncing") return null;
+    if (!isOpen(parts.replica)) return null;
     const { gridAt } = new DataFileLayout(parts.superblock.formatOptions);
     const fileBytes = gridAt + parts.storage.grid.freeSet.high * blockSize;
     return { sizeBytes: deviceBytes, availableBytes: deviceBytes - fileBytes, fileBytes };
