@@ -165,11 +165,11 @@ describe("mistakes", () => {
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["publish"],
-      "there is no command 'publish'; the commands are development, books, repl, format, start, status, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
+      "there is no command 'publish'; the commands are development, books, repl, format, start, status, switchover, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: development, books, repl, format, start, status, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: development, books, repl, format, start, status, switchover, inspect, recover, resize, retire, backup, restore, undo, resubmit, export, import, move, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],
