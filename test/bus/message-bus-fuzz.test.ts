@@ -35,7 +35,7 @@ function ruleHolds(b: Uint8Array): boolean {
   const command = b[114]!;
   if (!zero(b, 16, 32) || !zero(b, 48, 80) || !zero(b, 100, 104)) return false;
   if (!zero(b, 112, 114) || !zero(b, 116, 128)) return false;
-  if ([12, 22, 23].includes(command)) return false;
+  if ([12, 22].includes(command)) return false;
   if (command === 3) {
     if (size !== 256 || !zero(b, 104, 108) || release === 0 || b[115] !== 0) return false;
     return !zero(b, 128, 144) && zero(b, 160, 256);
@@ -96,7 +96,7 @@ class ConnectionModel {
       this.closed = true;
       return;
     }
-    if (command === 21 && this.peer !== `replica ${message[115]}`) return;
+    if ([21, 23].includes(command) && this.peer !== `replica ${message[115]}`) return;
     // Pongs and evictions are for clients.
     if (ruleHolds(message) && command !== 4 && command !== 18) {
       this.delivered.push(hex(message.subarray(0, 16)));

@@ -7,6 +7,7 @@ import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command, frame } from "../../src/wire/header.ts";
+import { viewHeader } from "../../src/wire/replica-headers.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
@@ -144,6 +145,10 @@ test("the commits of a checkpoint of a later view are not told as those of the l
   // The damaged one moves to their checkpoint, and hears nothing of their view.
   const { commit, prepare, exitView, joinView, getBlocks } = Command;
   for (const command of [commit, prepare, exitView, joinView, getBlocks]) cluster.lost.add(command);
+  cluster.loses = (_from, to, bytes) =>
+    to === damaged.index &&
+    bytes[frame.at.command] === Command.view &&
+    bytes[viewHeader.at.checkpointOnly] === 0;
   damaged.start();
   const moves = (): boolean => damaged.notes.some((note) => note.startsWith("moving to"));
   expect(cluster.until(moves)).toBe(true);
@@ -151,6 +156,7 @@ test("the commits of a checkpoint of a later view are not told as those of the l
   expect(cluster.until(() => damaged.opened)).toBe(true);
   for (const node of [primary, next, third]) cluster.cutBetween(damaged.index, node.index);
   cluster.lost.clear();
+  cluster.loses = () => false;
   expect([damaged.replica.view, damaged.replica.commitMax]).toEqual([view, checkpointOp]);
   for (let tick = 0; tick < 300; tick += 1) cluster.tick();
   expect([cutOff.replica.view, cutOff.replica.commitMin]).toEqual([view, commitMin]);

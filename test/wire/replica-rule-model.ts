@@ -218,6 +218,8 @@ export function replicaRuleModel(b: Uint8Array): boolean {
       );
     case 21:
       return levelsHold(b);
+    case 23:
+      return alone;
     case 24:
       return viewHolds(b);
     case 26:
