@@ -5,7 +5,7 @@
  * - The primary and a follower crash, and only the follower restarts. The pause ends when that has voted for the third
  *   replica and acknowledged an op, so it is the time until the cluster tolerates a failure again.
  *
- * A pause counts from the start of the processes to the first answer. Builds take turns, each with its own cluster.
+ * A pause counts from the start of the processes to the answer for a new entry. Builds take turns, each with its own cluster.
  *
  * Usage: node scripts/bench.mjs restart [OPTIONS]
  *   --against=FOLDER  another built checkout
@@ -16,7 +16,6 @@
  *   --log             prints what the restarted replicas logged
  */
 import { resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Prng } from "../src/core/prng.ts";
 import { formatCount, formatTable } from "../src/formats/terminal/output.ts";
@@ -38,8 +37,6 @@ const { values } = parseArgs({
 const wallets = 10_000;
 /** The first load comes in so many turns for each build, so that all meet the same disturbances. */
 const loadTurns = 5;
-/** Answers that were sent before the crash have arrived after this time. Milliseconds. */
-const underwayMs = 100;
 
 class Build {
   private readonly figures = new Map<string, number[]>();
@@ -91,10 +88,10 @@ class Build {
     );
     for (const end = server.orders.count + entries; server.orders.count < end; ) await answer();
     await Promise.all(killed.map((index) => server.kill(index)));
-    await sleep(underwayMs);
     const began = new Date();
     const programs = restarted.map((index) => server.launch(index));
-    await answer();
+    // A new entry, because a survivor can answer a retry from its stored reply.
+    await server.order();
     const pauseMs = Date.now() - began.getTime();
     goesOn = false;
     const cpuS = programs.reduce((sum, { pid }) => sum + (processUsage(pid!)?.cpuS ?? 0), 0);

@@ -147,12 +147,18 @@ export class Checkpointer {
     return true;
   }
 
+  /** Ops after a freeze before which its checkpoint does not become durable. */
+  get finishOpsMin(): number {
+    const { interval, earlyFinishOps = earlyFinishOpsDefault } = this.options;
+    return Math.min(earlyFinishOps, Math.floor((interval * 3) / 4));
+  }
+
   /** A restart replays everything after the durable checkpoint, so one that is written does not wait for its deadline. */
   private isDue(op: number): boolean {
-    const { interval, storage, earlyFinishOps = earlyFinishOpsDefault } = this.options;
+    const { interval, storage } = this.options;
     const ops = op - this.frozenOp;
     if (ops >= Math.floor((interval * 3) / 4)) return true;
-    return ops >= earlyFinishOps && storage.checkpointSynced;
+    return ops >= this.finishOpsMin && storage.checkpointSynced;
   }
 
   /**

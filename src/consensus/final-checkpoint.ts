@@ -18,23 +18,16 @@
  * - It never waits by itself: the owner calls `advance` and limits the time.
  */
 import { assert } from "../core/assert.ts";
-import { isOfBooks, isRead } from "../protocol/operations.ts";
 import { coveringBars } from "../storage/runs/index-group.ts";
-import { headerMessageSize } from "../wal/headers.ts";
-import { prepareHeader } from "../wire/header.ts";
 import type { ReplicaParts } from "./open-replica.ts";
+import { replayBytesAbove } from "./replay-limit.ts";
 
 /** Plain transfers that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
 const replayBytesMinDefault = 16 * 1024 * 1024;
-/**
- * So many of those cost as much as a byte of a request to books. An entry is hardly larger than a transfer, but takes
- * 25 times as long, and far longer before its code is compiled.
- */
-const bookByteWeight = 128;
-/** The same for a cell of books that a start indexes again, with the other rows of its entry. */
+/** So many of those cost as much as a cell of books that a start indexes again, with the other rows of its entry. */
 const cellWeight = 4096;
 
-type Parts = Pick<ReplicaParts, "checkpointer" | "journal" | "replica" | "storage" | "superblock">;
+type Parts = Pick<ReplicaParts, "checkpointer" | "replica" | "storage" | "superblock">;
 
 /** The op of the checkpoint that is worth finishing before a stop, or null. A frozen one needs no pulses. */
 export function finalCheckpointOp(
@@ -48,22 +41,10 @@ export function finalCheckpointOp(
   const cells = storage.settings.level.padsIndexes ? storage.books.uncoveredCells : 0;
   if (cells * cellWeight >= replayBytesMin)
     return checkpointFrom(replica.op + coveringBars * barOps);
-  if (replayBytesAbove(parts, checkpointer.durableOp) < replayBytesMin) return null;
-  if (replayBytesAbove(parts, checkpointer.frozenOp) < replayBytesMin) return checkpointer.frozenOp;
+  if (replayBytesAbove(replica, checkpointer.durableOp) < replayBytesMin) return null;
+  if (replayBytesAbove(replica, checkpointer.frozenOp) < replayBytesMin)
+    return checkpointer.frozenOp;
   return checkpointFrom(replica.op);
-}
-
-/** The work of a replay, in bytes of plain transfers. It skips queries. */
-function replayBytesAbove({ journal, replica }: Parts, checkpointOp: number): number {
-  const headerBytes = new Uint8Array(journal.headers.buffer, journal.headers.byteOffset);
-  let bytes = 0;
-  for (let op = checkpointOp + 1; op <= replica.op; op += 1) {
-    const at = journal.headerAt(op);
-    const operation = headerBytes[at * 4 + prepareHeader.at.operation]!;
-    if (isRead(operation)) continue;
-    bytes += headerMessageSize(journal.headers, at) * (isOfBooks(operation) ? bookByteWeight : 1);
-  }
-  return bytes;
 }
 
 export class FinalCheckpoint {

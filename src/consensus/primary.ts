@@ -506,6 +506,14 @@ export class Primary {
     this.prepareOwn(null, useClock);
   }
 
+  get hasQueued(): boolean {
+    return this.queue.length > 0;
+  }
+
+  get followerLag(): number {
+    return this.pace.lagOfAll;
+  }
+
   /** Prepares a pulse to fill an op. It follows the clock: followers were told that no op will be earlier. */
   pad(): boolean {
     return this.parts.clock.wallNs(this.wall, 0) && this.prepareOwn(null, true);

@@ -54,6 +54,8 @@ export interface ReplicaOptions extends ReplicaIdentity {
    * prepare in parallel. Bytes.
    */
   readonly longPrepareSize: number;
+  /** The work in an interval from which a primary fills it (replay-limit.ts). Default: a server's. */
+  readonly replayBytesMax?: number | undefined;
   /** Sees each prepare once it is committed and executed, in order. It must not keep or change the message. */
   readonly onCommitted?: ((prepare: Message) => void) | undefined;
   /** Lets writes in flight finish, and stops all lower layers from writing more. */

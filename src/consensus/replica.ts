@@ -51,6 +51,7 @@ import type { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
 import { LogRepair } from "./repair/log-repair.ts";
 import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import { StateSync } from "./repair/state-sync.ts";
+import { ReplayLimit } from "./replay-limit.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { ReplicaState, Status } from "./replica-state.ts";
 import { TakingOver } from "./view/taking-over.ts";
@@ -105,6 +106,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** Fetches and serves blocks and stored replies. Null in a cluster of one. */
   private blocks: BlockRepair | null = null;
   private readonly checkpointer: Checkpointer;
+  private readonly replayLimit: ReplayLimit;
   private readonly scrubSchedule: ScrubSchedule;
   private readonly storage: ReplicaOptions["storage"];
   /** The durable checkpoint as of the last tick. */
@@ -143,6 +145,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.takingOver = new TakingOver(this, options.pool);
     this.repair = new LogRepair(this, options);
     this.stateSync = new StateSync(this, options);
+    this.replayLimit = new ReplayLimit(this, options);
     this.clock = new ClusterClock({
       replica: options.replica,
       replicaCount: options.replicaCount,
@@ -511,7 +514,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   private flushOps(): boolean {
     if (this.isNormalPrimary) this.handover.flush();
-    if (this.isNormalPrimary) this.primary.flush();
+    if (this.isNormalPrimary && !this.replayLimit.flush()) this.primary.flush();
     if (this.replicaCount > 1) return this.execution.flush();
     if (!this.isNormalPrimary) return false;
     const { issuedOp } = this;
@@ -563,5 +566,6 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.stateSync.tick();
     this.follower.tick();
     this.takingOver.run();
+    this.replayLimit.tick();
   }
 }

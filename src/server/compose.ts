@@ -187,6 +187,8 @@ export interface ComposeOptions {
   readonly pulseEntriesMax?: number | undefined;
   /** Lets checkpoints of a few small ops finish early, or none at all. Replicas may differ. */
   readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep?: number };
+  /** See `ReplicaOptions`; for tests and the simulator. Replicas may differ. */
+  readonly replayBytesMax?: number | undefined;
   /** See `StorageOptions`. Replicas may differ. */
   readonly burstBlocks?: number;
   /** Default: a server's. */
@@ -381,6 +383,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     grouping: options.grouping,
     sessionsMax: options.sessionsMax,
     onCommitted: options.onCommitted,
+    replayBytesMax: options.replayBytesMax,
     longPrepareSize: options.longPrepareSize ?? longPrepareSizeDefault,
   });
   if (blockRepair !== null) replica.repairBlocksWith(blockRepair);

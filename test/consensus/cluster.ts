@@ -137,6 +137,7 @@ export class Node {
       grouping: this.cluster.options.grouping ?? false,
       sessionsMax: sessionsMax === undefined ? undefined : () => sessionsMax,
       longPrepareSize: this.cluster.options.longPrepareSize ?? 2 ** 20,
+      replayBytesMax: this.cluster.options.replayBytesMax,
       allocateWords: (count) => regionBuffer(count * 4).words,
       sparseMemory: garblingMemory((count) => regionBuffer(count * 4).words),
       extend: null,
@@ -202,6 +203,8 @@ export interface ClusterOptions {
   readonly format?: Partial<FormatOptions>;
   /** Default: none is long. */
   readonly longPrepareSize?: number;
+  /** Default: a server's, which these small requests never reach. */
+  readonly replayBytesMax?: number;
   readonly grouping?: boolean;
   readonly standbyCount?: number;
   /** What every node starts with. Default: the cluster rises to the latest level. */

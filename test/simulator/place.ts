@@ -54,6 +54,7 @@ export interface PlaceOptions {
   readonly pulseEntriesMax: number | undefined;
   readonly checkpointPace: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
   readonly burstBlocks: number;
+  readonly replayBytesMax?: number | undefined;
   readonly scrubPace: ScrubPace;
   readonly grouping: boolean;
   readonly longPrepareSize: number;
@@ -204,6 +205,7 @@ export class Place implements Receiver, SocketHost {
       pulseEntriesMax: options.pulseEntriesMax,
       checkpointPace: options.checkpointPace,
       burstBlocks: options.burstBlocks,
+      replayBytesMax: options.replayBytesMax,
       scrubPace: options.scrubPace,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,

@@ -237,6 +237,9 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     };
     const bursts = stream(this.seed, Stream.bursts);
     const burstBlocks = bursts.chance(0.3) ? logarithmicRange(pace, 2, 200) : 0;
+    const replayBytesMax = bursts.chance(0.12)
+      ? logarithmicRange(pace, 1000, 1_000_000)
+      : undefined;
     // Most replicas scrub slowly, so that damage stays until an election or a start meets it.
     const scrub = stream(this.seed, Stream.scrub, index);
     const scrubPace = scrub.chance(0.3)
@@ -251,6 +254,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       pulseEntriesMax,
       checkpointPace,
       burstBlocks,
+      replayBytesMax,
       scrubPace,
       format,
       fileSize,

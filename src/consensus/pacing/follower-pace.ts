@@ -63,6 +63,16 @@ export class FollowerPace {
     return Math.min(waitTicksMax, Math.floor(this.worstLag(~this.returning) / this.step));
   }
 
+  /** In ops, of the follower that is furthest behind. It keeps growing for one that is silent. */
+  get lagOfAll(): number {
+    const { commitMin, replica: own, replicaCount } = this.state;
+    let lowest = commitMin;
+    for (let replica = 0; replica < replicaCount; replica += 1) {
+      if (replica !== own) lowest = Math.min(lowest, this.executed[replica]!);
+    }
+    return commitMin - lowest;
+  }
+
   /** A follower that came back is still behind. */
   get isCatchingUp(): boolean {
     return this.returning !== 0 && this.worstLag(this.returning) > 0;
