@@ -108,7 +108,8 @@ export class ReplayLimit {
     this.weighedOp = state.op;
     const firstOp = state.op - (state.op % interval);
     const limit = replayBytesMax * Math.max(1, storage.changedPages / pagesUsual);
-    if (replayBytesAbove(state, firstOp) < limit) return;
+    // The last pulses reach into this interval. They must not count as a reason for more.
+    if (replayBytesAbove(state, Math.max(firstOp, this.targetOp)) < limit) return;
     this.targetOp = firstOp + interval + checkpointer.finishOpsMin;
     this.targetView = state.view;
     this.ticksHeld = 0;
