@@ -12,6 +12,7 @@ const titles: Record<keyof Reconciliation["explanation"], string> = {
   only_in_statement: "Only in the statement",
   only_in_books: "Only in the books",
   amount_differs: "Same reference, other amount",
+  reference_differs: "Same amount, other reference",
   ambiguous: "Ambiguous",
   other_period: "Matched outside the period",
 };

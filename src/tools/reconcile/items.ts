@@ -2,6 +2,15 @@
 import { dayMs } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
 
+/** A number in a text, a key, a tag or a reference column. */
+export interface Mention {
+  /** Such as `cheque`, the letters before the number, or the name of its tag. Empty if nothing tells. */
+  readonly kind: string;
+  readonly value: string;
+  /** A `word` may be anything, such as a year. A `counter` is a short number in a key, such as that of `payout-1`. */
+  readonly weight: "reference" | "counter" | "word";
+}
+
 export interface Item {
   /** Since 1970. */
   readonly day: number;
@@ -10,8 +19,7 @@ export interface Item {
   readonly memo: string;
   /** Texts that identify it, as `referenceKey` gives them: reference columns, or a key and the values of tags. */
   readonly references: readonly string[];
-  /** Parts of its memo that may be a reference of the other side. */
-  readonly mentions: readonly string[];
+  readonly mentions: readonly Mention[];
 }
 
 export interface StatementItem extends Item {
@@ -40,10 +48,9 @@ export interface Span {
 }
 
 /** Characters of a memo that are shown and searched, and of a reference. */
-const textMax = 256;
-const mentionsMax = 8;
+export const textMax = 256;
 /** Saves an array for each item. */
-export const none: readonly string[] = [];
+export const none: readonly never[] = [];
 
 export const dayNumber = (date: Day): number => Date.parse(date) / dayMs;
 export const dateOf = (day: number): Day => new Date(day * dayMs).toISOString().slice(0, 10);
@@ -63,22 +70,20 @@ export const shortened = (text: string): string =>
 export const referenceKey = (text: string): string =>
   text.toLowerCase().replace(/^#?0*(?=\d+$)/, "");
 
-/** Words with a digit. Short ones are more likely a day or a quantity. */
-export function mentionsIn(memo: string): readonly string[] {
-  if (!/\d/.test(memo)) return none;
-  const words = memo.match(/[\p{L}\p{N}]+(?:[-_/.][\p{L}\p{N}]+)*/gu) ?? [];
-  return words
-    .filter((word) => word.length >= 3 && /\d/.test(word))
-    .slice(0, mentionsMax)
-    .map(referenceKey);
-}
+/** Text, because a `Map` hashes only the low bits of a bigint. */
+export const amountKey = ({ units }: Item): string => String(units);
+export const withAmount = (item: Item, texts: readonly string[]): string[] =>
+  texts.map((text) => `${item.units} ${text}`);
+export const isPair = ({ rows, entries }: Group): boolean =>
+  rows.length === 1 && entries.length === 1;
 
-/** One group for each key that a row has. An item is in a group once, even if it repeats the key. */
+/** One group for each key that both sides have. An item is in a group once, even if it repeats the key. */
 export function groupsBy(
   { rows, entries }: Group,
   keysOfRow: (row: Item) => readonly string[],
   keysOfEntry = keysOfRow,
-): Iterable<Group> {
+): Group[] {
+  if (entries.length === 0) return [];
   const groups = new Map<string, Group>();
   for (const row of rows) {
     for (const key of keysOfRow(row)) {
@@ -91,10 +96,13 @@ export function groupsBy(
   for (const entry of entries) {
     for (const key of keysOfEntry(entry)) {
       const group = groups.get(key);
-      if (group !== undefined && group.entries.at(-1) !== entry) group.entries.push(entry);
+      if (group === undefined || group.entries.at(-1) === entry) continue;
+      // `push` would make room for 17 entries, and most groups get one.
+      if (group.entries.length === 0) groups.set(key, { rows: group.rows, entries: [entry] });
+      else group.entries.push(entry);
     }
   }
-  return groups.values();
+  return [...groups.values()].filter((group) => group.entries.length > 0);
 }
 
 export function filtered({ rows, entries }: Group, keeps: (item: Item) => boolean): Group {

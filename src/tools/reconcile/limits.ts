@@ -30,8 +30,9 @@ export class Usage {
   }
 
   addTexts({ memo, references, mentions }: Item, ...others: string[]): void {
-    this.add("references", references.length + mentions.length);
-    const texts = [memo, ...references, ...mentions, ...others];
+    // A reference with a digit is in both lists.
+    this.add("references", Math.max(references.length, mentions.length));
+    const texts = [memo, ...references, ...mentions.map(({ value }) => value), ...others];
     this.add(
       "characters in memos and references",
       texts.reduce((sum, { length }) => sum + length, 0),

@@ -69,7 +69,9 @@ test("nothing is used twice, matches have equal sums, and no money goes missing"
     day: fc.nat(12),
     units: fc.constantFrom(1n, 2n, -1n, -2n),
     references: texts,
-    mentions: texts,
+    mentions: texts.map((values) =>
+      values.map((value) => ({ kind: "", value, weight: "word" as const })),
+    ),
     target: fc.nat(12),
   });
   const period = { from: 3, through: 9 };

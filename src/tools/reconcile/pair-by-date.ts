@@ -18,7 +18,7 @@ import {
 
 type Pair = readonly [StatementItem, BookItem];
 
-function pairInOrder({ rows, entries }: Group, days: number): Pair[] {
+export function pairInOrder({ rows, entries }: Group, days: number): Pair[] {
   const pairs: Pair[] = [];
   let next = 0;
   for (const row of rows) {

@@ -11,7 +11,7 @@ import {
   type BookItem,
   dateOf,
   dayNumber,
-  mentionsIn,
+  type Mention,
   none,
   referenceKey,
   type Span,
@@ -19,6 +19,7 @@ import {
   shortened,
 } from "./items.ts";
 import { Usage } from "./limits.ts";
+import { mentionsIn, seriesOf, shortKey } from "./mentions.ts";
 
 export interface Account {
   readonly books: Books;
@@ -75,22 +76,40 @@ function changesOf({ lines, hold, state }: Entry, name: string, code: string): b
     .filter((units) => units !== 0n);
 }
 
+/** What an entry may share with some row, or be in conflict with. It keeps nothing else, which bounds the memory. */
+function relevantTo(rows: readonly StatementItem[]) {
+  const [keys, series] = [new Set<string>(), new Set<string>()];
+  for (const { references, mentions } of rows) {
+    for (const reference of references) keys.add(reference);
+    for (const mention of mentions) {
+      keys.add(shortKey(mention)).add(mention.value);
+      for (const each of seriesOf(mention)) series.add(each);
+    }
+  }
+  const isShared = (mention: Mention): boolean => keys.has(shortKey(mention));
+  const compact = <Each>(list: Each[]): readonly Each[] =>
+    list.length === 0 ? none : [...new Set(list)];
+  return (texts: readonly string[], all: readonly Mention[]) => {
+    const references = compact(texts.filter((text) => keys.has(text)));
+    const mentions = compact(
+      all.filter((each) => isShared(each) || seriesOf(each).some((name) => series.has(name))),
+    );
+    return { references, mentions, isLinked: references.length > 0 || mentions.some(isShared) };
+  };
+}
+
 /**
  * The entries that changed the balance, by day.
- * @param rows - An entry keeps only the references that one of these has, which bounds the memory.
+ * @param keeps - An entry is linked if it shares a reference with one of the rows.
  */
 export async function readEntries(
   { books, name, sign, knownAt }: Account,
   code: string,
   span: Span,
   rows: readonly StatementItem[],
-  keeps = (_item: BookItem): boolean => true,
+  keeps = (_item: BookItem, _isLinked: boolean): boolean => true,
 ): Promise<BookItem[]> {
-  const wanted = new Set(rows.flatMap((row) => [...row.references, ...row.mentions]));
-  const known = (keys: readonly string[]): readonly string[] => {
-    const found = keys.filter((key) => wanted.has(key));
-    return found.length === 0 ? none : [...new Set(found)];
-  };
+  const relevant = relevantTo(rows);
   const items: BookItem[] = [];
   const filter = { account: name, from: dateOf(span.from), through: dateOf(span.through), knownAt };
   const usage = new Usage(
@@ -102,12 +121,21 @@ export async function readEntries(
     const units = changes.reduce((sum, change) => sum + change, 0n);
     if (units === 0n) continue;
     const { key, reverses, settles = key, tags = {}, lines } = entry;
-    const ownLine = lines.find(
-      ({ debit, credit }) => isUnder(debit, name) || isUnder(credit, name),
+    const own = lines.filter(({ debit, credit }) => isUnder(debit, name) || isUnder(credit, name));
+    const memo = shortened(entry.memo ?? own[0]?.memo ?? "");
+    const keys = settles === key ? [key] : [key, settles];
+    const { references, mentions, isLinked } = relevant(
+      [...keys, ...Object.values(tags)].map(referenceKey),
+      [
+        ...mentionsIn([
+          ...keys.map((text) => ({ text, name: "", isKey: true })),
+          ...Object.entries(tags).map(([name, text]) => ({ text, name })),
+          ...[entry, ...own].map(({ memo = "" }) => ({ text: memo })),
+        ]),
+        // The whole memo may be a row's reference.
+        { kind: "", value: referenceKey(memo), weight: "word" },
+      ],
     );
-    const memo = shortened(entry.memo ?? ownLine?.memo ?? "");
-    const references = known([key, settles, ...Object.values(tags)].map(referenceKey));
-    const mentions = known([referenceKey(memo), ...mentionsIn(memo)]);
     const parts = changes.length > 1 ? changes : undefined;
     const item = {
       key,
@@ -119,7 +147,7 @@ export async function readEntries(
       references,
       mentions,
     };
-    if (!keeps(item)) continue;
+    if (!keeps(item, isLinked)) continue;
     usage.add("entries", 1);
     usage.add("lines", changes.length);
     usage.addTexts(item, key, reverses ?? "");

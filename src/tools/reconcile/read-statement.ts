@@ -10,16 +10,9 @@ import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { type Column, type FileRules, openColumns } from "../journal-import/column-file.ts";
 import { AmountReader, dateReader, type ValueRules } from "../journal-import/journal-values.ts";
-import {
-  byDay,
-  dayNumber,
-  mentionsIn,
-  none,
-  referenceKey,
-  type StatementItem,
-  shortened,
-} from "./items.ts";
+import { byDay, dayNumber, none, referenceKey, type StatementItem, shortened } from "./items.ts";
 import { Usage } from "./limits.ts";
+import { mentionsInRow } from "./mentions.ts";
 import { type FileRow, openingOf, type Stated } from "./statement-balances.ts";
 import {
   chooseAmountColumns,
@@ -166,7 +159,7 @@ class RowReader {
       reference: written[0] || written[1]!,
       // `filter` leaves room to grow.
       references: references.length === 0 ? none : references.slice(),
-      mentions: mentionsIn(memo),
+      mentions: mentionsInRow(this.file.columns, row.cells),
     });
     this.usage.addTexts(this.rows.at(-1)!);
   }

@@ -13,6 +13,7 @@ import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Moment, Money } from "../../protocol/books/values.ts";
 import { AmountReader } from "../journal-import/journal-values.ts";
 import {
+  byDay,
   dateOf,
   dayNumber,
   excessOf,
@@ -24,6 +25,8 @@ import {
   sumOf,
 } from "./items.ts";
 import { type Matching, match } from "./match.ts";
+import { matchReferences } from "./match-references.ts";
+import { Pool } from "./pool.ts";
 import { type Account, findAccount, readEntries } from "./read-account.ts";
 import { readStatement, type Statement, type StatementRules } from "./read-statement.ts";
 
@@ -39,6 +42,7 @@ export type FindingKind =
   | "only_in_statement"
   | "only_in_books"
   | "amount_differs"
+  | "reference_differs"
   | "ambiguous"
   | "other_period";
 
@@ -119,9 +123,9 @@ function closingOf(
 }
 
 /** The matches with a side outside the period. */
-function crossing({ byReference, byAmount }: Matching, period: Span): Group[] {
+function crossing({ byHand, byReference, byAmount }: Matching, period: Span): Group[] {
   const isOutside = (item: Item): boolean => !isWithin(item, period);
-  return [...byReference, ...byAmount].filter(
+  return [...byHand, ...byReference, ...byAmount].filter(
     ({ rows, entries }) => rows.some(isOutside) || entries.some(isOutside),
   );
 }
@@ -142,23 +146,22 @@ async function withOutstanding(
   days: number,
   gap: bigint,
 ): Promise<Matching> {
-  const { rows } = matching.left;
+  const { left, around } = matching;
+  const { rows } = left;
   if (gap === 0n || rows.length === 0) return matching;
   const span = { from: period.from - days - outstandingDays, through: period.from - days - 1 };
-  const entries = await readEntries(
-    account,
-    code,
-    span,
-    rows,
-    ({ references, mentions }) => references.length + mentions.length > 0,
-  );
-  const { byReference, left } = match({ rows, entries }, period, 0);
-  const rest = gap + sumOf(rows) - sumOf(left.rows);
+  const older = await readEntries(account, code, span, rows, (_entry, isLinked) => isLinked);
+  // A payout may be of entries on both sides of the period's start.
+  const entries = [...older, ...around.entries, ...left.entries].sort(byDay);
+  const pool = new Pool({ rows, entries }, period, 0);
+  const found = matchReferences(pool);
+  const rest = gap - excessAmong(found, ({ day }) => day < period.from);
   if (rest * rest >= gap * gap) return matching;
   return {
     ...matching,
-    byReference: [...matching.byReference, ...byReference],
-    left: { rows: left.rows, entries: matching.left.entries },
+    byReference: [...matching.byReference, ...found],
+    left: pool.free(left),
+    around: pool.free(around),
   };
 }
 
@@ -174,6 +177,7 @@ function findingsOf(matching: Matching, period: Span): Record<FindingKind, Group
     only_in_statement: matching.left.rows.map((row) => ({ rows: [row], entries: [] })),
     only_in_books: matching.left.entries.map((entry) => ({ rows: [], entries: [entry] })),
     amount_differs: matching.differing,
+    reference_differs: matching.conflicting,
     ambiguous: matching.ambiguous.toSorted((a, b) => a.rows[0]!.day - b.rows[0]!.day),
     other_period: crossing(matching, period),
   };
