@@ -1,5 +1,5 @@
 /** `pacioli books reconcile`, with statements as banks, providers and ledgers write them. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
@@ -182,6 +182,58 @@ test("a reference outranks the date, and joins several entries into one payout",
       `${usual}2024-03-25,-9,001042\n2024-03-26,8,,Paid ORDER-17\n2024-03-27,7,po_1`,
     ),
   ).toMatchObject({ found: ["only_in_books b"], rows: { byReference: 3 } });
+});
+
+test("a payout may be of entries from long before the period and from within it", async () => {
+  await pay("a", "02-10", 3, { memo: "Payout po_1" });
+  await pay("b", "03-02", 4, { memo: "Payout po_1" });
+  const text = `${usual}2024-03-09,7,,SHOPPAY po_1`;
+  expect(await reconciled(text, [...march, "--closing-balance=1277.50"])).toMatchObject({
+    agrees: true,
+    found: ["other_period 4 a b"],
+  });
+});
+
+test("what stays open is paired by hand, also with an entry of an earlier month", async () => {
+  await pay("old", "01-20", 1, { tags: { batch: "B-77" } });
+  await pay("a", "02-28", 2);
+  await pay("b", "03-10", 4);
+  await pay("typo", "03-12", -9, { memo: "Cheque 1043" });
+  const records = await all(books.records());
+  const text = `${usual}2024-03-11,7,,Deposit\n2024-03-13,-9,,CHECK 1042\n`;
+  const [first, second] = [`${path}.1`, `${path}.2`];
+  const options = [...march, "--closing-balance=1268.50"];
+  expect(
+    await reconciled(text, [...options, "--days=45", `--write-matches=${first}`]),
+  ).toMatchObject({
+    agrees: false,
+    found: ["only_in_statement 4", "only_in_books b", "reference_differs 5 typo"],
+  });
+  const labelled = readFileSync(first, "utf8")
+    .replace(/,,(?=reference_differs)/g, ",cheque,")
+    .replace(/,,(?=only_in|outside_period)/g, ",deposit,");
+  writeFileSync(first, labelled);
+  expect((await printed(text, [`--write-matches=${first}`])).stderr).toContain("exists");
+  for (const more of [
+    [`--matches=${first}`, `--write-matches=${second}`],
+    [`--matches=${second}`],
+  ]) {
+    expect(await reconciled(text, [...options, ...more])).toMatchObject({
+      agrees: true,
+      rows: { compared: 4, byHand: 2 },
+      byHand: { matches: 2, entries: 4, conflicting: 1 },
+    });
+  }
+  // The old entry is used up, although another row names it and the opening balances would fit.
+  const twice = [...march, "--closing-balance=1268.50", `--matches=${first}`];
+  expect((await reconciled(`${text}2024-03-14,1,B-77`, twice)).found).toContain(
+    "only_in_statement 6",
+  );
+  expect(await printed(text.replace(",7,", ",8,"), twice)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("the statement has no such row"),
+  });
+  expect(await all(books.records())).toEqual(records);
 });
 
 test("a voucher with several payments matches their sum, or all of them singly", async () => {

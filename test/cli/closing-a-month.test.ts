@@ -1,6 +1,6 @@
 /** Runs every command of the page "Closing a month" in its order, and compares what the page shows of their output. */
 import { spawnSync } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "csv-parse/sync";
 import { afterAll, expect, test } from "vitest";
@@ -12,7 +12,9 @@ import { wordsOf } from "../support/shell-words.ts";
 
 afterAll(cleanUp);
 
-const steps = pagesIn("docs/guide/closing-a-month.md")[0]!.blocks.flatMap(({ language, text }) =>
+const { blocks } = pagesIn("docs/guide/closing-a-month.md")[0]!;
+const editedMatches = blocks.find(({ language }) => language === "csv")!.text;
+const steps = blocks.flatMap(({ language, text }) =>
   text
     .replaceAll("\\\n", "")
     .split(/^(?:\$ )?pacioli /m)
@@ -40,6 +42,12 @@ test("the month is closed as the page says", () => {
       expect(withoutTimes(stdout + stderr), command).toBe(withoutTimes(shown));
     expect(status, `${command}\n${stderr}`).toBe(/^pacioli: /m.test(shown ?? "") ? 1 : 0);
     if (target !== undefined) handedOver = stdout;
+    if (command.includes("--write-matches")) {
+      const path = join(cwd, "matches.csv");
+      const unedited = editedMatches.replace(/^([^,]+),\d,/gm, "$1,,");
+      expect(readFileSync(path, "utf8")).toBe(`\ufeff${unedited}`);
+      writeFileSync(path, editedMatches);
+    }
   }
   const rows = parse<Record<string, string>>(handedOver, { columns: true });
   const net = (some: typeof rows): number =>

@@ -97,11 +97,13 @@ const details: Partial<Record<Action, Details>> = {
   reconcile: {
     text:
       "Matches rows and entries by reference, then by amount and a nearby date. It lists the rest, " +
-      "and explains the difference of the balances. It stores nothing, and exits with 0 only if " +
+      "which you can pair by hand, and explains the difference of the balances. It stores nothing, and exits with 0 only if " +
       "everything agrees. A positive amount raises the account. Debit and credit columns are read " +
       "as a bank writes them; for those of your old ledger, give --invert.",
     examples: [
       "bank march.csv --from=2026-03-01 --through=2026-03-31",
+      "bank march.csv --write-matches=matches.csv",
+      "bank march.csv --matches=matches.csv",
       "bank march.csv --columns=date=Booked,amount=Sum --closing-balance=1250.00",
     ],
     options: {

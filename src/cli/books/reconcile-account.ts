@@ -4,7 +4,7 @@ import { csvText, inChunks, jsonLine, jsonText, oneLine } from "../../formats/sh
 import { formatCount, formatTable } from "../../formats/terminal/output.ts";
 import { type Finding, type Reconciliation, reconcile } from "../../tools/reconcile/reconcile.ts";
 import { CommandError } from "../command-error.ts";
-import { userPath } from "../paths.ts";
+import { quoted, userPath } from "../paths.ts";
 import { type BookRun, periodOf } from "./option-values.ts";
 
 const titles: Record<keyof Reconciliation["explanation"], string> = {
@@ -57,6 +57,7 @@ const findingSheet: Sheet<[number, Finding]> = {
 export async function reconcileAccount(run: BookRun, account: string, file: string): Promise<void> {
   const { books, chart, values, terminal } = run;
   const { currency, columns, encoding, days, invert } = values;
+  const written = values["write-matches"];
   const result = await reconcile(books, chart, account, userPath(file), {
     ...periodOf(run),
     currency,
@@ -67,17 +68,34 @@ export async function reconcileAccount(run: BookRun, account: string, file: stri
     dateOrder: values["date-order"],
     decimalMark: values["decimal-mark"],
     closingBalance: values["closing-balance"],
+    matches: values.matches === undefined ? undefined : userPath(values.matches),
+    writeMatches: written === undefined ? undefined : userPath(written),
   });
   const format = values.json ? "json" : values.format;
   const pieces =
     format === "csv"
       ? csvText(findingSheet, result.findings.entries())
-      : (format === "json" ? asJson : asText)(result);
+      : format === "json"
+        ? asJson(result)
+        : asText(result, nextStep(result, written, values.matches));
   for await (const chunk of inChunks(pieces)) terminal.out(chunk);
   if (!result.agrees)
     throw new CommandError(
       `the statement and the books do not agree; ${adviceOf(result, invert)}.`,
     );
+}
+
+/** How to go on with a file of matches. */
+function nextStep({ findings }: Reconciliation, written?: string, given?: string): string {
+  const isOpen = findings.some(({ kind }) => kind !== "other_period");
+  if (written === undefined) {
+    const name = given === undefined ? "matches.csv" : "NEW_FILE";
+    return isOpen ? `To pair rows and entries by hand, add --write-matches=${name}.\n` : "";
+  }
+  const name = oneLine(quoted(written));
+  return isOpen
+    ? `Wrote ${name}. Give lines that belong together one number in its column 'match', then use --matches=${name}.\n`
+    : `Wrote ${name}.\n`;
 }
 
 function adviceOf(
@@ -108,7 +126,7 @@ async function* asJson({ findings, ...summary }: Reconciliation): AsyncGenerator
   yield "]}\n";
 }
 
-async function* asText(result: Reconciliation): AsyncGenerator<string> {
+async function* asText(result: Reconciliation, next: string): AsyncGenerator<string> {
   const { account, from, through, rows, reversals, columns, findings, compared } = result;
   yield `Reconciliation of ${oneLine(account)}, ${from} through ${through}\n`;
   const used = columns
@@ -122,6 +140,9 @@ async function* asText(result: Reconciliation): AsyncGenerator<string> {
   yield `Rows: ${formatCount(rows.compared)}, of which ${formatCount(rows.byReference)} matched by reference and ${formatCount(rows.byAmount)} by amount and date\n`;
   if (rows.leftOut > 0)
     yield `Rows that failed or are of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
+  const { matches, entries, conflicting } = result.byHand;
+  if (matches > 0)
+    yield `Matches by hand: ${formatCount(matches)} (rows: ${formatCount(rows.byHand)}, entries: ${formatCount(entries)})${conflicting > 0 ? `, of which ${formatCount(conflicting)} with conflicting references` : ""}\n`;
   if (reversals > 0) yield `Reversals netted with their originals: ${formatCount(reversals)}\n`;
   const steps: string[][] = [];
   for (const kind of Object.keys(titles) as (keyof typeof titles)[]) {
@@ -137,7 +158,7 @@ async function* asText(result: Reconciliation): AsyncGenerator<string> {
     yield "The file has no balance. To compare that too, give --closing-balance.\n";
   if (result.agrees)
     yield compared === "balances" ? "Everything agrees.\n" : "All payments agree.\n";
-  yield `known at ${result.knownAt}\n`;
+  yield `${next}known at ${result.knownAt}\n`;
 }
 
 function findingsText(findings: readonly Finding[]): string {

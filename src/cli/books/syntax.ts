@@ -61,6 +61,14 @@ export const booksOptions = {
     help: "The statement's balance at the end of the period",
     valueName: "AMOUNT",
   }),
+  "write-matches": text({
+    help: "Write what stays open to a new CSV file, for pairing by hand",
+    valueName: "FILE",
+  }),
+  matches: text({
+    help: "Read the pairs from such a file, and check their sums",
+    valueName: "FILE",
+  }),
   ...changeOptions,
   ...connectionOptions,
 } as const;
@@ -157,6 +165,8 @@ export const actions = {
     "currency",
     "closing-balance",
     "days",
+    "write-matches",
+    "matches",
     "invert",
     "columns",
     "date-order",

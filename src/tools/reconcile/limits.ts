@@ -6,6 +6,7 @@ import type { Item } from "./items.ts";
 const limits = {
   rows: 250_000,
   entries: 250_000,
+  "rows and entries": 500_000,
   lines: 1_000_000,
   references: 1_000_000,
   "characters in memos and references": 40_000_000,

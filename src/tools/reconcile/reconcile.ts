@@ -6,6 +6,7 @@
 import type { Books, Period } from "../../books/types.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";
+import { refuseExisting } from "../../formats/output-file.ts";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
 import { CellError } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
@@ -13,6 +14,7 @@ import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Moment, Money } from "../../protocol/books/values.ts";
 import { AmountReader } from "../journal-import/journal-values.ts";
 import {
+  type BookItem,
   byDay,
   dateOf,
   dayNumber,
@@ -20,12 +22,16 @@ import {
   filtered,
   type Group,
   type Item,
+  isPair,
   isWithin,
   type Span,
+  type StatementItem,
   sumOf,
 } from "./items.ts";
 import { type Matching, match } from "./match.ts";
 import { matchReferences } from "./match-references.ts";
+import { MatchesFile, rowIds, writeMatches } from "./matches-file.ts";
+import { hasConflict } from "./mentions.ts";
 import { Pool } from "./pool.ts";
 import { type Account, findAccount, readEntries } from "./read-account.ts";
 import { readStatement, type Statement, type StatementRules } from "./read-statement.ts";
@@ -35,6 +41,10 @@ export interface ReconcileOptions extends StatementRules, Period {
   readonly days: number;
   /** The statement's balance at the end of the period, with the account's sign. */
   readonly closingBalance?: string | undefined;
+  /** The path of a file in which the user has paired rows and entries. */
+  readonly matches?: string | undefined;
+  /** The path of a new such file, for what stays open. */
+  readonly writeMatches?: string | undefined;
 }
 
 /** `"other_period"` is a match with one side outside the period. */
@@ -60,7 +70,9 @@ export interface Reconciliation {
   knownAt: Moment;
   columns: { name: string; role: string | null }[];
   /** Rows of the statement. `leftOut` are failed payments, and those of other periods and currencies. */
-  rows: Record<"compared" | "byReference" | "byAmount" | "leftOut", number>;
+  rows: Record<"compared" | "byHand" | "byReference" | "byAmount" | "leftOut", number>;
+  /** The user's matches, and how many of them were accepted although their references conflict. */
+  byHand: Record<"matches" | "entries" | "conflicting", number>;
   /** Reversals that were netted with their originals. */
   reversals: number;
   /** What `books` and `statement` are: closing balances, or without one of the statement, the period's changes. */
@@ -150,7 +162,14 @@ async function withOutstanding(
   const { rows } = left;
   if (gap === 0n || rows.length === 0) return matching;
   const span = { from: period.from - days - outstandingDays, through: period.from - days - 1 };
-  const older = await readEntries(account, code, span, rows, (_entry, isLinked) => isLinked);
+  const paired = new Set(matching.byHand.flatMap(({ entries }) => entries.map(({ key }) => key)));
+  const older = await readEntries(
+    account,
+    code,
+    span,
+    rows,
+    ({ key }, isLinked) => isLinked && !paired.has(key),
+  );
   // A payout may be of entries on both sides of the period's start.
   const entries = [...older, ...around.entries, ...left.entries].sort(byDay);
   const pool = new Pool({ rows, entries }, period, 0);
@@ -212,6 +231,7 @@ async function compare(
   statement: Statement,
   code: string,
   options: ReconcileOptions,
+  matches: MatchesFile | undefined,
 ) {
   const { books, chart, name, knownAt } = account;
   const { days } = options;
@@ -219,10 +239,13 @@ async function compare(
   const { posted } = await books.balance(name, code, { through: dateOf(period.through), knownAt });
   const closing = closingOf(statement, period, chart, code, options);
   const span = { from: period.from - days, through: period.through + days };
-  const rows = statement.rows.filter((row) => isWithin(row, span));
-  const all = { rows, entries: await readEntries(account, code, span, rows) };
+  const keeps = (item: StatementItem | BookItem): boolean =>
+    isWithin(item, span) || (matches?.pairs(item) ?? false);
+  const rows = statement.rows.filter(keeps);
+  const entries = await readEntries(account, code, matches?.widened(span) ?? span, rows, keeps);
+  const all = { rows, entries };
   const inside = filtered(all, (item) => isWithin(item, period));
-  const first = match(all, period, days);
+  const first = match(all, period, days, (netted) => matches?.matchesIn(netted) ?? []);
   if (closing === undefined) {
     const figures = [sumOf(inside.entries), sumOf(inside.rows)] as const;
     return { period, inside, matching: first, figures, earlier: undefined };
@@ -252,17 +275,22 @@ export async function reconcile(
 ): Promise<Reconciliation> {
   if (options.currency !== undefined && !Object.hasOwn(chart.currencies, options.currency))
     throw new UserError(`the chart has no currency '${options.currency}'; check --currency.`);
+  if (options.writeMatches !== undefined) refuseExisting(options.writeMatches);
   const account = await findAccount(books, chart, name, options.knownAt);
   const statement = await readStatement(path, account, options);
   const code = statement.code ?? account.usual;
   if (code === undefined) throw new UserError("the statement names no currency; give --currency.");
   const money = (units: bigint): Money =>
     moneyText(units, { code, decimals: chart.currencies[code]! });
+  const ids = rowIds((options.matches ?? options.writeMatches) === undefined ? [] : statement.rows);
+  const matches =
+    options.matches === undefined ? undefined : await MatchesFile.read(options.matches, ids, money);
   const { period, inside, matching, figures, earlier } = await compare(
     account,
     statement,
     code,
     options,
+    matches,
   );
 
   const found = Object.entries(findingsOf(matching, period)) as [FindingKind, Group[]][];
@@ -286,6 +314,21 @@ export async function reconcile(
     found.every(([kind, groups]) =>
       kind === "other_period" ? excessAmong(groups, isBeyondChosenEnd) === 0n : groups.length === 0,
     );
+  if (options.writeMatches !== undefined) {
+    const { byHand } = matching;
+    const paired = new Set(byHand);
+    const open = found.map(
+      ([kind, groups]) => [kind, groups.filter((group) => !paired.has(group))] as const,
+    );
+    // What is open may have its partner in the days around the period.
+    const around = agrees ? [] : [matching.around];
+    await writeMatches(
+      options.writeMatches,
+      [...open, ["outside_period", around], ["by_hand", byHand]],
+      ids,
+      money,
+    );
+  }
   const countRows = (groups: readonly Group[]): number =>
     groups.reduce((count, { rows }) => count + rows.filter(isInside).length, 0);
   return {
@@ -300,9 +343,19 @@ export async function reconcile(
     })),
     rows: {
       compared: inside.rows.length,
+      byHand: countRows(matching.byHand),
       byReference: countRows(matching.byReference),
       byAmount: countRows(matching.byAmount),
       leftOut: statement.leftOut + statement.rows.length - inside.rows.length,
+    },
+    byHand: {
+      matches: matching.byHand.length,
+      entries: matching.byHand.reduce((count, { entries }) => count + entries.length, 0),
+      conflicting: matching.byHand.filter(
+        (group) =>
+          Math.min(group.rows.length, group.entries.length) === 1 &&
+          hasConflict(group, isPair(group)),
+      ).length,
     },
     reversals: matching.reversals,
     compared: earlier === undefined ? "changes" : "balances",
