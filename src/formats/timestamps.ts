@@ -145,30 +145,61 @@ const months =
     " ",
   );
 
+const locales = "de de-AT fr es it pt nl sv da nb pl ru tr".split(" ");
+let otherMonths: Map<string, number> | undefined;
+
+/** From 0. A name that is not English must be a whole name or a usual abbreviation. */
+function monthNamed(name: string): number {
+  const english = months.findIndex((each) => each.startsWith(name));
+  if (english >= 0) return english;
+  otherMonths ??= new Map(
+    locales.flatMap((locale) =>
+      (["long", "short"] as const).flatMap((month) => {
+        const format = new Intl.DateTimeFormat(locale, { day: "numeric", month, timeZone: "UTC" });
+        return months.map((_, at): [string, number] => {
+          const { value } = format
+            .formatToParts(Date.UTC(2000, at))
+            .find(({ type }) => type === "month")!;
+          return [value.toLowerCase().replace(".", ""), at];
+        });
+      }),
+    ),
+  )
+    .set("mär", 2)
+    .set("mrz", 2);
+  return otherMonths.get(name) ?? -1;
+}
+
 /** The wall time of the day's midnight. */
 function readDate(text: string, rules: TimeRules): number {
   const [yearText, monthText, dayText] = dateParts(text, rules);
   const year = Number(yearText) + (yearText.length > 2 ? 0 : Number(yearText) < 70 ? 2000 : 1900);
-  const month =
-    monthText.length > 2
-      ? months.findIndex((name) => name.startsWith(monthText))
-      : Number(monthText) - 1;
+  const month = monthText.length > 2 ? monthNamed(monthText) : Number(monthText) - 1;
   const date = new Date(Date.UTC(year, month, Number(dayText)));
   // A day that the month does not have rolls over.
   if (date.getUTCFullYear() !== year || date.getUTCMonth() !== month) throw unreadable();
   return date.getTime();
 }
 
+/** Rewrites `2025. 04. 19.`, `2025年4月19日`, `19apr25`, `19042025` and `19 de abril de 2025`. */
+const withUsualSeparators = (text: string): string =>
+  text
+    .replace(/(?<=\d)(?:st|nd|rd|th)\b/, "")
+    .replace(/(?<=\d)[.日]$/, "")
+    .replace(/(?<=\d)(?:\. |[年月])(?=\d)/g, ".")
+    .replaceAll(" de ", " ")
+    .replace(/^(\d\d?)(\p{L}{3})(\d+)$/u, "$1-$2-$3")
+    .replace(/^(\d\d)(\d\d)((?:19|20)\d\d)$/, "$1/$2/$3");
+
 function dateParts(
-  text: string,
+  written: string,
   { dateOrder }: TimeRules,
 ): [year: string, month: string, day: string] {
+  const text = withUsualSeparators(written);
   const yearFirst =
     /^(\d{4})[-/.](\d\d?|[a-z]{3})[-/.](\d\d?)$/.exec(text) ?? /^(\d{4})(\d\d)(\d\d)$/.exec(text);
   if (yearFirst !== null) return [yearFirst[1]!, yearFirst[2]!, yearFirst[3]!];
-  const yearLast = /^(\d\d?|[a-z]{3,})([-/. ]+)(\d\d?|[a-z]{3,})[-/., ]+(\d\d|\d{4})$/.exec(
-    text.replace(/(?<=\d)(?:st|nd|rd|th)\b/, ""),
-  );
+  const yearLast = /^(\d\d?|\p{L}{3,})([-/. ]+)(\d\d?|\p{L}{3,})[-/., ]+(\d\d|\d{4})$/u.exec(text);
   if (yearLast === null) throw unreadable();
   const [first, separator, second, year] = yearLast.slice(1) as [string, string, string, string];
   if (first.length > 2) return [year, first, second];

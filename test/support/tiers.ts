@@ -74,7 +74,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/soak/large/",
     ...files("src/tools/reconcile", "limits"),
     ...files("test/cli", "books-reconcile-limits closing-a-month"),
-    ...files("test/export", "parquet-limits"),
+    ...files("test/export", "import-limits parquet-limits"),
     ...files("test/feeds", "postgres-urls"),
     ...files("test/file-systems", "tight-growth"),
     ...files("test/gateway", "generated models"),

@@ -111,7 +111,7 @@ const details: Partial<Record<Action, Details>> = {
       through: "The last day, if not that of the file's last payment or dated balance",
       currency: "Of amounts that name none. Rows in other currencies are left out",
       columns:
-        "Roles: date, amount, debit, credit, side, fee, balance, currency, reference, id, memo, skip",
+        "Roles: date, amount, debit, credit, side, status, fee, balance, currency, reference, id, memo, skip",
       "date-order": "How to read dates such as 01/02/2026",
       "decimal-mark": "How to read amounts such as 1,234",
       encoding: "Of the statement, such as windows-1252",

@@ -29,13 +29,14 @@ const moreText = ({ length }: readonly unknown[]): string =>
   `and ${formatCount(length - listedMax)} more (--json lists all)`;
 
 function optionsOf(values: BooksValues, progress: Progress): ImportOptions {
-  const { source, currency, encoding, columns } = values;
+  const { source, currency, encoding, columns, statuses } = values;
   let drawn = "";
   return {
     source,
     currency,
     encoding,
     columns,
+    statuses,
     dryRun: values["dry-run"],
     dateOrder: values["date-order"],
     decimalMark: values["decimal-mark"],
@@ -97,7 +98,7 @@ function* remarks(
   const unknown = columns.filter(({ role }) => role === "unknown").map(({ name }) => shown(name));
   if (unknown.length > 0) yield `left out the values in ${unknown.join(", ")}.`;
   // Each kind has its own list, so that many changed memos do not hide one reversal.
-  const kinds = [...new Set(notices.map(({ code }) => code))];
+  const kinds = [...new Set(notices.map(({ code }) => code))].filter((code) => code !== "similar");
   for (const list of [
     ...kinds.map((kind) => notices.filter(({ code }) => code === kind)),
     problems,
@@ -106,6 +107,10 @@ function* remarks(
       yield `'${path}', line ${line}: ${forCommand(message)}`;
     if (list.length > listedMax) yield `${moreText(list)}.`;
   }
+  // Payments that recur look the same, so they get only one line.
+  const [similar, ...more] = notices.filter(({ code }) => code === "similar");
+  if (similar !== undefined && problems.length === 0)
+    yield `'${path}', line ${similar.line}: ${similar.message}${more.length === 0 ? "" : ` --json lists ${formatCount(more.length)} more like it.`}`;
   if (absent.length > 0 && problems.length === 0)
     yield `the file lacks ${formatCount(absent.length)} of the entries imported earlier for its dates, such as ${absent[0]}; if you deleted or changed their rows, take them back with 'pacioli books reverse'.`;
 }
@@ -126,10 +131,12 @@ function refusal(result: ImportResult): CommandError {
 }
 
 function outcome(result: ImportResult, isDry: boolean): string {
-  const { rows, existing, entries, layout } = result;
+  const { rows, existing, entries, layout, notices } = result;
   const as = layout === "one-account" && entries > 0 ? ` as ${entriesText(entries)}` : "";
   const earlier = existing === 0 ? "" : `; ${formatCount(existing)} booked earlier`;
-  return `${isDry ? "would book" : "booked"} ${rowsText(rows - existing, result)}${as}${earlier}`;
+  const skipped = notices.filter(({ code }) => code === "skipped").length;
+  const left = skipped === 0 ? "" : `; ${formatCount(skipped)} more left out`;
+  return `${isDry ? "would book" : "booked"} ${rowsText(rows - existing, result)}${as}${earlier}${left}`;
 }
 
 /** Each account has one line, for editing. Returns what to do next. */

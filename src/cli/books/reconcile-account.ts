@@ -6,6 +6,7 @@ import { type Finding, type Reconciliation, reconcile } from "../../tools/reconc
 import { CommandError } from "../command-error.ts";
 import { quoted, userPath } from "../paths.ts";
 import { type BookRun, periodOf } from "./option-values.ts";
+import { setApartNote, setApartText } from "./statement-reading.ts";
 
 const titles: Record<keyof Reconciliation["explanation"], string> = {
   earlier: "Difference from before the period",
@@ -65,6 +66,7 @@ export async function reconcileAccount(run: BookRun, account: string, file: stri
     encoding,
     days,
     invert,
+    statuses: values.statuses,
     dateOrder: values["date-order"],
     decimalMark: values["decimal-mark"],
     closingBalance: values["closing-balance"],
@@ -79,6 +81,7 @@ export async function reconcileAccount(run: BookRun, account: string, file: stri
         ? asJson(result)
         : asText(result, nextStep(result, written, values.matches));
   for await (const chunk of inChunks(pieces)) terminal.out(chunk);
+  if (format === "csv" && result.setApart.length > 0) terminal.error(setApartNote(result.setApart));
   if (!result.agrees)
     throw new CommandError(
       `the statement and the books do not agree; ${adviceOf(result, invert)}.`,
@@ -139,11 +142,12 @@ async function* asText(result: Reconciliation, next: string): AsyncGenerator<str
   if (unused.length > 0) yield `Columns not used: ${oneLine(unused.join(", "))}\n`;
   yield `Rows: ${formatCount(rows.compared)}, of which ${formatCount(rows.byReference)} matched by reference and ${formatCount(rows.byAmount)} by amount and date\n`;
   if (rows.leftOut > 0)
-    yield `Rows that failed or are of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
+    yield `Rows that are pending, failed or of other periods or currencies, left out: ${formatCount(rows.leftOut)}\n`;
   const { matches, entries, conflicting } = result.byHand;
   if (matches > 0)
     yield `Matches by hand: ${formatCount(matches)} (rows: ${formatCount(rows.byHand)}, entries: ${formatCount(entries)})${conflicting > 0 ? `, of which ${formatCount(conflicting)} with conflicting references` : ""}\n`;
   if (reversals > 0) yield `Reversals netted with their originals: ${formatCount(reversals)}\n`;
+  yield setApartText(result.setApart);
   const steps: string[][] = [];
   for (const kind of Object.keys(titles) as (keyof typeof titles)[]) {
     const own = findings.filter((finding) => finding.kind === kind);
@@ -155,7 +159,7 @@ async function* asText(result: Reconciliation, next: string): AsyncGenerator<str
   steps.push([`${figure} in the statement`, result.statement]);
   yield `\n${formatTable([`${figure} in the books`, result.books], steps, [false, true])}\n`;
   if (compared === "changes")
-    yield "The file has no balance. To compare that too, give --closing-balance.\n";
+    yield "The file gave no balance to compare. To compare one, give --closing-balance.\n";
   if (result.agrees)
     yield compared === "balances" ? "Everything agrees.\n" : "All payments agree.\n";
   yield `${next}known at ${result.knownAt}\n`;

@@ -6,6 +6,7 @@ import { choice, flag, integer, type OptionValues, text, texts } from "../option
 import { fileOption, refuseWithFile } from "../with-file.ts";
 import { changeOptions } from "./change-options.ts";
 import { importOptions } from "./import-options.ts";
+import { statusesOption } from "./statement-reading.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
 
@@ -49,6 +50,7 @@ export const booksOptions = {
     help: "What the columns of the file mean, such as date=Day,skip=Checked",
     valueName: "ROLE=NAME",
   }),
+  statuses: statusesOption,
   ...importOptions,
   days: integer({
     help: "How far apart the dates of equal amounts may be",
@@ -169,6 +171,7 @@ export const actions = {
     "matches",
     "invert",
     "columns",
+    "statuses",
     "date-order",
     "decimal-mark",
     "encoding",
@@ -183,6 +186,7 @@ export const actions = {
     "decimal-mark",
     "encoding",
     "columns",
+    "statuses",
     "skip-unknown-columns",
     "write-chart",
     "book-similar",

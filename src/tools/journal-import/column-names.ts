@@ -3,7 +3,8 @@
  *
  * Add a name at the end of its list. An earlier one would take the role from a column that past imports have used.
  */
-import { type FileKind, nameKey } from "./column-file.ts";
+import { nameKey } from "./cell-kinds.ts";
+import type { FileKind } from "./column-file.ts";
 
 const list = (...lines: string[]): string[] => lines.flatMap((line) => line.split(", "));
 
@@ -45,6 +46,8 @@ const names = {
   reference: list("Reference, Ref, PieceRef"),
   party: list("Party, Payee, Contact, Partner, Name, CompAuxNum"),
   tag: list(),
+  /** Only by `--columns`, because it leaves rows out. */
+  status: list(),
   title: list("Account Title, Title, CompteLib, Kontobezeichnung"),
   "account-type": list("Account Type, Root Type"),
 };
@@ -54,12 +57,12 @@ export type Role = keyof typeof names;
 const essential = ["date", "account", "debit", "credit", "amount"] as const;
 
 export const journalKind: FileKind<Role> = {
+  noun: "journal",
   names,
   figures: ["debit", "credit", "amount"],
   repeatable: "tag",
   isHeader: (roles) => essential.filter((role) => roles.has(role)).length >= 3,
-  advice:
-    "add a line that names the columns date, account, debit and credit, or give their names as in --columns=date=Day,account=Ledger,amount=Sum",
+  example: "date,account,debit,credit",
 };
 
 /** The role for a second column of the same kind, as in `Account Code, Account Name`. */

@@ -12,6 +12,7 @@ import { bookLimits } from "../../protocol/books/format.ts";
 import type { Day, Entry, Line } from "../../protocol/books/values.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
+import { Lookalikes } from "./lookalikes.ts";
 import type { Journal } from "./read-journal.ts";
 import { type Standing, standingOf } from "./standing.ts";
 import {
@@ -117,6 +118,7 @@ export class EarlierImports {
     if (this.bookSimilar) return absent;
     this.refuseSimilar();
     await this.refuseMovedEnds();
+    await this.noteMoved();
     return absent;
   }
 
@@ -391,6 +393,30 @@ export class EarlierImports {
     }
   }
 
+  /**
+   * Without a number, a voucher with a corrected date looks like a payment that recurs. So it is booked, but the notice
+   * names the nearest entry outside the file's dates that it resembles.
+   */
+  private async noteMoved(): Promise<void> {
+    const unnumbered = this.fresh.filter(({ details }) => !isNumber(details.number));
+    const lookalikes = new Lookalikes(unnumbered, this.existing > 0);
+    const periods = [
+      [shifted(this.from, -searchDays), shifted(this.from, -1), "newest"],
+      [shifted(this.through, 1), shifted(this.through, searchDays), undefined],
+    ] as const;
+    for (const [from, through, order] of periods) {
+      if (unnumbered.length === 0 || (from ?? through) === undefined) continue;
+      for await (const entry of this.imported(from, through, order)) {
+        if (!isImported(entry) || entry.state === "reversed") continue;
+        const voucher = lookalikes.take(entry);
+        if (voucher === undefined) continue;
+        const what = differences(factsOf(entry), factsOf(this.maker.entryOf(voucher)));
+        const message = `it resembles ${entry.key}, which has ${what}; if it corrects that entry, take the entry back with '${reverseCommand(entry)}'.`;
+        this.journal.notices.push({ line: voucher.line, code: "similar", message });
+      }
+    }
+  }
+
   private differsOnlyInDate(voucher: Voucher, old: Facts): boolean {
     // These two tests spare most vouchers the cost of an entry.
     if (!old.memo.startsWith(voucher.memo)) return false;
@@ -405,5 +431,8 @@ const resemblance = (old: Facts & Keyed, written: Facts): string =>
   `it seems to have been imported as ${old.key} with ${differences(old, written)}; ${correctionAdvice(old)}`;
 
 /** A key that a shell would interpret is left out of the command. */
-const correctionAdvice = ({ key, date, toReverse = key }: Keyed): string =>
-  `restore it, or to book the correction run 'pacioli books reverse ${/^\w[\w:.-]*$/.test(toReverse) ? toReverse : "KEY"} --date=${date}' first. If they are two vouchers, add --book-similar.`;
+const reverseCommand = ({ key, date, toReverse = key }: Keyed): string =>
+  `pacioli books reverse ${/^\w[\w:.-]*$/.test(toReverse) ? toReverse : "KEY"} --date=${date}`;
+
+const correctionAdvice = (old: Keyed): string =>
+  `restore it, or to book the correction run '${reverseCommand(old)}' first. If they are two vouchers, add --book-similar.`;

@@ -17,7 +17,8 @@ import type { Day } from "../../protocol/books/values.ts";
 import { fileLimits, type JournalFile, tooLarge, type WrittenRow } from "./journal-file.ts";
 import { ifReadable } from "./journal-values.ts";
 import type { FileCurrency } from "./posting.ts";
-import type { RowAmounts } from "./row-amounts.ts";
+import { type RowAmounts, sideIn } from "./row-amounts.ts";
+import { unknownStatusText } from "./statuses.ts";
 import {
   joined,
   type Notice,
@@ -54,6 +55,8 @@ export class Grouping {
   private readonly marks = new Map<FileCurrency, Sums>();
   private readonly subtotals = new Map<FileCurrency, Sums>();
   private characters = 0;
+  /** The status of the voucher above, if that was left out. */
+  private unposted: string | undefined;
 
   constructor(
     private readonly file: JournalFile,
@@ -64,7 +67,8 @@ export class Grouping {
 
   add(row: WrittenRow): void {
     try {
-      if (this.file.isPaired) this.addPair(row);
+      if (this.isUnposted(row)) this.skip(row, `its status is ${shown(this.unposted)}`);
+      else if (this.file.isPaired) this.addPair(row);
       else if (row.account === "" || this.isSummary(row)) this.addWithoutAccount(row);
       else this.addPosting(row);
     } catch (error) {
@@ -73,6 +77,17 @@ export class Grouping {
     }
     if (this.vouchers.length > fileLimits.vouchers || this.characters > fileLimits.characters)
       throw tooLarge(this.file.path);
+  }
+
+  /** A row without a date and a status has that of the voucher above. @throws {CellError} */
+  private isUnposted({ date, status }: WrittenRow): boolean {
+    const { by, statuses, isPaired } = this.file;
+    if (by.status === undefined) return false;
+    if (date === "" && status === "" && !isPaired) return this.unposted !== undefined;
+    const meaning = statuses.of(status, by.status.name);
+    if (meaning === undefined) throw new CellError("status", `${unknownStatusText([status])}.`);
+    this.unposted = meaning === "posted" ? undefined : status;
+    return meaning !== "posted";
   }
 
   private addPair(row: WrittenRow): void {
@@ -97,10 +112,13 @@ export class Grouping {
           `${shown(row.amount)} is negative; remove the sign, and exchange debit and credit if the money went the other way.`,
         );
       }
+      // A side is that of the first account, as in DATEV's files.
+      const isExchanged = this.file.by.side !== undefined && sideIn(row) === "credit";
+      const [debit, credit] = isExchanged ? [row.credit, row.debit] : [row.debit, row.credit];
       const voucher = this.begin(row, date);
       voucher.rows = 1;
-      this.post(voucher, row, row.debit, code, units, this.kept(row.lineMemo));
-      this.post(voucher, row, row.credit, code, -units, "");
+      this.post(voucher, row, debit, code, units, this.kept(row.lineMemo));
+      this.post(voucher, row, credit, code, -units, "");
     }
   }
 

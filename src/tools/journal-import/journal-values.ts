@@ -73,8 +73,8 @@ export function dateReader(
 
 /** Characters. It bounds the work of the patterns. */
 const amountMax = 100;
-const unitLast = /^\+?(?<digits>[\d.,'’ ]+?) ?(?<unit>[\p{L}\p{Sc}][\p{L}\p{Sc}\w.-]*)?$/u;
-const unitFirst = /^\+?(?<unit>[\p{L}\p{Sc}]\S* |[\p{L}\p{Sc}]+)(?<digits>[\d.,'’ ]+)$/u;
+const unitLast = /^(?<digits>[\d.,'’ ]+?) ?(?<unit>[\p{L}\p{Sc}][\p{L}\p{Sc}\w.-]*)?$/u;
+const unitFirst = /^(?<unit>[\p{L}\p{Sc}]\S* |[\p{L}\p{Sc}]+)(?<digits>[\d.,'’ ]+)$/u;
 /** Groups have three digits. In India, all but the last have two. */
 const numbers = {
   point: /^(\d*|[1-9]\d{0,2}(?:[,'’ ]\d{3})+|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.(\d+))?$/,
@@ -90,6 +90,10 @@ const negatives = [
   /^([^+]*[\d\p{Sc}]) ?[-−–]( \D+)?$/u,
   /^([^\d+]*)\( ?([^+]*?) ?\)(\D*)$/,
 ];
+/** `+5`, `+ €5`, `€+5` and `5+`. */
+const plus = /(?<=^[\p{L}\p{Sc} ]*)\+ ?|(?<=\d) ?\+(?=$| \D+$)/u;
+/** `12.-` and `12,--` are whole amounts. */
+const noCents = /(?<=\d)([.,])[-–]{1,2}(?=$| \D+$)/;
 /** How a spreadsheet's accounting format shows zero. */
 const dash = /^\p{Sc}? ?[-−–—] ?\p{Sc}?$/u;
 
@@ -101,14 +105,15 @@ interface Parts {
 
 function unsignedParts(amount: string, isNegative: boolean): Parts | null {
   // In `$1 000`, the unit does not reach to the space.
-  const spaced = amount.replace(/(?<=\p{Sc})(?=\d)/u, " ");
+  const spaced = amount.replace(plus, "").replace(/(?<=\p{Sc})(?=\d)/u, " ");
   const parts = (unitLast.exec(spaced) ?? unitFirst.exec(spaced))?.groups;
   if (parts === undefined) return null;
   return { digits: parts["digits"]!, unit: parts["unit"]?.trim() ?? "", isNegative };
 }
 
-function partsOf(amount: string, positive: ValueRules["positive"]): Parts | null {
-  if (amount.length > amountMax) return null;
+function partsOf(written: string, positive: ValueRules["positive"]): Parts | null {
+  if (written.length > amountMax) return null;
+  const amount = written.replace(noCents, (_, mark) => `${mark}00`);
   if (dash.test(amount)) return { digits: "0", unit: "", isNegative: false };
   const side = positive && /(?: |(?<=\d))([dc])r\.?$/i.exec(amount);
   if (side)
@@ -122,15 +127,23 @@ function partsOf(amount: string, positive: ValueRules["positive"]): Parts | null
   return unsignedParts(amount, false);
 }
 
-function symbolOf(code: string): string | undefined {
-  if (!/^[A-Z]{3}$/.test(code)) return undefined;
-  return new Intl.NumberFormat("en", {
-    style: "currency",
-    currency: code,
-    currencyDisplay: "narrowSymbol",
-  })
-    .formatToParts(0)
-    .find(({ type }) => type === "currency")?.value;
+const otherSymbols: Record<string, string[]> = {
+  USD: ["US$"],
+  EUR: ["Euro", "Euros", "EURO", "EUROS", "euro", "euros"],
+  CHF: ["Fr.", "SFr."],
+  DKK: ["kr."],
+  INR: ["Rs", "Rs."],
+  JPY: ["円", "￥"],
+};
+
+function symbolsOf(code: string): string[] {
+  if (!/^[A-Z]{3}$/.test(code)) return [];
+  const symbols = (["narrowSymbol", "symbol"] as const).flatMap((currencyDisplay) =>
+    new Intl.NumberFormat("en", { style: "currency", currency: code, currencyDisplay })
+      .formatToParts(0)
+      .flatMap(({ type, value }) => (type === "currency" ? value : [])),
+  );
+  return [...symbols, ...(otherSymbols[code] ?? [])];
 }
 
 /** The reader takes the codes and symbols that a row states. */
@@ -141,9 +154,8 @@ function currencyReader(
   const all = Object.keys(chart.currencies);
   const meanings = new Map(all.map((code) => [code, [code]]));
   for (const code of all) {
-    for (const unit of new Set([symbolOf(code), code.toLowerCase()])) {
-      if (unit !== undefined && !all.includes(unit))
-        meanings.set(unit, [...(meanings.get(unit) ?? []), code]);
+    for (const unit of new Set([...symbolsOf(code), code.toLowerCase()])) {
+      if (!all.includes(unit)) meanings.set(unit, [...(meanings.get(unit) ?? []), code]);
     }
   }
   return (units) => {

@@ -48,7 +48,7 @@ async function group(
     file.eachAmount(row, observe);
     if (grouping.problems.length === 0) grouping.add(row);
   }, onShare);
-  if (!rules.skipUnknownColumns) file.refuseUnknownColumns();
+  file.refuseSpareColumns(rules.skipUnknownColumns ?? false);
   const dateOf = dateReader(dates, chart, rules);
   const datesAgree = [...dates].every(
     (date) => !/^\d/.test(date) || ifReadable(() => dateOf(date)),

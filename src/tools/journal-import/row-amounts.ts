@@ -1,8 +1,8 @@
 /** Reads what a row debits and credits. Where a row says a thing twice, both must agree. */
 import { CellError, shown } from "../../formats/tables/table.ts";
-import { nameKey } from "./column-file.ts";
+import { type Side, sideOf } from "./cell-kinds.ts";
 import type { JournalFile, WrittenRow } from "./journal-file.ts";
-import type { Amount, AmountReader } from "./journal-values.ts";
+import { type Amount, type AmountReader, ifReadable } from "./journal-values.ts";
 
 /** Either side may be negative. A signed amount is in `debit`. */
 export interface Sides {
@@ -11,8 +11,12 @@ export interface Sides {
   readonly credit: bigint;
 }
 
-const debitWords = ["d", "dr", "debit", "s", "soll"];
-const creditWords = ["c", "cr", "credit", "h", "haben"];
+/** @throws {CellError} */
+export function sideIn({ side }: WrittenRow): Side {
+  const found = side === "+" ? "debit" : side === "-" ? "credit" : sideOf(side);
+  if (found !== undefined) return found;
+  throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
+}
 
 export class RowAmounts {
   constructor(
@@ -37,6 +41,12 @@ export class RowAmounts {
     }
     const sides = { code, debit: debit?.units ?? 0n, credit: credit?.units ?? 0n };
     const net = sides.debit - sides.credit;
+    if (row.side !== "" && this.file.by.side!.isChosen && sides[sideIn(row)] === 0n) {
+      throw new CellError(
+        "side",
+        `the side ${shown(row.side)} differs from the row's debit and credit; correct it, or leave a column out with --columns=skip=NAME.`,
+      );
+    }
     const stated = amount?.units ?? 0n;
     // Some programs sign the amount by the account's type.
     if (row.amount === "" || stated === net || stated === -net) return sides;
@@ -51,10 +61,11 @@ export class RowAmounts {
     const { unit } = this.file.by[role]!;
     const amount = this.amounts.read(text, currency || unit);
     if (unit !== "" && currency !== "") this.amounts.codeOf(unit, currency);
-    if (stray === undefined || stray.code === amount.code) return amount;
+    if (stray === undefined || ifReadable(() => this.amounts.codeOf(stray.unit, amount.code)))
+      return amount;
     throw new CellError(
       role,
-      `the amount would be booked in ${amount.code}, but the column ${shown(stray.column)} says ${stray.code}; add --columns=currency=NAME, or --columns=skip=NAME if that is not its currency.`,
+      `the amount would be booked in ${amount.code}, but the column ${shown(stray.column)} says ${stray.unit}; add --columns=currency=NAME, or --columns=skip=NAME if that is not its currency.`,
     );
   }
 
@@ -68,12 +79,10 @@ export class RowAmounts {
     return amount.units === 0n ? null : amount;
   }
 
-  private isCredit({ side, account }: WrittenRow, units: bigint): boolean {
-    if (this.file.by.side === undefined || account === "") return false;
-    const word = nameKey(side);
-    if (!debitWords.includes(word) && !creditWords.includes(word))
-      throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
-    if (units >= 0n) return creditWords.includes(word);
+  private isCredit(row: WrittenRow, units: bigint): boolean {
+    if (this.file.by.side === undefined || row.account === "") return false;
+    const side = sideIn(row);
+    if (units >= 0n) return side === "credit";
     throw new CellError(
       "side",
       "the row has both a sign and a side; remove the sign, or leave the side out with --columns=skip=NAME.",

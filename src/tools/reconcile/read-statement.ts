@@ -1,35 +1,48 @@
 /**
  * Reads a statement into rows that raise or lower one account.
  *
- * Invariants: a row with a figure is a payment, a balance, a labelled total, counted as left out, or an error. The
- * direction of the amounts is never inferred from the books, which may be the side that is wrong.
+ * Invariant: a row with a figure is a payment, is listed as set apart, or is an error.
  */
-
 import { withoutGuards } from "../../formats/sheets/text-forms.ts";
-import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
-import type { Chart } from "../../protocol/books/chart.ts";
-import { type Column, type FileRules, openColumns } from "../journal-import/column-file.ts";
-import { AmountReader, dateReader, type ValueRules } from "../journal-import/journal-values.ts";
-import { byDay, dayNumber, none, referenceKey, type StatementItem, shortened } from "./items.ts";
+import { CellError, type RawRow } from "../../formats/tables/table.ts";
+import { isDateLike, isMoneyLike } from "../journal-import/cell-kinds.ts";
+import {
+  type Column,
+  type FileRules,
+  looksLikeRow,
+  positionOf,
+} from "../journal-import/column-file.ts";
+import { ifReadable } from "../journal-import/journal-values.ts";
+import { openColumns } from "../journal-import/open-columns.ts";
+import type { Status } from "../journal-import/statuses.ts";
+import { byDay, none, referenceKey, type StatementItem, shortened } from "./items.ts";
 import { Usage } from "./limits.ts";
 import { mentionsInRow } from "./mentions.ts";
-import { type FileRow, openingOf, type Stated } from "./statement-balances.ts";
-import {
-  chooseAmountColumns,
-  type Role,
-  type StatementFile,
-  statementKind,
-} from "./statement-columns.ts";
+import { type Label, RowKinds } from "./row-kinds.ts";
+import { balancesOf, type FileRow, type Stated } from "./statement-balances.ts";
+import { chooseColumns, type StatementFile, statementKind } from "./statement-columns.ts";
+import { dayText, StatementDates } from "./statement-dates.ts";
+import { type Account, type FigureRules, StatementFigures } from "./statement-figures.ts";
+import type { Role } from "./statement-names.ts";
+import { UnusedColumns } from "./unused-columns.ts";
 
-export interface StatementRules extends FileRules, Omit<ValueRules, "positive"> {
-  /** Reads every amount the other way round. */
-  readonly invert?: boolean | undefined;
+export interface StatementRules extends FileRules, FigureRules {}
+
+/** A row that is no payment of the account. Its texts are as they are written. */
+export interface ApartRow {
+  line: number;
+  kind: "pending" | "failed" | "memo" | "balance" | "total" | "other_currency";
+  date: string;
+  amount: string;
+  memo: string;
 }
 
 export interface Statement {
   readonly columns: readonly Column<Role>[];
   /** By day, without those of zero. */
   readonly rows: StatementItem[];
+  /** By line. */
+  readonly setApart: ApartRow[];
   /** Before the first row, if the file has any balance. */
   readonly opening: bigint | undefined;
   /** Undefined if the file has no figure. */
@@ -38,221 +51,311 @@ export interface Statement {
   readonly firstDay: number | undefined;
   /** Of the last payment or dated balance. */
   readonly lastDay: number | undefined;
-  /** Failed payments, and rows in other currencies than that of the rules. */
+  /** Pending and failed payments, and rows in other currencies than that of the rules. */
   readonly leftOut: number;
 }
 
-interface Account {
-  readonly chart: Chart;
-  /** 1 if a debit raises it. */
-  readonly sign: bigint;
-  /** Its only currency. */
-  readonly usual: string | undefined;
-}
-
-const labels = {
-  opening:
-    /^((opening|beginning|starting|previous) balance|(balance )?brought forward|anfangssaldo)( as of .*|:)?$/i,
-  closing: /^((closing|ending) balance|(balance )?carried forward|endsaldo)( as of .*|:)?$/i,
-  total: /^((sub|grand )?totals?|sum|summe|gesamt)( (for|of) .*| debits| credits| amount)?:?$/i,
-};
-const debitWord = /^(d|dr|db|dbit|debit|s|soll|af|out)\.?$/i;
-const creditWord = /^(c|cr|crdt|credit|h|haben|bij|in)\.?$/i;
-/** A payment that was refunded or reversed did move money, and another row takes it back. */
-const failedWord = /^(failed|declined|denied|rejected|cancell?ed|reverted|void(ed)?)$/i;
-const sideEnds = { debit: /(?: |(?<=\d))dr\.?$/i, credit: /(?: |(?<=\d))cr\.?$/i };
 const noReference = /^(|-+|0|n\/a|none|null|nonref|notprovided)$/;
+const beginsLikeDate = (text: string): boolean => /^(\p{L}{3,9}[-.,]? ?){0,2}\d/u.test(text);
 
 class RowReader {
-  readonly rows: FileRow[] = [];
-  readonly stated: Stated[] = [];
-  code: string | undefined;
-  firstDay: number | undefined;
-  lastDay: number | undefined;
-  leftOut = 0;
-  /** What a positive amount, or a credit of the bank, does to the account. */
-  readonly direction: bigint;
-  private readonly amounts: AmountReader;
-  private readonly columns: Partial<Record<Role, Column<Role>>>;
-  private readonly dates = new Set<string>();
-  private readDate: ((text: string) => string) | undefined;
-  private hasPositiveDebit = false;
+  private readonly rows: FileRow[] = [];
+  /** Pending rows that have a balance. They are payments if the other balances need them. */
+  private readonly unsure: FileRow[] = [];
+  /** By line: what the fees would add, if the user has not said whether the amounts include them. */
+  private readonly fees = new Map<number, bigint>();
+  private readonly stated: Stated[] = [];
+  private readonly apart: ApartRow[] = [];
+  private firstDay: number | undefined;
+  private lastDay: number | undefined;
+  private readonly sums = { received: 0n, paid: 0n };
+  private readonly by: Partial<Record<Role, Column<Role>>>;
+  private readonly dates: StatementDates;
+  private readonly figures: StatementFigures;
+  private readonly kinds: RowKinds;
+  private readonly unused: UnusedColumns;
 
   constructor(
     private readonly file: StatementFile,
     private readonly account: Account,
-    private readonly rules: StatementRules,
+    rules: StatementRules,
     private readonly usage: Usage,
   ) {
-    chooseAmountColumns(file, (role) => this.isChosen(role));
-    this.columns = Object.fromEntries(file.columns.map((column) => [column.role, column]));
-    this.code = rules.currency;
-    const hasSides = this.columns.amount === undefined || this.columns.side !== undefined;
-    this.direction = (rules.invert ? -1n : 1n) * (hasSides ? account.sign : 1n);
-    const positive = account.sign > 0n ? "credit" : "debit";
-    this.amounts = new AmountReader(account.chart, {
-      ...rules,
-      currency: rules.currency ?? account.usual,
-      positive,
-    });
+    this.by = Object.fromEntries(file.columns.map((column) => [column.role, column]));
+    this.dates = new StatementDates(account.chart, rules);
+    this.figures = new StatementFigures(file, account, rules);
+    this.kinds = new RowKinds(file, rules.statuses);
+    this.unused = new UnusedColumns(file, this.figures);
   }
 
   /** For all rows before the first `read`, since any of them may show how the others are spelled. */
   observe(row: RawRow): void {
     this.usage.add("rows", 1);
-    this.dates.add(this.dateOf(row));
-    for (const role of statementKind.figures) {
-      const text = this.figureText(row, role);
-      if (text === "") continue;
-      this.amounts.observe(text, this.currencyOf(row, role));
-      if (this.sideOf(row, role) === "debit" && /[1-9]/.test(text) && !/[-−–(]/.test(text))
-        this.hasPositiveDebit = true;
-    }
+    const date = dayText(this.text(row, "date"));
+    this.dates.observe(date);
+    this.figures.observe(row, beginsLikeDate(date));
+    if (this.figures.hasFigure(row) && (isDateLike(date) || this.text(row, "status") !== ""))
+      this.kinds.observe(row);
+  }
+
+  /** @throws {UserError} */
+  checkObserved(): void {
+    this.kinds.refuseUnknownStatuses();
+    this.figures.refuseHalfSigned();
   }
 
   /** @throws {CellError} */
   read(row: RawRow): void {
-    const { line } = row;
-    const has = (role: Role): boolean => this.text(row, role) !== "";
-    const date = this.dateOf(row);
-    const isDated = /^(\p{L}{3,9}[.,]? ){0,2}\d/u.test(date) && !labels.total.test(date);
-    // A footer has no figures.
-    if (!isDated && !statementKind.figures.some(has)) return;
-    const memo = shortened(withoutGuards(this.text(row, "memo")));
-    const texts = isDated ? [memo] : (row.cells as string[]).map((cell) => cell.trim());
-    const label = (["opening", "closing", "total"] as const).find((name) =>
-      texts.some((text) => labels[name].test(text)),
+    const { figures } = this;
+    const texts = this.file.columns.map((column) => this.file.text(row, column));
+    const date = dayText(this.text(row, "date"));
+    const hasFigure = figures.hasFigure(row);
+    const isDated =
+      isDateLike(date) || (/^\d/.test(date) && (hasFigure || texts.some(isMoneyLike)));
+    const label = this.kinds.labelOf(texts, isDated);
+    if (!isDated && (!hasFigure || label === "total" || label === "other"))
+      this.readNote(row, texts, label);
+    else if (figures.isInOtherCurrency(row)) this.setApart(row, "other_currency");
+    else {
+      const status = this.kinds.statusOf(row, this.text(row, "memo"));
+      if (status === "posted") this.readPosted(row, texts, date, isDated, label);
+      else this.readUnposted(row, status, isDated && date);
+    }
+  }
+
+  /** @throws {UserError} */
+  finish(): Statement {
+    const { figures, file, firstDay, lastDay } = this;
+    this.unused.refuse(figures.direction * this.account.sign > 0n);
+    const { rows, opening } = this.settle();
+    const counted = new Set(
+      rows.length > this.rows.length ? this.unsure.map(({ line }) => line) : [],
     );
-    if (label === "total" && !isDated) return;
-    if (this.isInOtherCurrency(row) || failedWord.test(this.text(row, "status"))) {
-      if (isDated && !this.isInOtherCurrency(row)) this.noteDay(date, "payment");
-      this.leftOut += 1;
+    const setApart = this.apart.filter(({ line }) => !counted.has(line));
+    return {
+      columns: file.columns,
+      rows: rows.filter(({ units }) => units !== 0n).sort(byDay),
+      setApart,
+      opening,
+      code: figures.code,
+      firstDay,
+      lastDay,
+      leftOut: setApart.filter(({ kind }) => /pending|failed|currency/.test(kind)).length,
+    };
+  }
+
+  /** The balances decide what the rows leave open: whether fees are included, and whether pending rows count. */
+  private settle(): { rows: FileRow[]; opening: bigint | undefined } {
+    const { figures, fees, file, stated } = this;
+    const { fee, balance } = this.by;
+    const withFees = (rows: FileRow[]): FileRow[] =>
+      rows.map((row) =>
+        fees.has(row.line) ? { ...row, units: row.units + fees.get(row.line)! } : row,
+      );
+    const lists = [this.rows];
+    if (this.unsure.length > 0)
+      lists.push([...this.rows, ...this.unsure].sort((a, b) => a.line - b.line));
+    const failures = [];
+    for (const list of lists) {
+      const hasFees = list.some(({ line }) => fees.has(line));
+      const readings = (
+        !hasFees ? [list] : fee!.isChosen ? [withFees(list)] : [list, withFees(list)]
+      ).map((rows) => ({
+        rows,
+        ...balancesOf(rows, stated, figures.hasSides ? 1n : figures.direction),
+      }));
+      const [fitting, other] = readings.filter(({ faults }) => faults === 0);
+      if (fitting !== undefined && other === undefined) return fitting;
+      if (other !== undefined) {
+        const place = positionOf(fee!);
+        throw file.errorAt(
+          list.find(({ line }) => fees.has(line))!.line,
+          "fee",
+          `the amount may or may not include the fee; subtract it with --columns=fee=${place}, or ignore it with --columns=skip=${place}.`,
+        );
+      }
+      failures.push(...readings);
+    }
+    const { line } = failures.sort((a, b) => a.faults - b.faults)[0]!;
+    const isStated = stated.some((each) => each.line === line && !each.isInBalanceColumn);
+    const remedy =
+      balance === undefined || isStated
+        ? "delete this row"
+        : `ignore the balances with --columns=skip=${positionOf(balance)}${balance.isChosen ? " in place of balance=" : ""}`;
+    throw file.errorAt(
+      line,
+      null,
+      `the balance does not follow from the other rows, so one is missing, changed or out of order; export the statement again, or ${remedy}.`,
+    );
+  }
+
+  private readPosted(
+    row: RawRow,
+    texts: readonly string[],
+    date: string,
+    isDated: boolean,
+    label: Label | undefined,
+  ): void {
+    const { figures } = this;
+    const [units, balance] = [figures.unitsOf(row), figures.figure(row, "balance")];
+    const fee = figures.feeOf(row);
+    if (units === undefined && balance === undefined && fee === 0n) {
+      this.readMemo(row, texts);
       return;
     }
-    const [units, balance] = [this.unitsOf(row), this.figure(row, "balance")];
-    if (units === undefined && balance === undefined)
-      throw new CellError("amount", "the row has no amount; fill it in, or delete the row.");
-    // A ledger's first entry has the same label, but both an amount and a balance.
-    if (
-      (label === "opening" || label === "closing") &&
-      (!isDated || !units || balance === undefined)
+    // A balance may stand alone in the first or the last row.
+    const isBare = !isDated && !units && texts.filter((text) => text !== "").length === 1;
+    if (this.readLabelled(row, isBare ? "running" : label, isDated && date, units, balance)) return;
+    const day = this.noteDay(date, units || fee ? "payment" : "balance");
+    if (!units && !fee) this.setApart(row, balance === undefined ? "memo" : "balance");
+    else this.unused.note(row, (units ?? 0n) + (this.by.fee?.isChosen ? fee : 0n));
+    if (fee !== 0n) this.fees.set(row.line, fee);
+    if (units) this.sums[units > 0n ? "received" : "paid"] += units;
+    this.rows.push(this.itemOf(row, day, units ?? 0n, balance));
+  }
+
+  private readUnposted(row: RawRow, status: Exclude<Status, "posted">, date: string | false): void {
+    this.setApart(row, status);
+    if (!date) return;
+    this.noteDay(date, status === "memo" ? "balance" : "payment");
+    if (status === "pending") ifReadable(() => this.keepUnsure(row, date));
+  }
+
+  /** A row without a date: a heading, a total, or the rest of a memo. @throws {CellError} */
+  private readNote(row: RawRow, texts: readonly string[], label: Label | undefined): void {
+    const hasMoney = texts.some(isMoneyLike);
+    if (label !== undefined) {
+      if (hasMoney || this.figures.hasFigure(row))
+        this.setApart(row, label === "total" || label === "turnover" ? "total" : "balance");
+    } else if (
+      (hasMoney && texts.some(isDateLike)) ||
+      (row.cells.length === 1 && looksLikeRow(texts[0]!, texts.length))
     ) {
-      if (label === "closing" && isDated) this.noteDay(date, "balance");
-      this.stated.push({
-        line,
-        end: label,
-        units: balance ?? units!,
-        isInBalanceColumn: balance !== undefined,
-      });
-      return;
+      throw new CellError(
+        "date",
+        "the row has its values in other columns than the rest; correct it, or delete it if it is no payment.",
+      );
+    } else if (hasMoney) this.setApart(row, "memo");
+    else this.kinds.noteHeading(texts);
+  }
+
+  /** A dated row without a figure is a message of the bank, unless it has lost its amount. @throws {CellError} */
+  private readMemo(row: RawRow, texts: readonly string[]): void {
+    const isCut = row.cells.length <= (this.by.amount ?? this.by.debit)!.at;
+    const isStray = ({ at, role }: Column<Role>): boolean =>
+      role !== "skip" && isMoneyLike(texts[at]!);
+    const stray = this.file.columns.find(isStray);
+    if (isCut || this.text(row, "memo") === "" || stray !== undefined) {
+      const other = stray
+        ? `, or if the amounts are in another column, name it, as in --columns=amount=${positionOf(stray)}`
+        : "";
+      throw new CellError(
+        "amount",
+        `the row has no amount; fill it in, or delete the row${other}.`,
+      );
     }
+    this.setApart(row, "memo");
+  }
+
+  /** Returns false if the row is a payment after all. */
+  private readLabelled(
+    row: RawRow,
+    label: Label | undefined,
+    date: string | false,
+    units: bigint | undefined,
+    balance: bigint | undefined,
+  ): boolean {
+    if (label === undefined) return false;
+    if (label === "total" || label === "turnover") {
+      const { received, paid } = this.sums;
+      const isSum = this.rows.length > 1 && [received, paid, received + paid].includes(units ?? 0n);
+      // A shop may be called Total. Its row changes the balance.
+      const changesBalance = balance !== undefined && balance !== this.rows.at(-1)?.balance;
+      if (label === "total" && (!isSum || changesBalance)) return false;
+      this.setApart(row, "total");
+      return true;
+    }
+    // A ledger's first entry has the label of an opening balance, but both an amount and a balance.
+    const repeats = label !== "opening" && (units === balance || -(units ?? 0n) === balance);
+    if (date && units && balance !== undefined && !repeats) return false;
+    this.setApart(row, "balance");
+    if (label === "other") return true;
+    if (date && label !== "opening") this.noteDay(date, "balance");
+    const isInBalanceColumn = balance !== undefined;
+    this.stated.push({ line: row.line, label, figure: balance ?? units ?? 0n, isInBalanceColumn });
+    return true;
+  }
+
+  private keepUnsure(row: RawRow, date: string): void {
+    const { figures } = this;
+    if (!/\d/.test(this.text(row, "balance"))) return;
+    const [units, balance, fee] = [
+      figures.unitsOf(row),
+      figures.figure(row, "balance"),
+      figures.feeOf(row),
+    ];
+    if (fee !== 0n) this.fees.set(row.line, fee);
+    this.unsure.push(this.itemOf(row, this.dates.dayOf(date), units ?? 0n, balance));
+  }
+
+  private itemOf(row: RawRow, day: number, units: bigint, balance: bigint | undefined): FileRow {
+    const memo = shortened(withoutGuards(this.text(row, "memo")));
     const written = [this.text(row, "reference"), this.text(row, "id")].map((text) =>
       shortened(withoutGuards(text)),
     );
     const references = written.map(referenceKey).filter((key) => !noReference.test(key));
-    this.rows.push({
-      line,
-      day: this.noteDay(date, units ? "payment" : "balance"),
-      units: units ?? 0n,
+    const item = {
+      line: row.line,
+      day,
+      units,
       balance,
       memo,
       reference: written[0] || written[1]!,
       // `filter` leaves room to grow.
       references: references.length === 0 ? none : references.slice(),
       mentions: mentionsInRow(this.file.columns, row.cells),
-    });
-    this.usage.addTexts(this.rows.at(-1)!);
+    };
+    this.usage.addTexts(item);
+    return item;
+  }
+
+  private setApart(row: RawRow, kind: ApartRow["kind"]): void {
+    const cells = (row.cells as string[]).map((cell) => cell.trim());
+    const written = this.text(row, "date");
+    const date = /^\d/.test(written) || isDateLike(written) ? dayText(written) : "";
+    const amount = shortened(this.figures.written(row) || (cells.find(isMoneyLike) ?? ""));
+    const memo = shortened(
+      withoutGuards(this.text(row, "memo")) || (cells.find((cell) => /\p{L}{3}/u.test(cell)) ?? ""),
+    );
+    this.usage.add("characters in memos and references", date.length + amount.length + memo.length);
+    this.apart.push({ line: row.line, kind, date, amount, memo });
   }
 
   /** Reads a date that the statement covers. */
   private noteDay(date: string, of: "payment" | "balance"): number {
-    if (!this.dates.has(date))
-      throw new CellError("date", "the file has changed meanwhile; repeat the command.");
-    this.readDate ??= dateReader(this.dates, this.account.chart, this.rules);
-    const day = dayNumber(this.readDate(date));
+    const day = this.dates.dayOf(date);
     // An opening balance often has the date of the day before.
     if (of === "payment") this.firstDay = Math.min(day, this.firstDay ?? day);
     this.lastDay = Math.max(day, this.lastDay ?? day);
     return day;
   }
 
-  /** A provider cuts its days in its own zone, so the day counts as it is written, whatever the time. */
-  private dateOf(row: RawRow): string {
-    return shortened(this.text(row, "date")).replace(/^([-/.\d]{6,10})(?:T|,? )\d\d?:\d\d.*/, "$1");
-  }
-
-  private unitsOf(row: RawRow): bigint | undefined {
-    let units = this.figure(row, "amount");
-    const [debit, credit] = [this.figure(row, "debit"), this.figure(row, "credit")];
-    if ((debit ?? credit) !== undefined) {
-      // Some banks put a minus before every debit. Among positive ones, it marks a correction.
-      units = (credit ?? 0n) + (this.hasPositiveDebit ? -1n : 1n) * (debit ?? 0n);
-    } else if (units && this.columns.side !== undefined) {
-      const side = this.text(row, "side");
-      if (debitWord.test(side)) units = this.hasPositiveDebit ? -units : units;
-      else if (!creditWord.test(side))
-        throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
-    }
-    const fee = this.figure(row, "fee");
-    if (!fee) return units && this.direction * units;
-    if (this.isChosen("fee")) return this.direction * ((units ?? 0n) - fee);
-    const place = `#${this.columns.fee!.at + 1}`;
-    throw new CellError(
-      "fee",
-      `the amount may or may not include the fee; subtract it with --columns=fee=${place}, or ignore it with --columns=skip=${place}.`,
-    );
-  }
-
-  private isInOtherCurrency(row: RawRow): boolean {
-    if ((this.columns.amount ?? this.columns.debit)!.unit !== "") return false;
-    const [wanted, written] = [this.rules.currency, this.text(row, "currency")];
-    return (
-      wanted !== undefined &&
-      /^[a-z]{3}$/i.test(written) &&
-      written.toUpperCase() !== wanted.toUpperCase()
-    );
-  }
-
-  private sideOf(row: RawRow, role: Role): "debit" | "credit" | undefined {
-    if (role === "debit" || role === "credit") return role;
-    if (role !== "amount" || this.columns.side === undefined) return undefined;
-    return debitWord.test(this.text(row, "side")) ? "debit" : "credit";
-  }
-
-  /** In a column of debits, the end of `5.00 DR` is no second sign. */
-  private figureText(row: RawRow, role: Role): string {
-    const [text, side] = [this.text(row, role), this.sideOf(row, role)];
-    const isCurrency = Object.hasOwn(this.account.chart.currencies, text.slice(-2));
-    return side === undefined || isCurrency ? text : text.replace(sideEnds[side], "");
-  }
-
-  private figure(row: RawRow, role: Role): bigint | undefined {
-    const text = this.figureText(row, role);
-    if (text === "") return undefined;
-    try {
-      const { units, code } = this.amounts.read(text, this.currencyOf(row, role));
-      this.code ??= code;
-      if (code === this.code) return units;
-      throw new CellError(
-        role,
-        `${shown(text)} is in ${code}, not ${this.code}; reconcile one currency at a time, with a currency column and --currency.`,
-      );
-    } catch (error) {
-      throw error instanceof CellError ? new CellError(role, error.message) : error;
-    }
-  }
-
-  private currencyOf(row: RawRow, role: Role): string {
-    // Beside `Amount (EUR)`, a currency column tells what a card was charged in.
-    return this.columns[role]!.unit || shortened(this.text(row, "currency"));
-  }
-
   private text(row: RawRow, role: Role): string {
-    return this.file.text(row, this.columns[role]);
+    return this.file.text(row, this.by[role]);
   }
+}
 
-  private isChosen(role: Role): boolean {
-    return new RegExp(`(^|,) ?${role} ?=`).test(this.rules.columns?.join() ?? "");
+async function eachRow(file: StatementFile, use: (row: RawRow) => void): Promise<void> {
+  for await (const { rows } of file.pages()) {
+    for (const row of rows) {
+      try {
+        use(row);
+      } catch (error) {
+        throw error instanceof CellError
+          ? file.errorAt(row.line, error.column, error.message)
+          : error;
+      }
+    }
   }
 }
 
@@ -263,30 +366,10 @@ export async function readStatement(
   rules: StatementRules,
 ): Promise<Statement> {
   const file = openColumns(path, statementKind, rules);
+  chooseColumns(file, rules.currency ?? account.usual);
   const reader = new RowReader(file, account, rules, new Usage(`'${path}'`, "divide it by date"));
-  for (const step of ["observe", "read"] as const) {
-    for await (const { rows } of file.pages()) {
-      for (const row of rows) {
-        try {
-          reader[step](row);
-        } catch (error) {
-          throw error instanceof CellError
-            ? file.errorAt(row.line, error.column, error.message)
-            : error;
-        }
-      }
-    }
-  }
-  const { rows, stated, code, firstDay, lastDay, leftOut, direction } = reader;
-  const isSigned = file.column("amount") !== undefined && file.column("side") === undefined;
-  const opening = openingOf(file, rows, stated, isSigned ? direction : 1n);
-  return {
-    columns: file.columns,
-    rows: rows.filter(({ units }) => units !== 0n).sort(byDay),
-    opening,
-    code,
-    firstDay,
-    lastDay,
-    leftOut,
-  };
+  await eachRow(file, (row) => reader.observe(row));
+  reader.checkObserved();
+  await eachRow(file, (row) => reader.read(row));
+  return reader.finish();
 }

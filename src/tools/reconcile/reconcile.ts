@@ -34,7 +34,12 @@ import { MatchesFile, rowIds, writeMatches } from "./matches-file.ts";
 import { hasConflict } from "./mentions.ts";
 import { Pool } from "./pool.ts";
 import { type Account, findAccount, readEntries } from "./read-account.ts";
-import { readStatement, type Statement, type StatementRules } from "./read-statement.ts";
+import {
+  type ApartRow,
+  readStatement,
+  type Statement,
+  type StatementRules,
+} from "./read-statement.ts";
 
 export interface ReconcileOptions extends StatementRules, Period {
   /** How far apart the dates of a match by amount may be. */
@@ -69,10 +74,12 @@ export interface Reconciliation {
   through: Day;
   knownAt: Moment;
   columns: { name: string; role: string | null }[];
-  /** Rows of the statement. `leftOut` are failed payments, and those of other periods and currencies. */
+  /** Rows of the statement. `leftOut` are pending and failed payments, and those of other periods and currencies. */
   rows: Record<"compared" | "byHand" | "byReference" | "byAmount" | "leftOut", number>;
   /** The user's matches, and how many of them were accepted although their references conflict. */
   byHand: Record<"matches" | "entries" | "conflicting", number>;
+  /** Rows that are no payments of the account, such as pending ones and balances. */
+  setApart: ApartRow[];
   /** Reversals that were netted with their originals. */
   reversals: number;
   /** What `books` and `statement` are: closing balances, or without one of the statement, the period's changes. */
@@ -105,7 +112,7 @@ function periodOf({ rows, firstDay, lastDay, leftOut }: Statement, options: Peri
   // A quiet account would agree with the file of another month or currency.
   if (rows.length === 0 ? leftOut > 0 : through < rows[0]!.day || from > rows.at(-1)!.day)
     throw new UserError(
-      "all rows are of another period or currency, or have failed; check the file and the options.",
+      "all rows are of another period or currency, or are pending or have failed; check the file and the options.",
     );
   return { from, through };
 }
@@ -357,6 +364,7 @@ export async function reconcile(
           hasConflict(group, isPair(group)),
       ).length,
     },
+    setApart: statement.setApart,
     reversals: matching.reversals,
     compared: earlier === undefined ? "changes" : "balances",
     books: money(figures[0]),

@@ -3,7 +3,6 @@
  * row is noticed before the books get the blame.
  */
 import { byDay, type StatementItem } from "./items.ts";
-import type { StatementFile } from "./statement-columns.ts";
 
 export interface FileRow extends StatementItem {
   /** After this row, with the file's own sign. */
@@ -13,14 +12,26 @@ export interface FileRow extends StatementItem {
 /** A row such as "Closing balance". */
 export interface Stated {
   readonly line: number;
-  readonly end: "opening" | "closing";
-  readonly units: bigint;
+  readonly label: "opening" | "closing" | "running";
+  readonly figure: bigint;
   /** Then it has the file's own sign. */
   readonly isInBalanceColumn: boolean;
 }
 
-/** The line of the first balance that contradicts the one before it, and how many do. */
-function follow(rows: readonly FileRow[], stated: readonly Stated[], sign: bigint) {
+export interface Balances {
+  /** Undefined if the file has no balance. */
+  readonly opening: bigint | undefined;
+  /** How many balances contradict the one before them, and the line of the first. */
+  readonly faults: number;
+  readonly line: number;
+}
+
+/** @param ends - Balances of the whole file, wherever they stand. */
+function follow(
+  rows: readonly (FileRow | Stated)[],
+  ends: readonly Stated[],
+  sign: bigint,
+): Balances {
   const result = { opening: undefined as bigint | undefined, faults: 0, line: 0 };
   const note = (line: number, opening: bigint): void => {
     if (opening !== (result.opening ?? opening)) {
@@ -29,46 +40,57 @@ function follow(rows: readonly FileRow[], stated: readonly Stated[], sign: bigin
     }
     result.opening = opening;
   };
+  const signed = ({ figure, isInBalanceColumn }: Stated): bigint =>
+    isInBalanceColumn ? sign * figure : figure;
   let sum = 0n;
-  for (const { line, units, balance } of rows) {
-    sum += units;
-    if (balance !== undefined) note(line, sign * balance - sum);
+  for (const row of rows) {
+    if ("label" in row) {
+      note(row.line, signed(row) - sum);
+      continue;
+    }
+    sum += row.units;
+    if (row.balance !== undefined) note(row.line, sign * row.balance - sum);
   }
-  for (const { line, end, units, isInBalanceColumn } of stated)
-    note(line, (isInBalanceColumn ? sign : 1n) * units - (end === "closing" ? sum : 0n));
+  for (const end of ends) note(end.line, signed(end) - (end.label === "closing" ? sum : 0n));
   return result;
 }
 
+function runsBackwards(order: readonly (FileRow | Stated)[]): boolean {
+  const isRow = (row: FileRow | Stated): row is FileRow => "day" in row;
+  return (order.find(isRow)?.day ?? 0) > (order.findLast(isRow)?.day ?? 0);
+}
+
 /**
- * Files begin with their oldest or their newest row, some in another order within a day, and show a debt with either sign.
+ * Files begin with their oldest or their newest row, some in another order within a day, and show a debt with either
+ * sign. Returns the first reading without a fault, or else the one with the fewest.
  * @param likelySign - For a file that fits both.
- * @throws {UserError}
  */
-export function openingOf(
-  file: StatementFile,
+export function balancesOf(
   rows: readonly FileRow[],
   stated: readonly Stated[],
   likelySign: bigint,
-): bigint | undefined {
-  const written = [rows, rows.toReversed()];
-  if (rows.length > 0 && rows[0]!.day > rows.at(-1)!.day) written.reverse();
-  const orders = [...written.map((order) => order.toSorted(byDay)), ...written];
-  let best = { faults: Number.POSITIVE_INFINITY, line: 0 };
+): Balances {
+  const isNewestFirst = rows.length > 0 && rows[0]!.day > rows.at(-1)!.day;
+  const bothWays = <Row>(list: readonly Row[]): (readonly Row[])[] =>
+    isNewestFirst ? [list.toReversed(), list] : [list, list.toReversed()];
+  const readings: [readonly (FileRow | Stated)[], readonly Stated[]][] = [];
+  const running = stated.filter(({ label }) => label === "running");
+  const ends = stated.filter(({ label }) => label !== "running");
+  const withRows = (some: readonly Stated[]) =>
+    bothWays([...rows, ...some].sort((a, b) => a.line - b.line));
+  const byDays = running.length > 0 ? [] : bothWays(rows).map((order) => order.toSorted(byDay));
+  for (const order of [...byDays, ...withRows(running)]) readings.push([order, ends]);
+  // Each day or page may have its own opening and closing balance.
+  if (ends.length > 2) for (const order of withRows(stated)) readings.push([order, []]);
+  let best: Balances | undefined;
   for (const sign of [likelySign, -likelySign]) {
-    for (const order of orders) {
-      const result = follow(order, stated, sign);
-      if (result.faults === 0) return result.opening;
-      if (result.faults < best.faults) best = result;
+    for (const [order, some] of readings) {
+      // Read backwards and with the other sign, the balances before each row would pass for those after it.
+      if (sign !== likelySign && runsBackwards(order)) continue;
+      const result = follow(order, some, sign);
+      if (result.faults === 0) return result;
+      if (best === undefined || result.faults < best.faults) best = result;
     }
   }
-  const column = file.column("balance");
-  const remedy =
-    column === undefined
-      ? "delete this row"
-      : `ignore the balances with --columns=skip=#${column.at + 1}`;
-  throw file.errorAt(
-    best.line,
-    null,
-    `the balance does not follow from the other rows, so one is missing, changed or out of order; export the statement again, or ${remedy}.`,
-  );
+  return best!;
 }

@@ -1,82 +1,160 @@
-/** The columns of a statement, under the names that banks, providers and ledgers give them. */
-import type { ColumnFile, FileKind } from "../journal-import/column-file.ts";
-import { nameKey } from "../journal-import/column-file.ts";
+/**
+ * Chooses the columns of a statement, so that each row has one date and one way to its amount.
+ *
+ * Invariant: a column that `--columns` names keeps its role, or the file is refused.
+ */
+import {
+  bankSideOf,
+  isCurrencyLike,
+  isDateLike,
+  isFigureLike,
+  isNegative,
+  nameKey,
+} from "../journal-import/cell-kinds.ts";
+import {
+  type Column,
+  type ColumnFile,
+  type FileKind,
+  positionOf,
+} from "../journal-import/column-file.ts";
+import { Statuses } from "../journal-import/statuses.ts";
+import { type Proposal, RolesByValues } from "./roles-by-values.ts";
+import { names, netNames, type Role } from "./statement-names.ts";
 
-const list = (text: string): string[] => text.split(/,\s+/);
-const netNames = list("Net, Net amount, Netto");
-
-/** The earlier name wins. `debit` and `credit` are the bank's, and so the opposite of the account's. */
-const names = {
-  date: list(`Booking date, Posting date, Post date, Posted date, Completed date, Date, Transaction date, Created,
-    Created UTC, Value date, Buchungstag, Buchungsdatum, Datum, Date opération, Fecha`),
-  amount: [
-    ...netNames,
-    ...list(
-      "Amount, Transaction amount, Change, Gross, Value, Betrag, Umsatz, Montant, Bedrag, Importe",
-    ),
-  ],
-  debit:
-    list(`Debit, Debits, Debit amount, Withdrawal, Withdrawals, Withdrawal amount, Money out, Paid out, Out,
-    Spent, Soll, Belastung`),
-  credit:
-    list(`Credit, Credits, Credit amount, Deposit, Deposits, Deposit amount, Money in, Paid in, In, Received,
-    Haben, Gutschrift`),
-  side: list(
-    "Debit/Credit, Credit/Debit, Credit debit indicator, D/C, Dr/Cr, Cr/Dr, Soll/Haben, S/H, Af Bij",
-  ),
-  status: list("Status, State, Transaction status, Payment status"),
-  fee: list("Fee, Fees, Gebühr"),
-  balance: list("Balance, Running balance, Running bal, Closing balance, Saldo, Kontostand, Solde"),
-  currency: list("Currency, Currency code, Ccy, Währung, Waehrung, Devise"),
-  reference:
-    list(`Reference, Ref, Reference number, Ref no, Payment reference, Check number, Check no, Check #,
-    Check or slip #, Cheque number, Cheque no, Source, Source id, Voucher, Num, Code, Referenz`),
-  id: list("Key, Id, Transaction id, Balance transaction id"),
-  memo: list(`Description, Transaction description, Memo, Narrative, Details, Text, Verwendungszweck, Buchungstext,
-    Libellé, Omschrijving, Concepto, Payee, Name`),
-};
-
-export type Role = keyof typeof names;
 export type StatementFile = ColumnFile<Role>;
 
+const figures: readonly Role[] = ["amount", "debit", "credit", "fee", "balance"];
+/** Such a column gives the side only if it has nothing else, and the amounts have no sign. */
+const typeNames = /^(?:transaction)?(?:type|direction)$/;
+
+function fits(role: Role, name: string, values: readonly string[]): boolean {
+  const isWord = (text: string): boolean => /^[\p{L} ]+$/u.test(text);
+  // "State" is also a part of an address.
+  if (role === "status" && !/stat[uo]/i.test(name))
+    return values.some((text) => new Statuses().ofWord(text, name) ?? bankSideOf(text));
+  if (values.length === 0) return true;
+  if (role === "date") return values.some((text) => /\d/.test(text));
+  if (role === "currency") return !values.some(isDateLike);
+  if (role === "side") return !values.every(isFigureLike);
+  return !figures.includes(role) || !values.every((text) => isDateLike(text) || isWord(text));
+}
+
 export const statementKind: FileKind<Role> = {
+  noun: "statement",
   names,
-  figures: ["amount", "debit", "credit", "fee", "balance"],
+  figures,
+  repeatable: "status",
+  texts: ["reference", "id", "memo"],
+  encodings: ["windows-1252", "windows-1250", "windows-1251", "shift_jis", "gb18030"],
   isHeader: (roles) =>
-    roles.size >= 3 ||
-    (roles.has("date") && (["amount", "debit", "credit"] as const).some((role) => roles.has(role))),
-  advice: "name its columns, as in --columns=date=NAME,amount=NAME",
+    roles.has("date") && (["amount", "debit", "credit"] as const).some((role) => roles.has(role)),
+  fits,
+  example: "Date,Amount,Description",
 };
 
-/**
- * Leaves one way to a row's amount: a column that it makes redundant loses its role.
- * @param isChosen - Whether `--columns` names the role.
- * @throws {UserError} if there is none.
- */
-export function chooseAmountColumns(file: StatementFile, isChosen: (role: Role) => boolean): void {
-  const drop = (...roles: Role[]): void => {
-    for (const column of file.columns)
-      if (roles.includes(column.role as Role)) column.role = undefined;
-  };
-  const require = (role: Role): void => {
-    if (file.column(role) !== undefined) return;
-    throw file.errorAt(
-      file.headerLine,
-      null,
-      `no column gives the ${role}; name it with --columns=${role}=NAME.`,
-    );
-  };
-  require("date");
-  const amount = file.column("amount");
-  const hasSides = file.column("debit") !== undefined || file.column("credit") !== undefined;
-  if (hasSides && (amount === undefined || isChosen("debit") || isChosen("credit"))) {
-    require("debit");
-    require("credit");
-    drop("amount", "side");
+const valuesOf = (file: StatementFile, { at }: Column<Role>): string[] =>
+  file.sample.map((cells) => cells[at] ?? "");
+
+function give({ roles }: Proposal): void {
+  for (const [role, column] of Object.entries(roles)) column.role = role as Role;
+}
+
+function missingError(file: StatementFile, role: Role, proposals: Proposal[], memo?: Column<Role>) {
+  const found = Object.assign({}, ...proposals.map(({ roles }) => roles), memo && { memo });
+  const pairs = Object.entries(found as Proposal["roles"])
+    .filter(([, column]) => column.role === undefined)
+    .map(([each, column]) => `${each}=${positionOf(column)}`);
+  const has = (each: Role): boolean => each in found || file.column(each) !== undefined;
+  const isOneSided = has("debit") !== has("credit") && !has("amount");
+  if (!has("date")) pairs.unshift("date=#N");
+  if (isOneSided) pairs.push(`${has("debit") ? "credit" : "debit"}=#N`);
+  const lacksAmount = !has("amount") && !has("debit") && !has("credit");
+  if (lacksAmount) pairs.splice(pairs[0]?.startsWith("date") ? 1 : 0, 0, "amount=#N");
+  const other = lacksAmount
+    ? ", or with debit=#N,credit=#N for money paid and received"
+    : isOneSided
+      ? ", or if there is only one column, name it as the amount, with --invert for debits"
+      : "";
+  return file.error(
+    `no column gives the ${role}, and ${file.description}; name the columns with --columns=${pairs.join(",")}${other}.`,
+  );
+}
+
+/** Where names do not give the date or the amount, the values may. @throws {UserError} */
+function completeColumns(file: StatementFile): void {
+  const has = (role: Role): boolean => file.column(role) !== undefined;
+  const side = has("debit") ? "credit" : "debit";
+  const lacksAmount = !has("amount") && !(has("debit") && has("credit"));
+  if (has("date") && !lacksAmount) return;
+  const values = new RolesByValues(file);
+  const proposals = [
+    ...(has("date") ? [] : [values.date()]),
+    ...(lacksAmount ? [values.amount()] : []),
+  ];
+  const taken = proposals.flatMap(({ roles }) => Object.values(roles));
+  const longest = has("memo") ? undefined : values.memo();
+  const memo = longest && !taken.includes(longest) ? longest : undefined;
+  if (proposals.every(({ isCertain }) => isCertain)) {
+    for (const proposal of proposals) give(proposal);
+    if (memo !== undefined) memo.role = "memo";
     return;
   }
-  require("amount");
+  const amountRole = has("debit") || has("credit") ? side : "amount";
+  throw missingError(
+    file,
+    lacksAmount && (has("date") || proposals[0]!.isCertain) ? amountRole : "date",
+    proposals,
+    memo,
+  );
+}
+
+/** Whether to read debit and credit, in a file that has an amount too. @throws {UserError} */
+function prefersSides(file: StatementFile, amount: Column<Role>): boolean {
+  const isChosen = (role: Role): boolean => file.column(role)?.isChosen ?? false;
+  if (isChosen("debit") || isChosen("credit")) return true;
+  if (amount.isChosen || file.column("side") || !file.column("debit") || !file.column("credit"))
+    return false;
+  const hasDebits = valuesOf(file, file.column("debit")!).some((text) => /[1-9]/.test(text));
+  return hasDebits && !valuesOf(file, amount).some(isNegative);
+}
+
+/**
+ * A column that another makes redundant loses its role.
+ * @param code - The currency that is expected, if it is known.
+ * @throws {UserError}
+ */
+export function chooseColumns(file: StatementFile, code: string | undefined): void {
+  const drop = (...roles: Role[]): void => {
+    for (const column of file.columns.filter(({ role }) => roles.includes(role as Role))) {
+      if (column.isChosen) {
+        throw file.error(
+          `the ${column.role} cannot be used beside debit and credit; name either those two, or an amount and its side.`,
+        );
+      }
+      column.role = undefined;
+    }
+  };
+  completeColumns(file);
+  const free = file.columns.filter(({ role }) => role === undefined);
+  let amount = file.column("amount");
+  if (amount === undefined || prefersSides(file, amount)) {
+    drop("amount", "side");
+    completeColumns(file);
+    return;
+  }
   drop("debit", "credit");
-  const isNet = netNames.some((name) => nameKey(amount!.name).startsWith(nameKey(name)));
-  if (isNet && !isChosen("fee")) drop("fee");
+  // Beside `Amount (EUR)`, a plain `Amount` is what a card was charged abroad.
+  const converted = free.find(({ known, unit }) => known === "amount" && unit === code);
+  if (converted && !amount.isChosen && !isCurrencyLike(amount.unit) && file.column("currency")) {
+    [amount.role, converted.role] = [undefined, "amount"];
+    amount = converted;
+  }
+  const { name } = amount;
+  const isNet = netNames.some((each) => nameKey(name).startsWith(nameKey(each)));
+  if (isNet && !file.column("fee")?.isChosen) drop("fee");
+  if (file.column("side") || valuesOf(file, amount).some(isNegative)) return;
+  const type = free.find(
+    (column) => typeNames.test(nameKey(column.name)) && valuesOf(file, column).every(bankSideOf),
+  );
+  if (type !== undefined && file.sample.length > 0) type.role = "side";
 }

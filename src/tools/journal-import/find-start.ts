@@ -1,0 +1,142 @@
+/**
+ * Finds where the table of a CSV file begins: its separator, and its header or else its first row.
+ *
+ * Invariants: a line with a date or an amount is never the header. In a file without a header, only lines without
+ * either are titles.
+ */
+import { textOf } from "../../formats/tables/cells.ts";
+import { delimiters, lineEnd } from "../../formats/tables/text-tables.ts";
+import { isDateLike, isFigureLike, isMoneyLike } from "./cell-kinds.ts";
+
+export interface Line {
+  /** From 1. */
+  readonly line: number;
+  readonly cells: readonly string[];
+}
+
+export interface Start {
+  /** Of the header, or of the first row. */
+  readonly line: number;
+  readonly delimiter: string;
+  /** Undefined if the file has no header. */
+  readonly names: readonly string[] | undefined;
+  readonly titles: readonly Line[];
+  /** The cells of the first rows. */
+  readonly sample: readonly (readonly string[])[];
+}
+
+/** What the names of a line make it. A "partial" header lacks a column that is needed. */
+export type Judge = (names: readonly string[]) => "whole" | "partial" | undefined;
+
+const columnsMax = 1000;
+const sampleMax = 300;
+/** Lines. */
+const recordMax = 10;
+
+/** Programs differ in the spaces, line ends and accents that they save. */
+export const plain = (text: string): string => text.replace(/\s+/g, " ").trim().normalize();
+
+/** Quotes protect separators and line ends. Returns the cells, and how many lines they took. */
+function cellsIn(lines: readonly string[], delimiter: string): [string[], number] {
+  const cells = [""];
+  let isQuoted = false;
+  for (const [at, line] of lines.entries()) {
+    for (const character of `${line} `) {
+      if (character === '"' && (isQuoted || cells.at(-1)!.trim() === "")) isQuoted = !isQuoted;
+      else if (character === delimiter && !isQuoted) cells.push("");
+      else cells[cells.length - 1] += character;
+    }
+    if (!isQuoted) return [cells, at + 1];
+  }
+  // A stray quote in a title must not hide the header.
+  return [lines[0]!.split(delimiter), 1];
+}
+
+/** Every line is tried as a beginning, for the same reason. `isInner` ones are within the quotes of an earlier line. */
+function linesOf(lines: readonly string[], delimiter: string): (Line & { isInner: boolean })[] {
+  let next = 0;
+  return lines.flatMap((text, at) => {
+    if (text.trim() === "") return [];
+    const [cells, count] = cellsIn(lines.slice(at, at + recordMax), delimiter);
+    const isInner = at < next;
+    if (!isInner) next = at + count;
+    const cleaned = cells.slice(0, columnsMax).map((cell) => plain(textOf(cell)));
+    return cleaned.some((cell) => cell !== "") ? { line: at + 1, cells: cleaned, isInner } : [];
+  });
+}
+
+export function mostFrequent(values: readonly number[]): number {
+  const counts = new Map<number, number>();
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return [...counts].reduce((best, each) => (each[1] > best[1] ? each : best), [0, 0])[0];
+}
+
+const hasDate = ({ cells }: Line): boolean => cells.length > 1 && cells.some(isDateLike);
+const hasValue = ({ cells }: Line): boolean =>
+  cells.some((cell) => isDateLike(cell) || isMoneyLike(cell));
+
+/** The line above the rows, if it has a word wherever the first of them has a date or an amount. */
+function headerAbove(lines: readonly Line[]): Line | undefined {
+  const dated = lines.filter(hasDate);
+  const width = mostFrequent(dated.map(({ cells }) => cells.length));
+  const dateAt = mostFrequent(dated.map(({ cells }) => cells.findIndex(isDateLike)));
+  const rows = dated.filter(({ cells }) => isDateLike(cells[dateAt] ?? ""));
+  const first = rows.find(({ cells }) => cells.some(isFigureLike)) ?? rows[0]!;
+  const isName = (text = ""): boolean => /^\D*\p{L}/u.test(text) && !isFigureLike(text);
+  const fits = (cells: readonly string[]): boolean =>
+    isName(cells[dateAt]) &&
+    cells.filter((cell) => isName(cell)).length >= Math.max(2, width / 3) &&
+    first.cells.every((cell, at) => !isMoneyLike(cell) || !cells[at] || isName(cells[at]));
+  return lines.findLast(
+    (each) =>
+      each.line < first.line &&
+      each.cells.length >= width - 1 &&
+      !hasValue(each) &&
+      fits(each.cells),
+  );
+}
+
+/** Undefined if the text has neither a header nor a row with a date. */
+export function findStart(head: string, judge: Judge): Start | undefined {
+  const texts = head.split(lineEnd);
+  const splits = delimiters
+    .filter((delimiter) => head.includes(delimiter))
+    .map((delimiter) => {
+      const all = linesOf(texts, delimiter);
+      return { delimiter, all, lines: all.filter(({ isInner }) => !isInner) };
+    });
+  type Split = (typeof splits)[number];
+  const startAt = ({ delimiter, lines }: Split, { line, cells }: Line, isHeader = true): Start => ({
+    line,
+    delimiter,
+    names: isHeader ? cells : undefined,
+    titles: lines.filter((each) => each.line < line),
+    sample: lines
+      .filter((each) => each.line >= line + (isHeader ? 1 : 0))
+      .slice(0, sampleMax)
+      .map((each) => each.cells),
+  });
+  const named = (verdict: ReturnType<Judge>): Start | undefined => {
+    const fits = (each: Line): boolean =>
+      each.cells.length > 1 && !hasValue(each) && judge(each.cells) === verdict;
+    const starts = splits.flatMap((split) => {
+      const header = split.all.find(fits);
+      return header === undefined ? [] : startAt(split, header);
+    });
+    return starts.sort((a, b) => a.line - b.line)[0];
+  };
+
+  const whole = named("whole");
+  if (whole !== undefined) return whole;
+  const counts = splits.map(({ lines }) => lines.filter(hasDate).length);
+  const split = splits[counts.indexOf(Math.max(1, ...counts))];
+  const header = split && headerAbove(split.lines);
+  if (header !== undefined) return startAt(split!, header);
+  const isRow = (each: Line): boolean =>
+    hasValue(each) || each.cells.some((cell) => /^\d/.test(cell));
+  const first = split?.lines.find(isRow);
+  const partial = named("partial");
+  if (first === undefined || (partial && partial.line < split!.lines.find(hasDate)!.line))
+    return partial;
+  return startAt(split!, first, false);
+}

@@ -1,0 +1,59 @@
+/**
+ * Finds the voucher that an entry of another date may be an earlier version of. The index is built at the first
+ * question, and holds numbers instead of texts, because a million vouchers may be in it.
+ */
+import { createHash } from "node:crypto";
+import { unitsOf } from "../../formats/sheets/sheets.ts";
+import type { Entry } from "../../protocol/books/values.ts";
+import { postingsOf, type Voucher } from "./voucher.ts";
+
+export class Lookalikes {
+  private index: Map<number, Voucher> | undefined;
+  private readonly taken = new Set<Voucher>();
+
+  /**
+   * @param isRepeat - The file repeats an earlier import, so its new vouchers are likely corrections. Then the amounts
+   *   or the memo may differ too.
+   */
+  constructor(
+    private readonly vouchers: readonly Voucher[],
+    private readonly isRepeat: boolean,
+  ) {}
+
+  /** Gives each voucher only once. */
+  take({ memo = "", lines }: Entry): Voucher | undefined {
+    this.index ??= this.build();
+    const moves = lines.flatMap(({ debit, credit, amount }): [string, bigint][] => [
+      [debit, unitsOf(amount)],
+      [credit, -unitsOf(amount)],
+    ]);
+    const found = this.idsOf(memo, moves).map((id) => this.index!.get(id));
+    const voucher = found.find((each) => each !== undefined && !this.taken.has(each));
+    if (voucher !== undefined) this.taken.add(voucher);
+    return voucher;
+  }
+
+  private build(): Map<number, Voucher> {
+    const index = new Map<number, Voucher>();
+    for (const voucher of this.vouchers) {
+      const moves = postingsOf(voucher).map(({ account, units }): [string, bigint] => [
+        account.name,
+        units,
+      ]);
+      for (const id of this.idsOf(voucher.memo, moves)) if (!index.has(id)) index.set(id, voucher);
+    }
+    return index;
+  }
+
+  private idsOf(memo: string, moves: readonly [string, bigint][]): number[] {
+    const sums = new Map<string, bigint>();
+    for (const [name, units] of moves) sums.set(name, (sums.get(name) ?? 0n) + units);
+    const money = [...sums].map(String).sort().join("\n");
+    // An entry's memo may go on with its voucher's comment.
+    const [start] = memo.split("; ");
+    const texts = this.isRepeat ? [money] : [`${money}\n${start}`];
+    if (this.isRepeat && start !== "")
+      texts.push(`${[...sums.keys()].sort().join("\n")}\t${start}`);
+    return texts.map((text) => createHash("sha256").update(text).digest().readUIntLE(0, 6));
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * Reads the amount, the fee and the balance of a statement's rows.
+ *
+ * Invariant: the direction of an amount comes from the file and the options. It is never inferred from the books, which
+ * may be the side that is wrong.
+ */
+import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
+import { bankSideOf, isNegative, type Side } from "../journal-import/cell-kinds.ts";
+import { type Column, positionOf } from "../journal-import/column-file.ts";
+import { AmountReader, type ValueRules } from "../journal-import/journal-values.ts";
+import { shortened } from "./items.ts";
+import { type StatementFile, statementKind } from "./statement-columns.ts";
+import type { Role } from "./statement-names.ts";
+
+export interface FigureRules extends Omit<ValueRules, "positive"> {
+  /** Reads every amount the other way round. */
+  readonly invert?: boolean | undefined;
+}
+
+export interface Account {
+  readonly chart: Chart;
+  /** 1 if a debit raises it. */
+  readonly sign: bigint;
+  /** Its only currency. */
+  readonly usual: string | undefined;
+}
+
+const sideMark =
+  /^(?:([dc]r|db)\.? ?(?=[\d\p{Sc}])(.*)|(.*[\d\p{Sc}]) ?\(?([dcsh]|[dc]r|db|od)\.?\)?)$/iu;
+const noFigure = /^(?:--+|n\/?a|null|none)$/i;
+
+/** How many figures have no minus, and how many have one. */
+type Signs = [positive: number, negative: number];
+
+export class StatementFigures {
+  /** Undefined until a figure is read. */
+  code: string | undefined;
+  /** What a positive amount, or a credit of the bank, does to the account. */
+  readonly direction: bigint;
+  /** Otherwise the sign of an amount gives its side. */
+  readonly hasSides: boolean;
+  private readonly amounts: AmountReader;
+  private readonly by: Partial<Record<Role, Column<Role>>>;
+  private readonly signs: Record<Side | "unsided", Signs> = {
+    debit: [0, 0],
+    credit: [0, 0],
+    unsided: [0, 0],
+  };
+  /** Of the fees on money received, and on all rows. */
+  private readonly feeSigns = { received: 0, all: 0 };
+  private markedCredits = 0;
+
+  constructor(
+    private readonly file: StatementFile,
+    private readonly account: Account,
+    private readonly rules: FigureRules,
+  ) {
+    this.by = Object.fromEntries(file.columns.map((column) => [column.role, column]));
+    this.code = rules.currency;
+    this.hasSides = this.by.amount === undefined || this.by.side !== undefined;
+    this.direction = (rules.invert ? -1n : 1n) * (this.hasSides ? account.sign : 1n);
+    this.amounts = new AmountReader(account.chart, {
+      ...rules,
+      currency: rules.currency ?? account.usual,
+      positive: account.sign > 0n ? "credit" : "debit",
+    });
+  }
+
+  hasFigure(row: RawRow): boolean {
+    return statementKind.figures.some((role) => this.figureText(row, role) !== "");
+  }
+
+  /** For all rows before the first is read, since any of them may show how the others are spelled. */
+  observe(row: RawRow, isDated: boolean): void {
+    for (const role of statementKind.figures) {
+      const text = this.figureText(row, role);
+      if (text === "") continue;
+      this.amounts.observe(text, this.currencyOf(row, role));
+      if (!isDated || role === "balance" || !/[1-9]/.test(text)) continue;
+      if (role === "fee") {
+        const sign = isNegative(text) ? -1 : 1;
+        this.feeSigns.all += sign;
+        if (!isNegative(this.text(row, "amount"))) this.feeSigns.received += sign;
+        continue;
+      }
+      this.signs[this.sideOf(row, role) ?? "unsided"][isNegative(text) ? 1 : 0] += 1;
+      if (text.includes("+") || (this.account.sign > 0n && text.endsWith(" CR")))
+        this.markedCredits += 1;
+    }
+  }
+
+  /** Some credit cards mark only their credits, so that every amount would be read as one. @throws {UserError} */
+  refuseHalfSigned(): void {
+    const [positive, negative] = this.signs.unsided;
+    if (this.hasSides || negative > 0 || [0, positive].includes(this.markedCredits)) return;
+    throw this.file.error(
+      "some amounts are marked as credits, but none as a debit; write a minus before the amounts that were paid, or a plus before all.",
+      "amount",
+    );
+  }
+
+  /** Without the fee. @throws {CellError} */
+  unitsOf(row: RawRow): bigint | undefined {
+    const amount = this.figure(row, "amount");
+    if (!this.hasSides || amount === 0n) return amount && this.direction * amount;
+    if (amount !== undefined) return this.direction * this.signOf(this.sideIn(row)) * amount;
+    const [debit, credit] = [this.figure(row, "debit"), this.figure(row, "credit")];
+    if ((debit ?? credit) === undefined) return undefined;
+    const sum = this.signOf("credit") * (credit ?? 0n) + this.signOf("debit") * (debit ?? 0n);
+    return this.direction * sum;
+  }
+
+  /** What the fee adds to the row. Providers write fees with either sign, and their refunds with the other. */
+  feeOf(row: RawRow): bigint {
+    const { received, all } = this.feeSigns;
+    return this.direction * ((received || all) < 0 ? 1n : -1n) * (this.figure(row, "fee") ?? 0n);
+  }
+
+  /** @throws {CellError} */
+  figure(row: RawRow, role: Role): bigint | undefined {
+    const text = this.figureText(row, role);
+    if (text === "") return undefined;
+    const currency = this.currencyOf(row, role);
+    const wanted = this.code ?? this.account.usual;
+    const isForeign = /^[a-z]{3}$/i.test(currency) && !this.isInChart(currency);
+    if (isForeign && wanted !== undefined && currency !== this.by[role]!.unit)
+      throw this.mixedError(role, text, currency, wanted);
+    try {
+      const { units, code } = this.amounts.read(text, currency);
+      this.code ??= code;
+      if (code === this.code) return units;
+      throw this.mixedError(role, text, code, this.code);
+    } catch (error) {
+      throw error instanceof CellError ? new CellError(role, error.message) : error;
+    }
+  }
+
+  /** A figure of any column, in the statement's currency. @throws {CellError} */
+  readOther(text: string): bigint {
+    return this.amounts.read(text, this.code ?? "").units;
+  }
+
+  /** Whether the text means the statement's currency. @throws {CellError} */
+  isOwnCurrency(text: string): boolean {
+    return this.amounts.codeOf(text, this.code ?? "") === this.code;
+  }
+
+  /** Whether the file says which currency the row's amount has. */
+  statesCurrency(row: RawRow): boolean {
+    const role = this.by.amount ? "amount" : "debit";
+    return this.currencyOf(row, role) !== "" || /[\p{Sc}]|\p{L}{3}/u.test(this.written(row));
+  }
+
+  isInOtherCurrency(row: RawRow): boolean {
+    const role = this.by.amount ? "amount" : "debit";
+    const [wanted, written] = [this.rules.currency, this.currencyOf(row, role)];
+    return (
+      wanted !== undefined &&
+      written !== this.by[role]!.unit &&
+      /^[a-z]{3}$/i.test(written) &&
+      written.toUpperCase() !== wanted.toUpperCase()
+    );
+  }
+
+  /** The row's first figure that is not zero, as it is written. */
+  written(row: RawRow): string {
+    const texts = statementKind.figures.map((role) => this.text(row, role));
+    return texts.find((text) => /[1-9]/.test(text)) ?? texts.find((text) => text !== "") ?? "";
+  }
+
+  isInChart(currency: string): boolean {
+    const { currencies } = this.account.chart;
+    return Object.hasOwn(currencies, currency) || Object.hasOwn(currencies, currency.toUpperCase());
+  }
+
+  private mixedError(role: Role, text: string, code: string, wanted: string): CellError {
+    const { currency } = this.by;
+    const advice =
+      currency === undefined
+        ? "with a currency column and --currency"
+        : `as with --currency=${wanted}, or if the bank has converted all amounts, add --columns=skip=${positionOf(currency)}`;
+    return new CellError(
+      role,
+      `${shown(text)} is in ${code}, not ${wanted}; reconcile one currency at a time, ${advice}.`,
+    );
+  }
+
+  /**
+   * Some banks put a minus before every debit, and some cards before every credit. Among figures of the other sign, it
+   * marks a correction.
+   */
+  private signOf(side: Side): bigint {
+    const { debit, credit } = this.signs;
+    const hasNegativeDebits = debit[1] > debit[0];
+    if (side === "debit") return hasNegativeDebits ? 1n : -1n;
+    return credit[0] === 0 && credit[1] > 0 && !hasNegativeDebits ? -1n : 1n;
+  }
+
+  /** A column that the user has named may mark only one side. @throws {CellError} */
+  private sideIn(row: RawRow): Side {
+    const text = this.text(row, "side");
+    const side = bankSideOf(text);
+    if (side !== undefined) return side;
+    const unused = (["debit", "credit"] as const).filter((each) => !this.signs[each].some(Boolean));
+    if (text === "" && this.by.side!.isChosen && unused.length === 1) return unused[0]!;
+    throw new CellError("side", `${shown(text)} is neither debit nor credit; write D or C.`);
+  }
+
+  private sideOf(row: RawRow, role: Role): Side | undefined {
+    if (role === "debit" || role === "credit") return role;
+    return role === "amount" && this.by.side ? bankSideOf(this.text(row, "side")) : undefined;
+  }
+
+  /** Spells a side as the reader of amounts knows it. In a column of debits, the end of `5.00 DR` is no second sign. */
+  private figureText(row: RawRow, role: Role): string {
+    const text = this.text(row, role);
+    if (!/[^\d.,]{2}|\p{L}/u.test(text)) return text;
+    if (noFigure.test(text)) return "";
+    const [, before, rest, figure = rest, mark = before] = sideMark.exec(shortened(text)) ?? [];
+    if (mark === undefined || this.isInChart(mark)) return text;
+    const side = bankSideOf(mark) ?? "debit";
+    return side === this.sideOf(row, role)
+      ? figure!
+      : `${figure} ${side === "debit" ? "DR" : "CR"}`;
+  }
+
+  private currencyOf(row: RawRow, role: Role): string {
+    // Beside `Amount (EUR)`, a currency column tells what a card was charged in, unless the user says otherwise.
+    const { unit } = this.by[role]!;
+    if (unit !== "" && !this.by.currency?.isChosen) return unit;
+    return shortened(this.text(row, "currency")) || unit;
+  }
+
+  private text(row: RawRow, role: Role): string {
+    return this.file.text(row, this.by[role]);
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Watches the columns of a statement that have no role, and that `--columns` does not skip.
+ *
+ * Invariant: a column whose values are currencies, sides, balances or statuses stops the run, whatever its name, unless
+ * the columns in use say the same.
+ */
+import { type RawRow, shown } from "../../formats/tables/table.ts";
+import { bankSideOf, isCurrencyLike, isFigureLike, nameKey } from "../journal-import/cell-kinds.ts";
+import { type Column, labelOf, positionOf } from "../journal-import/column-file.ts";
+import { ifReadable } from "../journal-import/journal-values.ts";
+import { Statuses } from "../journal-import/statuses.ts";
+import type { StatementFile } from "./statement-columns.ts";
+import type { StatementFigures } from "./statement-figures.ts";
+import type { Role } from "./statement-names.ts";
+
+const balanceName = /balance|saldo|solde|kontostand/;
+/** Figures that are unreadable, or that do not follow, before a column is no longer taken for balances. */
+const missesMax = 50;
+
+/** What the payments have in one column. */
+class Tally {
+  filled = 0;
+  currencies = 0;
+  /** The first currency that is not the statement's, in a row that states no other. */
+  foreign: string | undefined;
+  /** Rows with each side, by whether their amount is positive. */
+  readonly sides = { debit: [0, 0], credit: [0, 0] };
+  hasSideWord = false;
+  unposted: string | undefined;
+  figures = 0;
+  /** How often a figure followed from the one before it and the amounts between them, and how often not. */
+  hits = 0;
+  misses = 0;
+  /** The opening balance that the last figure gives, for each sign and each order of the rows. */
+  openings: bigint[] = [];
+  last: bigint | undefined;
+  wasCopy = false;
+
+  /** @param hasPlus - Without a `+` in the column, a `-` stands for an empty cell. */
+  constructor(
+    readonly column: Column<Role>,
+    readonly hasPlus: boolean,
+  ) {}
+}
+
+export class UnusedColumns {
+  private readonly tallies: readonly Tally[];
+  private readonly statuses = new Statuses();
+  private readonly lacksBalance: boolean;
+  private sum = 0n;
+  private payments = 0;
+  private hasNegative = false;
+
+  constructor(
+    private readonly file: StatementFile,
+    private readonly figures: StatementFigures,
+  ) {
+    const { sample } = file;
+    this.tallies = file.columns
+      .filter(({ role }) => role === undefined)
+      .map(
+        (column) =>
+          new Tally(
+            column,
+            sample.some((cells) => cells[column.at] === "+"),
+          ),
+      );
+    this.lacksBalance = file.column("balance") === undefined;
+  }
+
+  /** @param units - What the payment adds to the account. */
+  note(row: RawRow, units: bigint): void {
+    const isPositive = units * this.figures.direction > 0n;
+    this.payments += 1;
+    this.hasNegative ||= !isPositive;
+    this.sum += units;
+    for (const tally of this.tallies) {
+      const text = this.file.text(row, tally.column);
+      if (text === "") continue;
+      tally.filled += 1;
+      if (!/\d/.test(text)) this.noteWord(tally, text, row, isPositive);
+      else if (this.lacksBalance && tally.misses - tally.hits * 2 < missesMax)
+        this.noteFigure(tally, text, units);
+    }
+  }
+
+  /** @param isBankView - A positive amount is read as money received. @throws {UserError} */
+  refuse(isBankView: boolean): void {
+    for (const tally of this.tallies) {
+      const found = this.meaningOf(tally, isBankView);
+      if (found === undefined) continue;
+      const [role, what, exception] = found;
+      const place = positionOf(tally.column);
+      throw this.file.error(
+        `the column is not used, but it ${what}; use it with --columns=${role}=${place}, or if ${exception}, add --columns=skip=${place}.`,
+        shown(labelOf(tally.column)),
+      );
+    }
+  }
+
+  private meaningOf(tally: Tally, isBankView: boolean): [Role, string, string] | undefined {
+    const { column, filled, foreign, unposted, hits, misses } = tally;
+    if (unposted !== undefined)
+      return ["status", `has the status ${shown(unposted)}`, "all rows moved money"];
+    if (foreign !== undefined && 2 * tally.currencies > filled)
+      return [
+        "currency",
+        `has the currency ${shown(foreign)}`,
+        "the bank has converted all amounts",
+      ];
+    if (this.hasOtherSides(tally, isBankView))
+      return ["side", "tells debits from credits", "the signs of the amounts are right"];
+    const isNamed = balanceName.test(nameKey(column.name)) && 2 * tally.figures > filled;
+    if (this.lacksBalance && (isNamed || (hits > 0 && 2 * hits >= misses)))
+      return ["balance", "seems to hold balances", "they are not those after each row"];
+    return undefined;
+  }
+
+  /** Whether the column gives sides that the signs of the amounts do not. */
+  private hasOtherSides({ sides, filled, hasSideWord }: Tally, isBankView: boolean): boolean {
+    if (this.figures.hasSides) return false;
+    const [[debitsOut = 0, debitsIn = 0], [creditsOut = 0, creditsIn = 0]] = [
+      sides.debit,
+      sides.credit,
+    ];
+    const count = debitsOut + debitsIn + creditsOut + creditsIn;
+    if (2 * count <= filled && (this.hasNegative || !hasSideWord)) return false;
+    // A card may mark only its credits.
+    if (count === filled && creditsIn > 0 && count < this.payments && !this.hasNegative)
+      return true;
+    return debitsIn > debitsOut && (isBankView || creditsOut <= creditsIn);
+  }
+
+  private noteWord(tally: Tally, text: string, row: RawRow, isPositive: boolean): void {
+    const status = this.statuses.ofWord(text, tally.column.name);
+    if (status !== undefined && status !== "posted") tally.unposted ??= text;
+    const side = bankSideOf(text);
+    if (side !== undefined && (text !== "-" || tally.hasPlus)) {
+      tally.sides[side][isPositive ? 1 : 0]! += 1;
+      tally.hasSideWord ||= text.length > 3;
+    }
+    if (!isCurrencyLike(text) && !this.figures.isInChart(text)) return;
+    tally.currencies += 1;
+    if (tally.foreign !== undefined || this.figures.statesCurrency(row)) return;
+    if (!ifReadable(() => this.figures.isOwnCurrency(text))) tally.foreign = text;
+  }
+
+  private noteFigure(tally: Tally, text: string, units: bigint): void {
+    const figure = isFigureLike(text) ? ifReadable(() => this.figures.readOther(text)) : undefined;
+    if (figure === undefined) {
+      tally.misses += 1;
+      return;
+    }
+    tally.figures += 1;
+    const { sum } = this;
+    const openings = [figure - sum, figure + sum, figure + sum - units, figure - sum + units];
+    // A copy of the amount follows by chance if one amount is twice the next, and so does a constant if two cancel out.
+    const isCopy = figure === units || figure === -units;
+    const isChance = (isCopy && tally.wasCopy) || figure === tally.last;
+    if (!isChance && openings.some((opening, at) => opening === tally.openings[at]))
+      tally.hits += 1;
+    else if (tally.openings.length > 0) tally.misses += 1;
+    tally.openings = openings;
+    tally.last = figure;
+    tally.wasCopy = isCopy;
+  }
+}
