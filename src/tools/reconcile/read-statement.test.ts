@@ -58,7 +58,10 @@ test.each<[string, string | Buffer, bigint?]>([
   ],
   ["no header, and both sides", "2025-03-14,,900.00,900.00 / 2025-03-27,20.50,,879.50", 0n],
   ["a tab after a quote", 'Date,Amount,Memo / 2025-03-14,"900.00"\t, / 2025-03-27,"-20.50"\t,'],
-  ["a shop and a source of funds that sound like balances", withColumn("Memo,Paid from", "New Balance,", "Total,Account balance")],
+  [
+    "a shop and a source of funds that sound like balances",
+    withColumn("Memo,Paid from", "New Balance,", "Total,Account balance"),
+  ],
   ["unknown names", "Holder;Ada / Wann;Wieviel / 14.03.2025;900,00 / 27.03.2025;-20,50"],
   ["a title with known names", `Name,Currency,Balance / Ada,EUR,5.00 / ${usual}`],
   [
