@@ -205,6 +205,7 @@ test.each<[string, string, StatementRules?]>([
   [`${usual} / ,,2025-03-28,5.00`, "more values"],
   ["2025-03-14,900.00,,900.00 / 2025-03-27,,20.50,879.50", "debit=#N,credit=#N"],
   ["Date,Memo,Amount / 2025:03:14,5.00,", "--columns=amount=#2"],
+  [`${usual} / 2025-03-28,,Rent`, "no amount"],
   [`${usual} / 2025-03-28,,5.00`, "no amount"],
   ["Memo,Date,Amount / a,2025-03-14,5 / b;2025-03-15;6;x", "other columns than the rest"],
   ["Date,Amount,Memo / 2025-03-14,12,50,", "put quotes"],

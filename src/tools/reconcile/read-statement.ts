@@ -239,13 +239,13 @@ class RowReader {
     else this.kinds.noteHeading(texts);
   }
 
-  /** A dated row without a figure is a message of the bank, unless it has lost its amount. @throws {CellError} */
+  /** A dated row without a figure is a message of the bank, if balances can show that it has lost no amount. @throws {CellError} */
   private readMemo(row: RawRow, texts: readonly string[]): void {
     const isCut = row.cells.length <= (this.by.amount ?? this.by.debit)!.at;
     const isStray = ({ at, role }: Column<Role>): boolean =>
       role !== "skip" && isMoneyLike(texts[at]!);
     const stray = this.file.columns.find(isStray);
-    if (isCut || this.text(row, "memo") === "" || stray !== undefined) {
+    if (isCut || !this.by.balance || this.text(row, "memo") === "" || stray !== undefined) {
       const other = stray
         ? `, or if the amounts are in another column, name it, as in --columns=amount=${positionOf(stray)}`
         : "";

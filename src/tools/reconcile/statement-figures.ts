@@ -216,7 +216,7 @@ export class StatementFigures {
   private figureText(row: RawRow, role: Role): string {
     const text = this.text(row, role);
     if (!/[^\d.,]{2}|\p{L}/u.test(text)) return text;
-    if (noFigure.test(text)) return "";
+    if (role !== "amount" && noFigure.test(text)) return "";
     const [, before, rest, figure = rest, mark = before] = sideMark.exec(shortened(text)) ?? [];
     if (mark === undefined || this.isInChart(mark)) return text;
     const side = bankSideOf(mark) ?? "debit";
