@@ -4,6 +4,7 @@ const books = await openBooks("first.pacioli"); // or ":memory:", or a client of
 await books.define({
   zone: "Europe/Berlin",
   currencies: { USD: 2 },
+  inherit: true,
   accounts: { bank: { type: "asset" }, "wallets:*": { type: "liability", min: "0" } },
 });
 const [ada, bob] = ["wallets:ada", "wallets:bob"];

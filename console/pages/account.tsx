@@ -1,6 +1,15 @@
 /** One name: an account with its statement, a group of accounts, or both. */
+import { useState } from "preact/hooks";
 import { unitsOf } from "../amounts.ts";
-import type { Balance, Get, NamedAccount, Page, StatementRow, StatementSummary } from "../api.ts";
+import type {
+  Balance,
+  Get,
+  NamedAccount,
+  Page,
+  Query,
+  StatementPage,
+  StatementRow,
+} from "../api.ts";
 import { balanceHistory } from "../balance-history.ts";
 import type { Book } from "../book.ts";
 import { dayText, periodText } from "../days.ts";
@@ -48,19 +57,33 @@ const summaryTitles = [
   ["closing", "Closing balance"],
 ] as const;
 
+/** A group may have millions of moves between its own accounts, so a page stops looking after so many reads. */
+const readsMax = 10;
+
+const changes = ({ change }: StatementRow): boolean => unitsOf(change) !== 0n;
+
+/** Reads on while most rows change nothing, because those are hidden. */
+async function readStatement(get: Get, path: string, query: Query): Promise<StatementPage> {
+  let page = await get<StatementPage>(path, query);
+  for (let reads = 1; reads < readsMax; reads += 1) {
+    const { next: after, ...before } = page;
+    if (after === undefined || before.items.filter(changes).length >= pageRows / 2) break;
+    const more = await get<StatementPage>(path, { ...query, after });
+    page = { ...before, ...more, items: [...before.items, ...more.items] };
+  }
+  return page;
+}
+
 /** @param exact - Otherwise it covers the accounts below the name, as the balance does. */
 function Statement({ book, name, exact }: { book: Book; name: string; exact: boolean }) {
   const path = book.path("accounts", name, "statement");
   const query = { ...period(), currency: book.currency, exact, counterAccounts: true };
   const { after } = here().fields;
   const page = useLoad((get) =>
-    get<Page<StatementRow> & { summary?: StatementSummary }>(path, {
-      ...query,
-      after,
-      order: "newest",
-      limit: pageRows,
-    }),
+    readStatement(get, path, { ...query, after, order: "newest", limit: pageRows }),
   );
+  const [showsAll, setShowsAll] = useState(false);
+  const hidden = showsAll ? 0 : (page.value?.items.filter((row) => !changes(row)).length ?? 0);
   const signed = (units: bigint) =>
     units > 0n ? <span class="rise">+{book.figure(units)}</span> : book.figure(units);
   return (
@@ -82,7 +105,7 @@ function Statement({ book, name, exact }: { book: Book; name: string; exact: boo
               </dl>
             )}
             <Table<StatementRow>
-              rows={items}
+              rows={showsAll ? items : items.filter(changes)}
               columns={[
                 ...entryColumns.slice(0, 2),
                 exact
@@ -96,8 +119,18 @@ function Statement({ book, name, exact }: { book: Book; name: string; exact: boo
                 ["Change", ({ change }) => signed(unitsOf(change)), "number"],
                 ["Balance", ({ balance }) => book.figure(unitsOf(balance)), "number"],
               ]}
-              empty={<Empty title={`No ${book.currency} was posted in this period`} />}
+              empty={
+                hidden === 0 && <Empty title={`No ${book.currency} was posted in this period`} />
+              }
             />
+            {hidden > 0 && (
+              <p class="note">
+                {hidden === 1 ? "1 entry changes" : `${hidden} entries change`} nothing.
+                <button type="button" onClick={() => setShowsAll(true)}>
+                  Show all
+                </button>
+              </p>
+            )}
             <Pager next={next} />
           </>
         )}
@@ -183,6 +216,9 @@ export function Account({ book }: { book: Book }) {
             )}
             {capital(rule?.type ?? "group")}
             {parent && <> in {accountLink(parent)}</>} · {periodText(period())}{" "}
+            {single === false && balance.value?.side && (
+              <>· {capital(balance.value.side)}s count as positive </>
+            )}
             {account?.frozen && <Badge tone="bad" text="frozen" />}{" "}
             {account?.frozenBelow && <Badge tone="bad" text="frozen with all below" />}{" "}
             {frozenBy && (
@@ -253,7 +289,9 @@ export function Account({ book }: { book: Book }) {
   );
 }
 
-export function NameTable({ accounts }: { accounts: readonly Partial<NamedAccount>[] }) {
+type Named = Partial<Omit<NamedAccount, "min" | "max">>;
+
+export function NameTable({ accounts }: { accounts: readonly Named[] }) {
   return (
     <Table
       rows={accounts}

@@ -1,6 +1,6 @@
 /** The balance of a name: the sum of its branch, or with `exact` of the one account. */
 
-import { dayMax, QueryFlag } from "../protocol/books/format.ts";
+import { type AccountType, dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
 import {
   accountTotals,
@@ -14,7 +14,16 @@ import type { Balance } from "../protocol/books/values.ts";
 import type { ReadChannel } from "./channel.ts";
 import { checkFields, flagOf, isUnder, nameOf } from "./input.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
-import { checkBranch, forEachAccount, netAt, periodOf, ruleOf, signOf } from "./totals.ts";
+import {
+  checkBranch,
+  forEachAccount,
+  leadingType,
+  netAt,
+  periodOf,
+  ruleOf,
+  sideOf,
+  signOf,
+} from "./totals.ts";
 import type { BalanceOptions } from "./types.ts";
 
 export const balanceFields = ["through", "knownAt", "exact"];
@@ -23,6 +32,8 @@ class Branch {
   knownAt = 0n;
   net = 0n;
   version = 0n;
+  /** Undefined if it has no account. */
+  firstType: AccountType | undefined;
   /** By the sign of the accounts' types. */
   readonly held = new Map<bigint, bigint>();
   readonly incoming = new Map<bigint, bigint>();
@@ -34,6 +45,7 @@ class Branch {
     const tags = [`${sumsTag}1`, ...(query.tags ?? [])];
     branch.knownAt = await forEachAccount(channel, { ...query, tags }, (_, type, words, at) => {
       const sign = signOf(type);
+      branch.firstType ??= type;
       const version = wideAt(words, at + accountTotals.version);
       branch.net += netAt(words, at + accountTotals.through);
       branch.held.set(
@@ -67,12 +79,11 @@ export async function balance(
   const isPresent = at.through === undefined && at.knownAt === undefined;
   const tags = isPresent ? [incomingTag] : [];
   const branch = await Branch.read(channel, { ...query, ...period, tags });
-  const signs = [...branch.held.keys()];
-  if (signs.length === 0) await (exact ? ruleOf(channel, name) : checkBranch(channel, name));
+  const isEmpty = branch.firstType === undefined;
+  if (isEmpty) await (exact ? ruleOf(channel, name) : checkBranch(channel, name));
   const chart = channel.chart!;
-  // Accounts of opposite types count in the direction of the name's own, or else as an asset does.
-  const own = chart.rules.of(name);
-  const sign = own === null && signs.length === 1 ? signs[0]! : signOf(own?.type ?? "asset");
+  const type = leadingType(channel, name, branch.firstType);
+  const sign = signOf(type ?? "asset");
 
   /** @param side - The one on which an account of the name counts. */
   const sumOf = async (all: AsyncIterable<Reserved>, side: "debit" | "credit"): Promise<bigint> => {
@@ -103,12 +114,13 @@ export async function balance(
   if ((branch.flags & TotalsFlag.lacksIncoming) !== 0)
     incoming = await sumOf(reservedAt(channel, name, code, knownAt), raising);
   // Level 4 does not tell, but nothing is on its way to a name without accounts.
-  const knowsIncoming = isPresent && (branch.flags !== 0 || signs.length === 0);
+  const knowsIncoming = isPresent && (branch.flags !== 0 || isEmpty);
   return {
     posted: moneyText(sign * branch.net, currency),
     held: moneyText(held, currency),
     available: moneyText(sign * branch.net - held, currency),
     ...(knowsIncoming && { incoming: moneyText(incoming, currency) }),
     version: momentText(branch.version),
+    ...(type && { side: sideOf(type) }),
   };
 }

@@ -35,6 +35,7 @@ import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
 import { lock, update } from "./writes/change.ts";
 import { define } from "./writes/define.ts";
+import { type Warning, warnOnce } from "./writes/dropped-limits.ts";
 import { post } from "./writes/post.ts";
 import { postMany } from "./writes/post-many.ts";
 
@@ -84,9 +85,11 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   const closing = new AbortController();
   let closed: Promise<void> | null = null;
   const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
+  const warn = (warning: Warning): void => warnOnce(channel.book, warning);
   return {
     ...readsOver(channel),
-    define: (chart, options) => call(() => define(channel, chart, options)),
+    define: (chart, options) =>
+      call(() => define(channel, chart, options, options?.dryRun ? {} : { warn })),
     post: (key, entry, options) => post(channel, key, entry, options),
     postMany: (entries) => call(() => postMany(channel, entries)),
     update: (account, settings, options) => call(() => update(channel, account, settings, options)),

@@ -25,7 +25,7 @@ import {
 } from "../protocol/books/format.ts";
 import { wideAt } from "../protocol/books/integers.ts";
 import { type Position, type Query, writeQuery } from "../protocol/books/items.ts";
-import { chartAt, settingsAt } from "../protocol/books/records.ts";
+import { chartAt, settingsAt, statedChartAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import type { WordReader } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
@@ -207,7 +207,9 @@ export class Channel {
       const at = skipRecord(reader);
       const time = wideAt(memory.words, at + recordLayout.word.time);
       const isLasting = time <= (reply?.sessionTime ?? time);
-      this.chart = new KnownChart(chartAt(memory, at), lockedThrough, reply?.epoch, isLasting);
+      const record = chartAt(memory, at);
+      const stated = statedChartAt(memory, at, record);
+      this.chart = new KnownChart({ ...record, stated }, lockedThrough, reply?.epoch, isLasting);
       return this.chart;
     });
     return this.nextChart;

@@ -14,7 +14,7 @@ import type { Books, BooksOptions } from "./types.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
-export type { Chart, Limit, Rule, Settings } from "../protocol/books/chart.ts";
+export type { Chart, Limit, LimitPart, Rule, Settings } from "../protocol/books/chart.ts";
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";
 export { split } from "./money.ts";

@@ -5,6 +5,7 @@
  */
 
 import { shown } from "../client/fields.ts";
+import type { Chart } from "../protocol/books/chart.ts";
 import type { Content } from "../protocol/books/content.ts";
 import type { Currencies } from "../protocol/books/decode.ts";
 import { EntryView } from "../protocol/books/entry.ts";
@@ -31,12 +32,12 @@ export class KnownChart implements Currencies {
    * @param isLasting - A restore that loses this chart also ends the client's session.
    */
   constructor(
-    { chart, version, ledgers }: ChartRecord,
+    { chart, stated = chart, version, ledgers }: ChartRecord & { stated?: Chart },
     readonly lockedThrough = 0,
     readonly epoch = 0,
     readonly isLasting = true,
   ) {
-    this.rules = new Rules(chart);
+    this.rules = new Rules(stated, chart.accounts);
     this.version = version;
     this.ledgers = ledgers;
     this.currencies = Object.entries(this.rules.chart.currencies).map(

@@ -1,6 +1,12 @@
 /** Lists of entries, names and records. Each page is a call of its own: see cursor.ts. */
 
-import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
+import {
+  isObject,
+  type Limit,
+  type LimitPart,
+  limitIn,
+  type Settings,
+} from "../protocol/books/chart.ts";
 import { readEntry, recordAt, skipRecord } from "../protocol/books/decode.ts";
 import { dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
 import type { Position, Query } from "../protocol/books/items.ts";
@@ -153,13 +159,14 @@ function skipListed(reader: WordReader): number {
   return at;
 }
 
-function limitInForce(own: Limit | undefined, ofRule: Limit | undefined, rules: Rules): Limit {
-  if (!isObject(own ?? ofRule)) return own ?? ofRule ?? null;
+function limitInForce(own: Limit | undefined, ofRule: LimitPart | undefined, rules: Rules): Limit {
+  const limit = own ?? ofRule ?? null;
+  if (!isObject(limit)) return limit;
   const limits = rules.currencies.map((code) => [
     code,
     limitIn(own, code) ?? limitIn(ofRule, code),
   ]);
-  return Object.fromEntries(limits.filter(([, limit]) => limit !== null));
+  return Object.fromEntries(limits.filter(([, amount]) => amount !== null));
 }
 
 export function namedAccount(name: string, settings: Settings, rules: Rules): NamedAccount | null {

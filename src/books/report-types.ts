@@ -126,8 +126,8 @@ export interface ReportStream extends ReportSummary {
 
 export interface StatementOptions extends OrderedPeriod {
   /**
-   * True: only this account. False: the group of this name and all below it. Default: the account if it was ever used
-   * in the currency, and otherwise the group.
+   * True: only this account. False: the group of this name and all below it. Default: the group, as in `balance`,
+   * unless its only account in the currency is this one.
    */
   exact?: boolean | undefined;
   /** For a single account, they take a lookup for each row. Default: only for a group. */
@@ -152,6 +152,8 @@ export interface StatementRow {
 export interface StatementSummary {
   /** False for a group. */
   exact: boolean;
+  /** The side that counts as positive, as in `balance`. Absent for a group that has no account yet. */
+  side?: "debit" | "credit";
   knownAt: Moment;
   /** The balance before the period. */
   opening: Money;

@@ -71,6 +71,23 @@ export function signOf(type: AccountType): bigint {
   return growsByDebit(accountTypes.indexOf(type) + 1) ? 1n : -1n;
 }
 
+/** The side that raises an account of this type. */
+export const sideOf = (type: AccountType): "debit" | "credit" =>
+  signOf(type) > 0n ? "debit" : "credit";
+
+/**
+ * The type whose sign a name has, with all below it: its own, or else that of its first account. No later account changes
+ * it, and writes/turned-groups.ts keeps a later chart from doing so.
+ * @param first - Of the first item of the name's totals. The ledger lists accounts, and sums, as they were opened.
+ */
+export function leadingType(
+  channel: ReadChannel,
+  name: string,
+  first: AccountType | undefined,
+): AccountType | undefined {
+  return channel.chart!.rules.of(name)?.type ?? first;
+}
+
 /** words[at] begins an `accountTotals`. */
 export type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
 

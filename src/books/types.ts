@@ -1,7 +1,7 @@
 /** The interface of the library. Every result is plain data that survives `JSON.stringify`. */
 
 import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Chart, Limit, Rule, Settings } from "../protocol/books/chart.ts";
+import type { Chart, LimitPart, Settings } from "../protocol/books/chart.ts";
 import type { RefusalCode } from "../protocol/books/refused.ts";
 import type {
   Balance,
@@ -51,10 +51,7 @@ export interface AccountFilter {
 }
 
 /** `min` and `max` are those in force: the name's own, or else the chart's. */
-export type NamedAccount = Settings & Rule & { name: string };
-
-/** In a limit by currency, `null` removes that currency's, and `"*"` is for the others and for those added later. */
-export type LimitPart = string | Record<string, string | null> | null;
+export type NamedAccount = Settings & { name: string; type: AccountType };
 
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
 export interface ChartPart {
@@ -71,6 +68,8 @@ export interface ChartPart {
         { type?: AccountType | undefined; min?: LimitPart | undefined; max?: LimitPart | undefined }
       >
     | undefined;
+  /** Gives a name or pattern the limits of the wider patterns, unless it states its own or `null`. It then stays on. */
+  inherit?: boolean | undefined;
   /** Raise it with each change of your chart. `define` then ignores the charts of older versions of your program. */
   revision?: number | undefined;
   /** As `chart()` returned it. It locks nothing, so a later day than the book's is refused. */
@@ -78,15 +77,15 @@ export interface ChartPart {
 }
 
 export interface ChartChange {
-  field: "revision" | "zone" | "fiscalYearStart" | "decimals" | "type" | "min" | "max";
+  field: "revision" | "zone" | "fiscalYearStart" | "inherit" | "decimals" | "type" | "min" | "max";
   /** The currency, name or pattern. */
   of?: string;
-  /** `null`: none. */
-  from: Limit | number;
-  to: Limit | number;
+  /** `null`: none. A limit is the one in force, so it may be inherited. */
+  from: LimitPart | number | boolean;
+  to: LimitPart | number | boolean;
 }
 
-/** Only the most exact pattern applies to a name. So the names of `pattern` lack a limit that `wider` has. */
+/** The names of `pattern` lack a limit that `wider` has. */
 export interface Unlimited {
   pattern: string;
   field: "min" | "max";
@@ -208,10 +207,10 @@ export interface BooksOptions {
 export interface Books {
   /**
    * Creates the book from a whole chart, or merges a part into it. It changes no type and no number of decimals, and
-   * removes only a limit that is given as `null`.
+   * removes only a limit that is given as `null`. It warns if a pattern drops the limit of a wider one without `null`.
    */
   define(chart: ChartPart, options?: { dryRun?: boolean | undefined }): Promise<Defined>;
-  /** The chart, and the last locked day. Undefined until the book is defined. */
+  /** The chart as it was defined, without inherited limits, and the last locked day. Undefined until the book is defined. */
   chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**
    * Books all lines or none. The same key and content returns the first entry, for ever.

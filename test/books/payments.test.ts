@@ -108,7 +108,13 @@ test("a hold stays open through its parts, and then captures what is left", asyn
   await books.post("refund", { reverses: "first" });
   expect(await figures(books, ada)).toEqual([100, 32, 0]);
 
-  const last = await books.post("last", { settles: "card", action: "capture", lines: [] });
+  const whole = { settles: "card", action: "capture" } as const;
+  const empty = { ...whole, lines: [] };
+  expect(await codeOf(books.post("last", empty))).toBe("malformed");
+  expect(await books.postMany([{ key: "last", entry: empty }])).toMatchObject([
+    { status: "refused", message: expect.stringContaining('use "release"') },
+  ]);
+  const last = await books.post("last", whole);
   expect(amounts(last)).toEqual(usd(27, 5));
   expect(await figures(books, ada)).toEqual([68, 0, 0]);
   expect(await books.entry("card")).not.toHaveProperty("remaining");

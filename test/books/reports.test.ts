@@ -212,8 +212,8 @@ test("the statement of a group has its opening balance and counter-accounts, and
   await books.post("own", { lines: [line("costs:travel", "bank", 1)] });
   expect((await travel().page({ after })).items).toMatchObject([moved]);
   expect(await codeOf(travel(true).page({ after }))).toBe("malformed");
-  expect(await all(travel())).toMatchObject([{ key: "own", balance: "1.00 USD" }]);
-  expect((await all(travel(false))).at(-1)).toMatchObject({ balance: "81.00 USD" });
+  expect(await all(travel(true))).toMatchObject([{ key: "own", balance: "1.00 USD" }]);
+  expect((await all(travel())).at(-1)).toMatchObject({ balance: "81.00 USD" });
   expect(await codeOf(books.statement("cost", "USD").page())).toBe("unknown_account");
 });
 

@@ -62,8 +62,8 @@ afterAll(cleanUp);
 
 test("prints balances, entries and reports", async () => {
   expect(await rowsOf("balance", "wallets")).toEqual([
-    "wallets,5,0,5,JPY,0",
-    "wallets,96.00,30.00,66.00,USD,30.00",
+    "wallets,5,0,5,JPY,0,credit",
+    "wallets,96.00,30.00,66.00,USD,30.00,credit",
   ]);
   for (const time of ["--through=28.2.2024", `--known-at=${beforeOrder}`]) {
     expect(await rowsOf("balances", "wallets", "--depth=1", "--currency=USD", time)).toEqual([
@@ -169,7 +169,7 @@ test("define shows a dry run, ignores an older revision, and reads a file in its
     "ignored revision 1, because the book charts has 2\n",
   );
   expect(await rowsOf("balance", "wallets:ada:x", "--exact", "--currency=USD")).toEqual([
-    "wallets:ada:x,0.00,0.00,0.00,USD,0.00",
+    "wallets:ada:x,0.00,0.00,0.00,USD,0.00,credit",
   ]);
 });
 

@@ -329,6 +329,18 @@ test("a group has a statement, and shows what was posted to its own name", async
   await books.define(chart);
   await books.post("own", { date: "2024-01-01", lines: lines("bank", "wallets:a", "5.00 USD") });
   await books.post("sub", { date: "2024-02-01", lines: lines("bank", "wallets:a:b", "2.00 USD") });
+  const move = lines("wallets:c:cash", "wallets:c:savings", "1.00 USD");
+  const moves = await openBooks(client, { book: "moves" });
+  await moves.define(chart);
+  await moves.post("paid-in", { lines: lines("bank", "wallets:c:cash", "60.00 USD") });
+  await Promise.all(
+    Array.from({ length: 60 }, (_, at) => moves.post(`move-${at}`, { lines: move })),
+  );
+  const hiding = await open("account?book=moves&name=wallets:c");
+  expect(hiding).toMatch(/Credits count as positive.*paid-in.*60 entries change nothing/);
+  expect(hiding).not.toContain("move-");
+  await press("Show all");
+  expect(await shown()).toMatch(/move-59.*move-0.*paid-in/);
   expect(await open("account?book=groups&name=wallets:a&from=2024-02-01")).toMatch(
     /Posted directly 5.00 b 2.00.*Opening balance 5.00 .* Closing balance 7.00.*sub wallets:a:b bank \+2.00 7.00/,
   );

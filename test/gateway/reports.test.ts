@@ -122,8 +122,12 @@ test("a table names its period, hides zeros, and says what it leaves out", async
     /opening balance +0\.00 .*ticket.*closing balance +80\.00/s,
   );
   await books.post("own", { date: "2023-01-01", lines: [line("costs:travel", "bank", 1)] });
-  expect(await printed("statement", "costs:travel")).toContain("has 81.00 USD; --group");
-  expect(await printed("statement", "costs:travel", "--group")).toMatch(/closing balance +81\.00/);
+  const travel = await printed("statement", "costs:travel");
+  expect(travel).toMatch(/debits count as positive.*closing balance +81\.00/s);
+  expect(travel).toContain("change nothing are left out (1); --zeros");
+  expect(travel).not.toContain("moved");
+  expect(await printed("statement", "costs:travel", "--zeros")).toMatch(/moved +0\.00/);
+  expect(await printed("statement", "costs:travel", "--exact")).toMatch(/closing balance +1\.00/);
 });
 
 test("undo finds the keys in statements and the general ledger, also without their headers", async () => {

@@ -21,6 +21,27 @@ async function shop(options: Partial<GatewayOptions> = {}) {
   return { ...started, ledger, books, put };
 }
 
+test("a generated client captures a whole hold, although it sends its unset lines as []", async () => {
+  const { books, put } = await shop();
+  await books.post("cart", { lines, hold: {} });
+  const capture = { settles: "cart", action: "capture", lines: [], expect: [], force: [] };
+  expect([await put("end", capture), await put("end", capture)]).toEqual(["201", "200"]);
+  expect((await books.entry("end"))!.lines).toEqual(lines);
+});
+
+test("a chart that inherits keeps its nulls over HTTP, and a balance has its side", async () => {
+  const { api } = await shop();
+  const accounts = { "wallets:staff:*": { type: "liability", min: { USD: null }, max: null } };
+  await api.put(`${book}/chart`, { inherit: true, accounts });
+  const read = (await api.get(`${book}/chart`)).body;
+  expect(read).toMatchObject({ inherit: true, accounts });
+  expect((await api.put(`${book}/chart?dryRun=true`, read)).body.changes).toEqual([]);
+  expect((await api.get(`${book}/accounts/wallets:staff:cy`)).body.min).toEqual({ JPY: "0" });
+  const wallets = (what: string) => api.get(`${book}/accounts/wallets/${what}?currency=USD`);
+  expect((await wallets("balance")).body.side).toBe("credit");
+  expect((await wallets("statement")).body.summary.side).toBe("credit");
+});
+
 test("an entry is the same with null for its unset fields, and with more zeros", async () => {
   const { api, books, put } = await shop();
   const unset = nulls("key lines date memo tags data hold settles action reverses expect force");

@@ -14,6 +14,7 @@ import {
   dayAfter,
   dayAt,
   decimals,
+  guests,
   type Line,
   type Post,
   paymentsLevel,
@@ -263,6 +264,16 @@ export const kinds: readonly Kind[] = [
     await topUp(caller);
     await spendAll(caller, life.random.chance(0.3) ? { hold: holdOf(life) } : {});
   }),
+  ofBooks("guest with accounts on both sides", 4, async (caller) => {
+    const { life } = caller;
+    const guest = life.pick(guests);
+    const lines = [
+      caller.line("bank", `${guest}:credit`, 50),
+      caller.line(`${guest}:unpaid`, "sales:fees", 50),
+    ];
+    if (life.random.chance(0.5)) lines.reverse();
+    for (const line of lines) await caller.post({ lines: [line] });
+  }),
   ofBooks("posters that take turns", 2, takeTurns),
   ofBooks("purchase", 3, (caller) => purchase(caller, caller.life.random.range(1, 30))),
   ofBooks("payments with versions", 3, async (caller) => {
@@ -323,6 +334,7 @@ export const kinds: readonly Kind[] = [
       const lines = [{ ...life.pick(hold!.lines), amount: life.random.range(1, 10) }];
       await caller.post({ settles, action, lines });
     }
+    if (life.random.chance(0.3)) await caller.post({ settles, action: "capture", lines: [] });
     if (life.random.chance(0.4))
       await caller.post({ settles, action: life.pick(["capture", "release"] as const) });
   }),

@@ -67,15 +67,17 @@ const details: typeof figures = {
   "entries/card": (books) => books.entry("card"),
   entries: (books) => page(books.entries()),
   "entries?state=held": (books) => page(books.entries({ state: "held" })),
-  "accounts/wallets:ada/statement?currency=USD": (books) => page(books.statement(ada, "USD")),
+  // The statements of 0.2.0 never have the accounts below a name, and it knows no `exact`.
+  "accounts/wallets:ada/statement?currency=USD": (books) =>
+    page(books.statement(ada, "USD", Object.hasOwn(books, "streamReport") ? { exact: true } : {})),
   "accounts/wallets:bob/statement?currency=USD": (books) => page(books.statement(bob, "USD")),
 };
 
-/** Today's answer, without the fields that level 5 adds to answers about older entries. */
+/** Today's answer, without the fields that later releases add to answers about older entries. */
 const asBefore = (answer: unknown): unknown =>
   JSON.parse(
     JSON.stringify(answer, (name, value) =>
-      ["incoming", "remaining"].includes(name) ? undefined : value,
+      ["incoming", "remaining", "side"].includes(name) ? undefined : value,
     ),
   );
 

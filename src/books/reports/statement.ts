@@ -8,6 +8,7 @@
 import { checkReply } from "../../protocol/books/content.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
 import {
+  type AccountType,
   bookLimits,
   dayMax,
   ItemKind,
@@ -20,6 +21,7 @@ import {
   type Query,
   statementRow,
   sumsTag,
+  TotalsFlag,
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import { textAt, type WordReader } from "../../protocol/books/words.ts";
@@ -32,11 +34,13 @@ import {
   addSum,
   checkBranch,
   forEachAccount,
+  leadingType,
   netAt,
   periodFields,
   periodOf,
   ruleOf,
   type Sum,
+  sideOf,
   signOf,
   sumAt,
   zeroSum,
@@ -56,6 +60,14 @@ interface Form {
   readonly exact: boolean;
   /** 1 if debits raise the balance, else -1. */
   readonly sign: bigint;
+}
+
+interface Totals {
+  readonly sum: Sum;
+  readonly knownAt: bigint;
+  /** Undefined without an account. */
+  readonly firstType: AccountType | undefined;
+  readonly hasAccountsBelow: boolean;
 }
 
 export async function statementPage(
@@ -100,16 +112,11 @@ class Statement {
   }
 
   async begun(): Promise<{ source: Source<StatementRow>; summary: StatementSummary }> {
-    let { exact = true } = this.options;
-    let totals = await this.readTotals(exact, this.query.knownAt!);
-    if (this.options.exact === undefined && totals.signs.size === 0) {
-      totals = await this.readTotals(false, totals.knownAt);
-      exact = false;
-    }
-    const { sum, signs, knownAt } = totals;
-    // As in a balance: by the name's own type, else that of all its accounts, else as an asset.
-    const own = this.channel.chart!.rules.of(this.name);
-    const sign = own === null && signs.size === 1 ? [...signs][0]! : signOf(own?.type ?? "asset");
+    const { sum, knownAt, firstType, hasAccountsBelow } = await this.readTotals();
+    // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
+    const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
+    const type = leadingType(this.channel, this.name, firstType);
+    const sign = signOf(type ?? "asset");
     const opening = sign * sum.opening;
     const closing = opening + sign * (sum.debits - sum.credits);
     const money = (units: bigint) => moneyText(units, this.currency);
@@ -117,6 +124,7 @@ class Statement {
       source: this.source({ exact, sign }, this.newest ? closing : opening, knownAt),
       summary: {
         exact,
+        ...(type && { side: sideOf(type) }),
         knownAt: momentText(knownAt),
         opening: money(opening),
         debits: money(sum.debits),
@@ -141,19 +149,20 @@ class Statement {
     return this.source({ exact: true, sign }, sign * net);
   }
 
-  private async readTotals(
-    exact: boolean,
-    asked: bigint,
-  ): Promise<{ sum: Sum; signs: Set<bigint>; knownAt: bigint }> {
-    const scope = exact ? { flags: QueryFlag.exact } : { tags: [`${sumsTag}1`] };
-    const query = { ...this.query, ...scope, knownAt: asked };
+  private async readTotals(): Promise<Totals> {
+    const scope = this.options.exact ? { flags: QueryFlag.exact } : { tags: [`${sumsTag}1`] };
+    const query = { ...this.query, ...scope };
     const sum = zeroSum();
-    const signs = new Set<bigint>();
-    const knownAt = await forEachAccount(this.channel, query, (_name, type, words, at) => {
+    let firstType: AccountType | undefined;
+    let hasAccountsBelow = false;
+    const knownAt = await forEachAccount(this.channel, query, (name, type, words, at) => {
       addSum(sum, sumAt(words, at));
-      signs.add(signOf(type));
+      firstType ??= type;
+      // The ledger sums only a branch with several accounts.
+      const isSum = (words[at + accountTotals.type]! & TotalsFlag.isSum) !== 0;
+      hasAccountsBelow ||= isSum || name !== this.name;
     });
-    return { sum, signs, knownAt };
+    return { sum, knownAt, firstType, hasAccountsBelow };
   }
 
   private source({ exact, sign }: Form, start: bigint, knownAt?: bigint): Source<StatementRow> {

@@ -9,6 +9,7 @@
 import {
   isObject,
   type Limit,
+  type LimitPart,
   limitIn,
   type Rule,
   type Settings,
@@ -70,7 +71,7 @@ const jsonOf = (settings: unknown): string =>
 function ownPart(
   shown: Limit | undefined,
   own: Limit | undefined,
-  ofRule: Limit | undefined,
+  ofRule: LimitPart | undefined,
 ): Limit | undefined {
   if (!isObject(shown)) return !own && shown === ofRule ? undefined : shown;
   const kept = Object.entries(shown).filter(

@@ -5,23 +5,11 @@
  * of it runs. A part that changes nothing sends no write.
  */
 import { isDeepStrictEqual } from "node:util";
-import {
-  type Chart,
-  chartFields,
-  isObject,
-  type Limit,
-  type Limits,
-  limitIn,
-  type Rule,
-} from "../../protocol/books/chart.ts";
-import {
-  chartJson,
-  laterCurrencies,
-  notedChartFault,
-  revisionFault,
-} from "../../protocol/books/chart-notes.ts";
+import { type Chart, chartFields, isObject, type Rule } from "../../protocol/books/chart.ts";
+import { chartJson, notedChartFault, revisionFault } from "../../protocol/books/chart-notes.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
+import { limitFields, rulesInForce, withoutNulls } from "../../protocol/books/inheritance.ts";
 import { writeChart } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
@@ -30,26 +18,31 @@ import { dayOf, Zone } from "../calendar.ts";
 import type { Channel } from "../channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
-import { namesSource, pagesOf } from "../lists.ts";
-import type { ChartChange, ChartPart, Defined, Unlimited } from "../types.ts";
+import type { ChartChange, ChartPart, Defined } from "../types.ts";
 import { sendChange } from "./change.ts";
+import { DroppedLimits, type Warning } from "./dropped-limits.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
+import { checkGroupSides } from "./turned-groups.ts";
 
-const sides = ["min", "max"] as const;
-/** The names that a dry run shows for one pattern. */
-const namesShownMax = 100;
+export interface DefineHooks {
+  /** Sees each chart that the part is about to be merged into, and may throw. */
+  check?(known: KnownChart | null): void;
+  /** Called at the end, for each pattern that drops a limit without saying `null`. */
+  warn?(warning: Warning): void;
+}
 
-/** @param check - Sees each chart that the part is about to be merged into, and may throw. */
+const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
+
 export async function define(
   channel: Channel,
   part: ChartPart,
   options: { dryRun?: boolean | undefined } = {},
-  check?: (known: KnownChart | null) => void,
+  { check, warn }: DefineHooks = {},
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
-  checkFields("a chart", part, [...chartFields, "fiscalYearStart", "revision", "lockedThrough"]);
+  checkFields("a chart", part, partFields);
   const { lockedThrough, ...given }: ChartPart = JSON.parse(
     canonicalJson("a chart", part, bookLimits.chartBytes),
   );
@@ -73,17 +66,27 @@ export async function define(
         `the ledger has no book "${channel.book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
       );
     }
+    if (before?.inherit && given.inherit === false) {
+      throw new Refused(
+        "chart_conflict",
+        "inherit cannot be turned off; to remove the limit of a pattern, give it null",
+      );
+    }
     const after = mergedChart(before, given);
     const conflict = known?.rules.conflict(after) ?? null;
     if (conflict !== null) throw new Refused("chart_conflict", conflict);
     const json = textOf("a chart", chartJson(after), bookLimits.chartBytes, false);
-    const changes = changesOf(before, after);
-    if (changes.length === 0) return { changes, unlimited: [] };
-    const rules = new Rules(after);
-    const unlimited = newlyUnlimited(known?.rules, rules);
-    if (dryRun && known !== null)
-      for (const each of unlimited) await addNames(channel, each, rules);
-    if (dryRun || (await store(channel, known?.version ?? 0, json))) return { changes, unlimited };
+    const rules = new Rules(after, rulesInForce(after));
+    const changes = changesOf(known?.rules, rules);
+    const dropped = new DroppedLimits(known?.rules, rules);
+    if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
+    if (dryRun && known !== null) await dropped.addNames(channel);
+    // A rule may state what it has inherited so far, which only matters when the wider limit changes.
+    const restates = after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts);
+    const writes = !dryRun && (changes.length > 0 || restates);
+    if (writes && !(await store(channel, known?.version ?? 0, json))) continue;
+    for (const warning of dropped.warnings(given)) warn?.(warning);
+    return { changes, unlimited: dropped.added };
   }
 }
 
@@ -103,10 +106,8 @@ async function store(channel: Channel, version: number, json: string): Promise<b
   return true;
 }
 
-const ruleOf = (chart: Chart | undefined, pattern: string): Rule | undefined =>
-  chart !== undefined && Object.hasOwn(chart.accounts, pattern)
-    ? chart.accounts[pattern]
-    : undefined;
+const ruleOf = (rules: Chart["accounts"] | undefined, pattern: string): Rule | undefined =>
+  rules !== undefined && Object.hasOwn(rules, pattern) ? rules[pattern] : undefined;
 
 /** Whatever has the wrong form passes through the merge, so that `chartFault` names it. */
 function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
@@ -128,16 +129,20 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
     // A new currency also changes the rules that the part omits.
     const all = Object.keys({ ...known?.accounts, ...Object.fromEntries(given) });
     chart.accounts = Object.fromEntries(
-      all.map((name) => [name, mergedRule(ruleOf(known, name), given.get(name), currencies)]),
+      all.map((name) => {
+        const rule = mergedRule(ruleOf(known?.accounts, name), given.get(name), currencies);
+        return [name, chart.inherit || !isObject(rule) ? rule : withoutNulls(rule)];
+      }),
     );
   }
   refuseFault(notedChartFault(chart));
   new Zone(chart.zone); // The ledger cannot check it.
-  const { zone, currencies, accounts, fiscalYearStart } = chart;
+  const { zone, currencies, accounts, inherit, fiscalYearStart } = chart;
   return {
     zone,
     currencies,
     accounts,
+    ...(inherit && { inherit }),
     ...(fiscalYearStart !== undefined && { fiscalYearStart }),
     ...(revision !== undefined && { revision }),
   };
@@ -150,15 +155,15 @@ function mergedRule(
 ): Rule {
   if (given !== undefined && !isObject(given)) return given;
   const rule = { ...known, ...given } as Rule;
-  for (const side of sides) {
-    const limit = mergedLimit(side, known?.[side] ?? null, given?.[side], currencies);
-    if (limit === null) delete rule[side];
-    else rule[side] = limit;
+  for (const field of limitFields) {
+    const limit = mergedLimit(field, known?.[field], given?.[field], currencies);
+    if (limit !== undefined) rule[field] = limit;
   }
   return rule;
 }
 
-function changesOf(before: Chart | undefined, after: Chart): ChartChange[] {
+function changesOf(known: Rules | undefined, { chart: after, inForce }: Rules): ChartChange[] {
+  const before = known?.chart;
   const changes: ChartChange[] = [];
   const compare = (
     subject: Pick<ChartChange, "field" | "of">,
@@ -172,54 +177,14 @@ function changesOf(before: Chart | undefined, after: Chart): ChartChange[] {
   compare({ field: "revision" }, before?.revision, after.revision);
   compare({ field: "zone" }, before?.zone, after.zone);
   compare({ field: "fiscalYearStart" }, before?.fiscalYearStart, after.fiscalYearStart);
+  compare({ field: "inherit" }, before?.inherit, after.inherit);
   for (const [code, decimals] of Object.entries(after.currencies)) {
     if (!Object.hasOwn(before?.currencies ?? {}, code))
       compare({ field: "decimals", of: code }, null, decimals);
   }
-  for (const [pattern, rule] of Object.entries(after.accounts)) {
-    for (const field of ["type", ...sides] as const)
-      compare({ field, of: pattern }, ruleOf(before, pattern)?.[field], rule[field]);
+  for (const [pattern, rule] of Object.entries(inForce)) {
+    for (const field of ["type", ...limitFields] as const)
+      compare({ field, of: pattern }, ruleOf(known?.inForce, pattern)?.[field], rule[field]);
   }
   return changes;
-}
-
-/** Whether `narrow` has no limit in some currency in which `wide` has one. */
-function lacks(narrow: Limit | undefined, wide: Limit | undefined, rules: Rules): boolean {
-  const isOpen = (code: string): boolean =>
-    limitIn(wide, code) !== null && limitIn(narrow, code) === null;
-  if (!wide || typeof narrow === "string") return false;
-  const codes = isObject(wide) ? Object.keys(wide) : rules.currencies;
-  return codes.some((code) => code !== laterCurrencies && isOpen(code));
-}
-
-/** Only the most exact rule applies to a name, so it does not get the limits of a wider one. */
-function unlimitedIn(rules: Rules): Unlimited[] {
-  const found: Unlimited[] = [];
-  for (const [pattern, rule] of Object.entries(rules.chart.accounts)) {
-    for (const wider of rules.overriddenBy(pattern)) {
-      for (const field of sides) {
-        if (wider.rule.type === rule.type && lacks(rule[field], wider.rule[field], rules))
-          found.push({ pattern, field, wider: wider.text });
-      }
-    }
-  }
-  return found;
-}
-
-function newlyUnlimited(before: Rules | undefined, after: Rules): Unlimited[] {
-  const old = new Set(before && unlimitedIn(before).map((each) => JSON.stringify(each)));
-  return unlimitedIn(after).filter((each) => !old.has(JSON.stringify(each)));
-}
-
-/** Adds the names in use that the pattern applies to, unless they have that limit themselves. */
-async function addNames(channel: Channel, unlimited: Unlimited, rules: Rules): Promise<void> {
-  const { pattern, field, wider } = unlimited;
-  const { accounts } = rules.chart;
-  const under = pattern.replace(/(^|:)\*.*/, "");
-  const isAffected = (name: string, own: Limits): boolean =>
-    rules.of(name) === accounts[pattern] && lacks(own[field], accounts[wider]![field], rules);
-  const list = pagesOf(channel, async () =>
-    namesSource(under, [], (name, settings) => (isAffected(name, settings) ? name : null)),
-  );
-  unlimited.names = (await list.page({ limit: namesShownMax })).items;
 }

@@ -50,6 +50,8 @@ export interface EncodedEntry {
   readonly chart: KnownChart;
   readonly guards: readonly Guard[];
   readonly oddNames: readonly OddName[];
+  /** A `"capture"` with `lines: []`. Its content is that of a whole capture, which only a retry may send. */
+  readonly isEmptyCapture: boolean;
   readonly key: string;
   /** The key that it settles or reverses, or "". */
   readonly link: string;
@@ -138,7 +140,20 @@ export function encodeEntry(
   const currency = extensions === null && link === "" && data === "" ? moves.plainCurrency : null;
   const echo = currency && new Echo(currency, moves.namesOfLines, memo, tags);
   spareMoves = moves;
-  return { content, chart, guards, oddNames, key, link, flags, accounts, lines, echo };
+  const isEmptyCapture = extensions?.action === Action.capture && entry.lines?.length === 0;
+  return {
+    content,
+    chart,
+    guards,
+    oddNames,
+    isEmptyCapture,
+    key,
+    link,
+    flags,
+    accounts,
+    lines,
+    echo,
+  };
 }
 
 /** The entry as it is now, for a call that must wait before it can encode. */

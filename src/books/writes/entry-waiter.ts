@@ -32,7 +32,7 @@ const accountCells = 6;
 /** A guess at the accounts of the entry that another settles or reverses. With more, it is sent once more. */
 const linkedAccounts = 4;
 
-type SentEntry = Omit<EncodedEntry, "guards" | "oddNames" | "echo">;
+type SentEntry = Omit<EncodedEntry, "guards" | "oddNames" | "isEmptyCapture" | "echo">;
 
 export class EntryItem implements Item, SentEntry {
   readonly operation = Operation.postEntries;
@@ -74,8 +74,8 @@ export class EntryItem implements Item, SentEntry {
 }
 
 /** A copy needs no guards: it was checked when it was first booked. */
-const isReady = ({ flags, guards, oddNames }: EncodedEntry): boolean =>
-  (flags & EntryFlag.copied) !== 0 || guards.length + oddNames.length === 0;
+const isReady = ({ flags, guards, oddNames, isEmptyCapture }: EncodedEntry): boolean =>
+  (flags & EntryFlag.copied) !== 0 || (guards.length + oddNames.length === 0 && !isEmptyCapture);
 
 /** Subclasses turn the result into what their caller gets. */
 export abstract class EntryWaiter extends Waiter {

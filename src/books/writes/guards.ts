@@ -1,6 +1,6 @@
 /**
- * What the library checks before it sends an entry, because the ledger cannot: new names (names.ts), and expectations on
- * a name with accounts below it.
+ * What the library checks before it sends an entry, because the ledger cannot: new names (names.ts), a capture with
+ * empty lines, and expectations on a name with accounts below it.
  *
  * The ledger judges an expectation on one account, but `balance` sums a whole branch. Unless an expectation is `exact`,
  * it must hold for what `balance` shows. So a branch's version becomes one expectation for each of its accounts, and a
@@ -25,6 +25,9 @@ import { isUsable, unseenRefusal } from "./names.ts";
 /** One more than an entry can guard. */
 const branchAccountsMax = bookLimits.expectations + 1;
 
+const emptyCapture =
+  'the lines of a "capture" must not be empty; use "release" to take nothing, or omit lines to take the whole hold';
+
 /** Returns the entry to send. */
 export async function checkEntry(
   channel: ReadChannel,
@@ -39,7 +42,9 @@ export async function checkEntry(
     ),
     Promise.all(encoded.guards.map((guard) => guardBranch(channel, guard))),
   ]);
-  const fault = [...faults, ...branches].find((each) => each instanceof Refused);
+  const fault = encoded.isEmptyCapture
+    ? new Refused("malformed", emptyCapture)
+    : [...faults, ...branches].find((each) => each instanceof Refused);
   const spreads = encoded.guards.some(({ isBound }, at) => !isBound && branches[at] !== null);
   if (fault === undefined && !spreads) return encoded;
 

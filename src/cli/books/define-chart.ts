@@ -1,5 +1,8 @@
 /** `pacioli books define`: reads a chart file, and says what it changes. */
-import type { Books, ChartChange, ChartPart, Unlimited } from "../../books/index.ts";
+import { channelOf } from "../../books/book.ts";
+import type { Books, ChartChange, ChartPart } from "../../books/index.ts";
+import { define } from "../../books/writes/define.ts";
+import type { Warning } from "../../books/writes/dropped-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { setTitles, splitTitles, type TitleChange } from "./chart-titles.ts";
@@ -19,11 +22,14 @@ export async function defineChart(
 ): Promise<void> {
   const dryRun = values["dry-run"];
   const { chart, titles } = splitTitles(file);
-  const merged = await books.define(chart, { dryRun });
+  const warnings: string[] = [];
+  const warn = ({ text }: Warning): void => void warnings.push(`pacioli: ${oneLine(text)}\n`);
+  const merged = await define(channelOf(books), chart, { dryRun }, { warn });
   const titled = merged.newerRevision === undefined ? await setTitles(books, titles, dryRun) : [];
   const defined = { ...merged, changes: [...merged.changes, ...titled] };
+  for (const warning of warnings) terminal.error(warning);
   if (values.json) return terminal.out(`${jsonLine(defined)}\n`);
-  const { changes, unlimited, newerRevision } = defined;
+  const { changes, newerRevision } = defined;
   const print = (text: string): void => terminal.out(`${oneLine(text)}\n`);
   if (newerRevision !== undefined) {
     print(
@@ -35,15 +41,9 @@ export async function defineChart(
   } else {
     print(`defined the book ${values.book}`);
   }
-  for (const each of unlimited) terminal.error(`pacioli: ${oneLine(unlimitedText(each))}\n`);
 }
 
 function changeText({ field, of, from, to }: ChartChange | TitleChange): string {
   const shown = (value: unknown): string => (value === null ? "none" : JSON.stringify(value));
   return `${of === undefined ? field : `${field} of ${of}`}: ${shown(from)} -> ${shown(to)}`;
-}
-
-function unlimitedText({ pattern, field, wider, names = [] }: Unlimited): string {
-  const examples = names.length === 0 ? "" : ` In use: ${names.join(", ")}.`;
-  return `${pattern} does not get the ${field} of ${wider}; if it needs one, give it its own.${examples}`;
 }

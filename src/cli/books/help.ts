@@ -19,7 +19,7 @@ const ofNewEntry = {
 
 const details: Partial<Record<Action, Details>> = {
   define: {
-    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value.',
+    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. With "inherit": true, a narrower pattern keeps the limits of a wider one.',
     examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
   },
   post: {
@@ -68,7 +68,11 @@ const details: Partial<Record<Action, Details>> = {
   },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
   balance: { examples: ["wallets:ada --currency=USD"] },
-  statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31", "expenses --group"] },
+  statement: {
+    text: "Like the balance, it includes the accounts below NAME.",
+    examples: ["bank --from=2026-03-01 --through=2026-03-31", "wallets:ada --exact"],
+    options: { zeros: "Show entries that change nothing in a table too" },
+  },
   entries: { examples: ["bank --from=2026-03-01", "--tag=order=1042", "--held"] },
   find: {
     text: "Each word must occur in a memo, the key or a tag's value. Case and accents do not count. It reads all entries of the period and the account, so give those in large books.",

@@ -58,7 +58,7 @@ export async function printBooks(
       const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
       return write(
         terminal,
-        statementText(books, [name!, code, { ...period, exact }], format, note),
+        statementText(books, [name!, code, { ...period, exact }], { ...values, format }, note),
       );
     }
     case "general-ledger": {
@@ -131,13 +131,9 @@ async function onlyCurrency(
   codes: readonly string[],
   exact: boolean | undefined,
 ): Promise<string> {
-  const places = await Promise.all(codes.map((code) => books.locate(account, code)));
-  let used = codes.filter((_, at) => places[at] !== undefined);
-  if (!(exact ?? used.length > 0)) {
-    const balances = await Promise.all(codes.map((code) => books.balance(account, code)));
-    // Nothing has ever touched a group whose version is the beginning of time.
-    used = codes.filter((_, at) => Date.parse(balances[at]!.version) > 0);
-  }
+  const balances = await Promise.all(codes.map((code) => books.balance(account, code, { exact })));
+  // Nothing has ever touched a name whose version is the beginning of time.
+  const used = codes.filter((_, at) => Date.parse(balances[at]!.version) > 0);
   if (used.length > 1)
     throw new CommandError(`${account} has ${used.join(", ")}; choose one with --currency.`);
   return used[0] ?? codes[0]!;

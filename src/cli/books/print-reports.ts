@@ -25,8 +25,9 @@ import {
   namesText,
   type Sheet,
   statementSheet,
+  unitsOf,
 } from "../../formats/sheets/sheets.ts";
-import { csvText, jsonText, oneLine } from "../../formats/sheets/text-forms.ts";
+import { csvText, jsonText } from "../../formats/sheets/text-forms.ts";
 import { formatCount } from "../../formats/terminal/output.ts";
 import type { BooksValues } from "./syntax.ts";
 import { tableText } from "./table-text.ts";
@@ -158,21 +159,24 @@ const statementScreen: Sheet<StatementRow> = {
 export async function* statementText(
   books: Books,
   [name, code, options]: [string, string, StatementOptions],
-  format: Format,
+  { format, zeros }: Pick<BooksValues, "format" | "zeros">,
   note: (text: string) => void,
 ): AsyncGenerator<string> {
   const list = (more?: StatementOptions) => books.statement(name, code, { ...options, ...more });
   if (format === "json") return yield* jsonText(list({ counterAccounts: true }));
   if (format === "csv") return yield* csvText(statementSheet, list({ counterAccounts: true }));
-  const { exact, knownAt, opening, closing } = (await list().page({ limit: 1 })).summary!;
+  const { exact, side, knownAt, opening, closing } = (await list().page({ limit: 1 })).summary!;
+  let hidden = 0;
   async function* rows(): AsyncGenerator<StatementRow> {
-    yield { date: "", key: "opening balance", change: "", balance: opening };
-    yield* list({ exact, knownAt, counterAccounts: true });
+    const memo = side === undefined ? "" : `${side}s count as positive`;
+    yield { date: "", key: "opening balance", change: "", balance: opening, memo };
+    for await (const row of list({ exact, knownAt, counterAccounts: true })) {
+      if (zeros || unitsOf(row.change) !== 0n) yield row;
+      else hidden += 1;
+    }
     yield { date: "", key: "closing balance", change: "", balance: closing };
   }
   yield* tableText(statementScreen, rows(), ["accounts"]);
-  if (!exact || options.exact) return;
-  const { posted } = await books.balance(name, code, { through: options.through, knownAt });
-  if (posted !== closing)
-    note(`with the accounts below it, ${oneLine(name)} has ${posted}; --group lists them too.`);
+  if (hidden > 0)
+    note(`entries that change nothing are left out (${formatCount(hidden)}); --zeros lists them.`);
 }

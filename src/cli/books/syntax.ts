@@ -26,7 +26,7 @@ export const booksOptions = {
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
   exact: flag("Only this account, without those below it"),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
-  group: flag("The statement of this name and all below it"),
+  group: flag("The statement of a group, even if the name has no account below it"),
   per: choice(["month", "quarter", "year"], {
     help: "Divide the period into columns. Without --from, it begins with the fiscal year",
   }),
@@ -141,6 +141,7 @@ export const actions = {
     ...printing,
     "exact",
     "group",
+    "zeros",
     "currency",
     "from",
   ]),

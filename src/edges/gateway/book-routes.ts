@@ -110,7 +110,8 @@ type Posting = ReturnType<Books["post"]>;
 
 /**
  * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
- * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now.
+ * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now. With the action
+ * "capture", such a client's empty lines are unset too, although the library would refuse them.
  */
 function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: boolean }): Posting {
   const { settles, action, lines, expect, force } = entry;
@@ -121,7 +122,8 @@ function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: b
       'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
     return Promise.reject(new Refused("malformed", detail));
   }
-  return books.post(key, entry, options);
+  const capturesAll = action === "capture" && lines?.length === 0;
+  return books.post(key, capturesAll ? { ...entry, lines: undefined } : entry, options);
 }
 
 async function onlyIfNew(posting: Posting): Posting {

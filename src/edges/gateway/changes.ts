@@ -10,6 +10,7 @@ import { namedAccount } from "../../books/lists.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
+import { warnOnce } from "../../books/writes/dropped-limits.ts";
 import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
@@ -38,7 +39,10 @@ export async function defineChart(
 ): Promise<Defined> {
   const decimals = { ...(await books.chart())?.currencies, ...part.currencies };
   for (const rule of Object.values(part.accounts ?? {})) fitLimits(rule, decimals);
-  return define(channelOf(books), part, options, (known) => checkState(request, shownChart(known)));
+  return define(channelOf(books), part, options, {
+    check: (known) => checkState(request, shownChart(known)),
+    warn: (warning) => options.dryRun || warnOnce(channelOf(books).book, warning),
+  });
 }
 
 function mergedMap(known: object | undefined, patch: object): Record<string, string> {

@@ -49,7 +49,7 @@ const statementRoute = route(
       order,
       ...paging,
       format,
-      exact: option("False: with the names below it. Default: true if the account was ever used."),
+      exact: option("True: only this account. Default: with the names below it, as in a balance."),
       counterAccounts: option("Default: true for a group and in CSV."),
     },
     result: StatementPage,

@@ -14,6 +14,7 @@ import {
   oneOf,
   optional,
   pageOf,
+  side,
   text,
   type,
 } from "./schemas.ts";
@@ -46,7 +47,7 @@ const StatementRow = object(
   "StatementRow",
 );
 const StatementSummary = object(
-  { exact: flag("False for a group."), knownAt, ...movements },
+  { exact: flag("False for a group."), side, knownAt, ...movements },
   "StatementSummary",
 );
 export const StatementPage = object(

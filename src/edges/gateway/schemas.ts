@@ -84,7 +84,11 @@ const bounds = { min: limit(least), max: limit(greatest) };
 const zone = text("It decides which day today is.", "Europe/Berlin");
 const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
 const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
-const accounts = mapOf(object({ type, ...bounds }, "Rule"), "By name, or by a pattern with `*`.");
+const inherit = optional(
+  flag(
+    "A name or pattern has the limits of the wider patterns, unless it states its own or `null`.",
+  ),
+);
 const lockedThrough = day("Entries up to this day are refused.");
 
 const limitPart = (description: string) =>
@@ -98,10 +102,12 @@ const limitPart = (description: string) =>
       { description: `${description} \`null\` removes it.` },
     ),
   );
-const RulePart = object(
-  { type: optional(type), min: limitPart(least), max: limitPart(greatest) },
-  "RulePart",
+const ruleBounds = { min: limitPart(least), max: limitPart(greatest) };
+const accounts = mapOf(
+  object({ type, ...ruleBounds }, "Rule"),
+  "By name, or by a pattern with `*`.",
 );
+const RulePart = object({ type: optional(type), ...ruleBounds }, "RulePart");
 const revision = Type.Integer({
   minimum: 1,
   description: "Once the book has it, a chart with a lower one is ignored.",
@@ -114,6 +120,7 @@ export const ChartPart = object(
     accounts: optional(
       mapOf(RulePart, "By name, or by a pattern with `*`. A new one needs its type."),
     ),
+    inherit,
     revision: optional(revision),
     fiscalYearStart,
     lockedThrough: optional(day("As it was read. It locks nothing.")),
@@ -125,6 +132,7 @@ export const Chart = object(
     zone,
     currencies,
     accounts,
+    inherit,
     revision: optional(revision),
     fiscalYearStart,
     lockedThrough: optional(lockedThrough),
@@ -134,7 +142,16 @@ export const Chart = object(
 
 const ChartChange = object(
   {
-    field: oneOf(["revision", "zone", "fiscalYearStart", "decimals", "type", "min", "max"]),
+    field: oneOf([
+      "revision",
+      "zone",
+      "fiscalYearStart",
+      "inherit",
+      "decimals",
+      "type",
+      "min",
+      "max",
+    ]),
     of: optional(text("The currency, name or pattern.")),
     from: Type.Unknown({ description: "`null`: none." }),
     to: Type.Unknown(),
@@ -188,7 +205,13 @@ const balance = {
   version: moment("When an entry or an expiry last touched the account."),
 };
 const incoming = money("What open holds may still add. Only now, and from format level 5 on.");
-export const Balance = object({ ...balance, incoming: optional(incoming) }, "Balance");
+export const side = optional(
+  oneOf(
+    ["debit", "credit"],
+    "The side that counts as positive. Absent for a group without accounts.",
+  ),
+);
+export const Balance = object({ ...balance, incoming: optional(incoming), side }, "Balance");
 
 const Expectation = object(
   {
@@ -244,8 +267,8 @@ const newEntry = {
   action: optional(
     oneOf(
       actionNames,
-      "What happens to the hold in `settles`; absent and empty lines then mean the same. `capture` and `release` " +
-        "end it. The others leave it open, and their lines are differences.",
+      "What happens to the hold in `settles`; absent and empty lines then mean the same, so a `capture` with `[]` " +
+        "takes the whole hold. `capture` and `release` end it. The others leave it open, and their lines are differences.",
     ),
   ),
   reverses: optional(text("Takes back lines of this entry. Without lines: all that is left.")),

@@ -38,14 +38,15 @@ type NamedBalance = Balance & { account: string };
 type PostedBalance = Pick<Row, "account" | "type"> & { posted: Money };
 
 export const availableSheet: Sheet<NamedBalance> = {
-  columns: ["account", "posted", "held", "available", "currency", "incoming"],
+  columns: ["account", "posted", "held", "available", "currency", "incoming", "side"],
   figures: ["posted", "held", "available", "incoming"],
-  rowsOf: ({ account, posted, held, available, incoming }) => [
+  rowsOf: ({ account, posted, held, available, incoming, side = "" }) => [
     [
       account,
       ...[posted, held, available].map(figureOf),
       currencyOf(posted),
       figureIfAny(incoming),
+      side,
     ],
   ],
 };

@@ -1,17 +1,25 @@
 /**
- * What a chart says only to the library: its revision, its fiscal year, and under `"*"` in a limit by currency, the limit
- * that a new currency gets. These *notes* must change together with their chart, but format level 4 allows a chart no
- * further field. So they are stored as a first `zone`, which `JSON.parse` replaces with the real one:
+ * What a chart says only to the library: its revision, its fiscal year, under `"*"` in a limit by currency the limit that
+ * a new currency gets, and with `inherit` what its rules state where that differs from what is in force. These *notes*
+ * must change together with their chart, but format level 4 allows a chart no further field. So they are stored as a first
+ * `zone`, which `JSON.parse` replaces with the real one:
  *
- *     {"zone":[REVISION or 0,[PATTERN,"min" or "max",LIMIT]…,"MM-DD" if any],"zone":"UTC",…}
+ *     {"zone":[REVISION or 0,[PATTERN,"min" or "max",LIMIT]…,"MM-DD" if any,INHERIT if any],"zone":"UTC",…}
+ *     INHERIT: {"inherit":[[PATTERN,"min" or "max",STATED if any]…]}
  *
  * Invariant: no rule of the ledger depends on a note. It does not check them either, so a faulty one is ignored.
  */
 import { type Chart, chartFault, isObject, limitPattern, type Rule } from "./chart.ts";
+import {
+  type LimitField,
+  laterCurrencies,
+  limitFields,
+  rulesInForce,
+  withoutNulls,
+} from "./inheritance.ts";
 
-export const laterCurrencies = "*";
-
-type Note = [pattern: string, side: "min" | "max", limit: unknown] | string;
+type LimitNote = [pattern: string, field: LimitField, limit?: unknown];
+type Note = LimitNote | string | { inherit: LimitNote[] };
 
 const isRevision = (value: unknown): value is number =>
   Number.isSafeInteger(value) && Number(value) > 0;
@@ -31,15 +39,21 @@ export function revisionFault(revision: unknown): string | null {
   return "revision must be a whole number from 1 up";
 }
 
+function inheritFault(inherit: unknown): string | null {
+  return inherit === undefined || typeof inherit === "boolean"
+    ? null
+    : "inherit must be true or false";
+}
+
 /** Whatever has the wrong form stays in the chart, so that `chartFault` names it. */
-function takeNotes({ revision: _, fiscalYearStart, ...chart }: Chart): {
+function takeNotes({ revision: _, fiscalYearStart, inherit, ...chart }: Chart): {
   chart: Chart;
   notes: Note[];
 } {
   const notes: Note[] = [];
   const plain = (pattern: string, given: Rule): Rule => {
-    const rule = { ...given };
-    for (const side of ["min", "max"] as const) {
+    const rule = inherit ? withoutNulls(given) : { ...given };
+    for (const side of limitFields) {
       const limit = rule[side];
       if (!isObject(limit) || !isLimit(limit[laterCurrencies])) continue;
       const { [laterCurrencies]: later, ...others } = limit;
@@ -63,12 +77,26 @@ export function notedChartFault(chart: Chart): string | null {
   return (
     revisionFault(chart.revision) ??
     yearStartFault(chart.fiscalYearStart) ??
+    inheritFault(chart.inherit) ??
     chartFault(takeNotes(chart).chart)
   );
 }
 
+function statedNotes(stated: Chart["accounts"], inForce: Chart["accounts"]): LimitNote[] {
+  return Object.entries(stated).flatMap(([pattern, rule]) =>
+    limitFields.flatMap((field): LimitNote[] => {
+      const limit = rule[field];
+      if (JSON.stringify(limit) === JSON.stringify(inForce[pattern]![field])) return [];
+      return [limit === undefined ? [pattern, field] : [pattern, field, limit]];
+    }),
+  );
+}
+
+/** @param given - As it is stated. */
 export function chartJson(given: Chart): string {
-  const { chart, notes } = takeNotes(given);
+  const accounts = rulesInForce(given);
+  const { chart, notes } = takeNotes({ ...given, accounts });
+  if (given.inherit) notes.push({ inherit: statedNotes(given.accounts, accounts) });
   const json = JSON.stringify(chart);
   if (given.revision === undefined && notes.length === 0) return json;
   return `{"zone":${JSON.stringify([given.revision ?? 0, ...notes])},${json.slice(1)}`;
@@ -84,7 +112,7 @@ function notesIn(json: string): unknown[] {
   }
 }
 
-/** @param json - Its chart has passed `chartFault`. */
+/** The chart in force. @param json - Its chart has passed `chartFault`. */
 export function chartOf(json: string): Chart {
   const chart: Chart = JSON.parse(json);
   const [revision, ...notes] = notesIn(json);
@@ -97,4 +125,20 @@ export function chartOf(json: string): Chart {
     if (isObject(limit) && isLimit(later)) limit[laterCurrencies] = later;
   }
   return chart;
+}
+
+/** The chart as it was stated. @param inForce - What `chartOf` returns for this JSON. */
+export function statedChartOf(json: string, inForce: Chart): Chart {
+  const notes = notesIn(json).find(isObject)?.["inherit"];
+  if (!Array.isArray(notes)) return inForce;
+  const rules = new Map(Object.entries(inForce.accounts));
+  for (const note of notes) {
+    const [pattern, field, limit] = Array.isArray(note) ? note : [];
+    if (!rules.has(pattern) || !limitFields.includes(field)) return inForce;
+    const rule = { ...rules.get(pattern)!, [field]: limit };
+    if (limit === undefined) delete rule[field as LimitField];
+    rules.set(pattern, rule);
+  }
+  const stated = { ...inForce, accounts: Object.fromEntries(rules), inherit: true };
+  return notedChartFault(stated) === null ? stated : inForce;
 }

@@ -12,14 +12,17 @@ import { allocateWords, WordWriter } from "./words.ts";
 /** A decimal number such as `"-20.00"` for all currencies, or one for each. In a chart, `"*"` is for those added later. */
 export type Limit = string | Record<string, string> | null;
 
+/** In a limit by currency, `null` removes that currency's, and `"*"` is for the others and for those added later. */
+export type LimitPart = string | Record<string, string | null> | null;
+
 export interface Limits {
   /** The least available balance: what is posted, less what is held. */
-  min?: Limit | undefined;
+  min?: LimitPart | undefined;
   /** The greatest balance, counting what holds may still add. */
-  max?: Limit | undefined;
+  max?: LimitPart | undefined;
 }
 
-/** What the chart says about a name or pattern. */
+/** What the chart says about a name or pattern. With `inherit`, an absent limit is the wider pattern's, and `null` is none. */
 export interface Rule extends Limits {
   type: AccountType;
 }
@@ -32,6 +35,8 @@ export interface Chart {
   currencies: Record<string, number>;
   /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
   accounts: Record<string, Rule>;
+  /** A name or pattern has the limits of the wider patterns of its type, unless it states its own or `null`. */
+  inherit?: boolean | undefined;
   /** The month and day on which a fiscal year begins, such as `"04-01"`. Default `"01-01"`. Only reports use it. */
   fiscalYearStart?: string | undefined;
   /** A whole number from 1. Once the book has it, `define` ignores a chart with a lower one. */
@@ -39,7 +44,11 @@ export interface Chart {
 }
 
 /** What `update` sets for one name. Its limits replace those of the chart. */
-export interface Settings extends Limits {
+export interface Settings {
+  /** The least available balance: what is posted, less what is held. */
+  min?: Limit | undefined;
+  /** The greatest balance, counting what holds may still add. */
+  max?: Limit | undefined;
   /** A name for people, which reports show. `null` removes it. */
   title?: string | null | undefined;
   /** `accounts({ tags })` finds the name by them. */
@@ -119,7 +128,7 @@ function limitFault(what: string, limit: unknown, currencies: Record<string, unk
 }
 
 /** The limit for one currency, or null if there is none. */
-export function limitIn(limit: Limit | undefined, currency: string): string | null {
+export function limitIn(limit: LimitPart | undefined, currency: string): string | null {
   if (!isObject(limit)) return limit ?? null;
   return Object.hasOwn(limit, currency) ? limit[currency]! : null;
 }

@@ -19,7 +19,7 @@ import {
 } from "./format.ts";
 import { unitsAt, wideAt } from "./integers.ts";
 import { bookedHead, movedAccount, placeShift } from "./items.ts";
-import { accountNameAt, chartAt, posterAt, settingsAt } from "./records.ts";
+import { accountNameAt, posterAt, settingsAt, statedChartAt } from "./records.ts";
 import type { Currency } from "./texts.ts";
 import {
   dayText,
@@ -297,7 +297,7 @@ export function recordAt(memory: Words, at: number, chart: Currencies): BookReco
   const recorded = recordedAt(memory, at);
   const date = dayText(words[at + head.day]!);
   if (kind === RecordKind.chart)
-    return { type: "chart", ...recorded, chart: chartAt(memory, at).chart };
+    return { type: "chart", ...recorded, chart: statedChartAt(memory, at) };
   if (kind === RecordKind.lock) return { type: "lock", ...recorded, through: date };
   if (kind === RecordKind.settings)
     return {

@@ -8,7 +8,7 @@
  */
 
 import type { Chart, Settings } from "./chart.ts";
-import { chartOf } from "./chart-notes.ts";
+import { chartOf, statedChartOf } from "./chart-notes.ts";
 import { recordHeadWords, recordLayout } from "./format.ts";
 import { textAt, textWords, type Words } from "./words.ts";
 
@@ -29,6 +29,7 @@ export function settingsAt(memory: Words, at: number): Settings {
 }
 
 export interface ChartRecord {
+  /** With the limits that its rules inherit. */
   readonly chart: Chart;
   readonly version: number;
   readonly bookName: string;
@@ -46,4 +47,9 @@ export function chartAt(memory: Words, at: number): ChartRecord {
     bookName: textAt(memory, nameAt),
     ledgers: words.slice(nameAt + textWords(words, nameAt), at + words[at + head.words]!),
   };
+}
+
+/** The chart as programs see it. The ledger has no use for it. */
+export function statedChartAt(memory: Words, at: number, { chart } = chartAt(memory, at)): Chart {
+  return statedChartOf(textAt(memory, at + recordHeadWords), chart);
 }

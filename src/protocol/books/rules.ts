@@ -38,10 +38,16 @@ export function fixedPrefixOf(pattern: string): string {
 }
 
 /** Whether some name matches both. */
-function overlap(a: readonly string[], b: readonly string[]): boolean {
+export function overlap(a: readonly string[], b: readonly string[]): boolean {
   if (a.length > b.length) return overlap(b, a);
   if (a.length < b.length && a.at(-1) !== "*") return false;
   return a.every((part, index) => part === b[index] || part === "*" || b[index] === "*");
+}
+
+/** Whether every name that matches `narrow` also matches `wide`. */
+function covers(wide: readonly string[], narrow: readonly string[]): boolean {
+  if (wide.length > narrow.length || !overlap(wide, narrow)) return false;
+  return wide.every((part, index) => part === "*" || part === narrow[index]);
 }
 
 export class Rules {
@@ -53,18 +59,23 @@ export class Rules {
   /** The names that the chart spells out: those at or above the fixed prefix of a rule. */
   private prefixes: ReadonlySet<string> | null = null;
 
-  /** @param chart - It has passed `chartFault`. */
-  constructor(readonly chart: Chart) {
+  /**
+   * @param chart - It has passed `chartFault`.
+   * @param inForce - Its rules with the limits that they inherit (inheritance.ts). The methods return these.
+   */
+  constructor(
+    readonly chart: Chart,
+    readonly inForce = chart.accounts,
+  ) {
     this.currencies = Object.keys(chart.currencies);
-    this.patterns = Object.entries(chart.accounts)
+    this.patterns = Object.entries(inForce)
       .filter(([text]) => text.includes("*"))
       .map(patternOf)
       .sort((a, b) => (a.rank < b.rank ? -1 : a.rank > b.rank ? 1 : 0));
   }
 
   of(name: string): Rule | null {
-    const { accounts } = this.chart;
-    if (Object.hasOwn(accounts, name)) return accounts[name]!;
+    if (Object.hasOwn(this.inForce, name)) return this.inForce[name]!;
     const parts = name.split(":");
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
   }
@@ -124,6 +135,12 @@ export class Rules {
     return null;
   }
 
+  /** The other patterns that match all names of this name or pattern, the most exact first. */
+  widerThan(text: string): Pattern[] {
+    const parts = text.split(":");
+    return this.patterns.filter((wide) => wide.text !== text && covers(wide.parts, parts));
+  }
+
   /** The patterns from which this name or pattern takes names, because it is more exact. */
   overriddenBy(text: string): Pattern[] {
     const parts = text.split(":");
@@ -133,8 +150,7 @@ export class Rules {
       if (old.text === text || !overlap(old.parts, parts)) continue;
       if (old.rank > rank) found.push(old);
       // Later patterns apply to none of its names.
-      if (old.parts.length > parts.length) continue;
-      if (old.parts.every((part, index) => part === "*" || part === parts[index])) break;
+      if (covers(old.parts, parts)) break;
     }
     return found;
   }

@@ -38,7 +38,7 @@ export interface NewLine extends Line {
  * What an entry does to the hold that it `settles`. The last three are *parts*: the hold keeps its key and deadline, and
  * their lines are differences, each between the same two accounts as a held line.
  *
- * - `"capture"` posts the lines, or else all that is left, and ends the hold.
+ * - `"capture"` posts the lines, or without `lines` all that is left, and ends the hold. Empty `lines` are refused.
  * - `"release"` ends the hold.
  * - `"capture-part"` posts the lines, and holds that much less.
  * - `"release-part"` holds that much less.
@@ -86,7 +86,7 @@ export interface NewEntry {
    * `lines` is `[]`, or held anew with `hold`.
    */
   settles?: string | undefined;
-  /** With `settles`. Absent and empty `lines` then mean the same. Needs format level 5. */
+  /** With `settles`. Needs format level 5. */
   action?: HoldAction | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
@@ -131,7 +131,7 @@ export interface Entry extends NewEntry, Recorded {
   remaining?: Line[];
 }
 
-/** In the natural direction of the account's type. */
+/** Positive on the usual side of the name's type. A group without a type has the side of its first account. */
 export interface Balance {
   /** The balance without regard to holds. */
   posted: Money;
@@ -143,6 +143,8 @@ export interface Balance {
   incoming?: Money;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
+  /** The side that counts as positive. Only from `balance()`, and absent for a group that has no account yet. */
+  side?: "debit" | "credit";
 }
 
 /** The result of `post`. */

@@ -2,15 +2,17 @@
  * Proposes the currencies and accounts that a book lacks for a journal. A type can never be changed, so it is filled in
  * only where the file states it. Elsewhere it is "?", which `define` refuses.
  */
+import { isDeepStrictEqual } from "node:util";
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
+import { rulesInForce } from "../../protocol/books/inheritance.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { JournalFile } from "./journal-file.ts";
 import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
 import type { FileAccount } from "./posting.ts";
 
-export interface ProposedChart extends Pick<Chart, "zone" | "currencies"> {
+export interface ProposedChart extends Pick<Chart, "zone" | "currencies" | "inherit"> {
   accounts: Record<string, { type: AccountType | "?"; title?: string }>;
 }
 
@@ -79,5 +81,8 @@ export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): Pr
     if (title !== "" && title !== parts.at(-1)) proposed.set(name, { type, title });
     else proposed.set(parts.length > 1 && type === ofBranch ? `${parts[0]}:*` : name, { type });
   }
-  return { zone: chart.zone, currencies: chart.currencies, accounts: Object.fromEntries(proposed) };
+  const { zone, currencies } = chart;
+  // A proposal must not put limits on the accounts that the book has.
+  const inherit = isDeepStrictEqual(rulesInForce(chart), rulesInForce({ ...chart, inherit: true }));
+  return { zone, currencies, inherit, accounts: Object.fromEntries(proposed) };
 }

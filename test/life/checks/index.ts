@@ -7,6 +7,7 @@
 import type { Life } from "../life.ts";
 import { checkDeadlines } from "./deadlines.ts";
 import { checkFeeds } from "./feeds.ts";
+import { checkCharts, checkGroups } from "./groups.ts";
 import { checkKeys } from "./keys.ts";
 import { checkBalances, checkRecords } from "./state.ts";
 
@@ -16,5 +17,7 @@ export const checks: readonly ((life: Life) => Promise<void>)[] = [
   checkDeadlines,
   checkKeys,
   checkBalances,
+  checkGroups,
+  checkCharts,
   checkFeeds,
 ];

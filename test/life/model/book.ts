@@ -12,6 +12,7 @@ import {
   dayAfter,
   entryFact,
   type Facts,
+  isAsset,
   isPart,
   type Line,
   linesText,
@@ -115,6 +116,7 @@ export class Book {
 
   private post(post: Post, hour: number, level: number): Outcome {
     if (this.entries.has(post.key)) return { status: "key_reused" };
+    if (post.action === "capture" && post.lines?.length === 0) return { status: "malformed" };
     const releases =
       post.action?.startsWith("release") ??
       (post.settles !== undefined && post.lines?.length === 0);
@@ -244,9 +246,9 @@ export class Book {
 
   addBalances(book: string, facts: Facts): void {
     for (const [id, { posted, debits, debitsHeld, creditsHeld }] of this.balances) {
-      const isAsset = id.startsWith("bank ");
-      const held = isAsset ? creditsHeld : debitsHeld;
-      if (posted !== 0) facts.set(`${book}: posted to ${id}`, `${isAsset ? -posted : posted}`);
+      const byDebit = isAsset(id.split(" ")[0]!);
+      const held = byDebit ? creditsHeld : debitsHeld;
+      if (posted !== 0) facts.set(`${book}: posted to ${id}`, `${byDebit ? -posted : posted}`);
       if (debits !== 0) facts.set(`${book}: debits of ${id}`, `${debits}`);
       if (held !== 0) facts.set(`${book}: held of ${id}`, `${held}`);
     }

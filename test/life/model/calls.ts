@@ -25,8 +25,17 @@ export const accountRules = {
   bank: { type: "asset" },
   sales: { type: "income" },
   "wallets:*": { type: "liability", min: "0" },
-  "cards:*": { type: "liability" },
+  // The chart has `inherit`, so these two have the limits of `minByRule` only if every tool keeps that.
+  "wallets:bob": { type: "liability" },
+  "cards:*": { type: "liability", min: "0" },
+  "cards:cy": { type: "liability", min: null },
+  "guests:*:credit": { type: "liability" },
+  "guests:*:unpaid": { type: "asset" },
+  "sales:*": { type: "income" },
 } as const;
+/** Groups without a type of their own, whose accounts are on both sides. */
+export const guests = ["guests:ines", "guests:tom"] as const;
+export const isAsset = (name: string): boolean => name === "bank" || name.endsWith(":unpaid");
 /** A wallet that has a limit only if its settings give it one. */
 export const card = "cards:cy";
 export const wallets = ["wallets:ada", "wallets:bob", card] as const;

@@ -118,7 +118,7 @@ export class Application {
         }
         case "define": {
           const currencies = Object.fromEntries(call.currencies.map((id) => [id, decimals[id]]));
-          await books.define({ zone: "UTC", currencies, accounts: accountRules });
+          await books.define({ zone: "UTC", currencies, inherit: true, accounts: accountRules });
           return { status: "ok" };
         }
         case "update":

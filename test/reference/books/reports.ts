@@ -140,18 +140,22 @@ export class Reports {
     return amount;
   }
 
-  private signOfName(name: string, sides: readonly Side[]): bigint {
-    return signOf(
-      this.book.rule(name)?.type ??
-        (sides.every(({ type }) => signOf(type) < 0n) ? "liability" : "asset"),
-    );
+  /** Its own, or else that of the first account that was opened below it. */
+  private typeOfName(name: string): Rule["type"] | undefined {
+    const used = new Set(this.sides.map((side) => side.name));
+    const first = [...this.book.accounts.keys()]
+      .filter((key) => currencyOf(key) === this.view.currency)
+      .map(nameOf)
+      .find((account) => used.has(account) && isUnder(account, name));
+    return (this.book.rule(name) ?? (first === undefined ? first : this.book.rule(first)))?.type;
   }
 
   balance(name: string, exact = false) {
     const { moment, through, incoming } = this.view;
     const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
     const sides = this.sides.filter(counts);
-    const sign = this.signOfName(name, sides);
+    const type = this.typeOfName(name);
+    const sign = signOf(type ?? "asset");
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
     const happened = ({ time }: Booked) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
@@ -182,6 +186,7 @@ export class Reports {
       available: this.money(posted - held),
       ...(incoming && { incoming: this.money(reservedOn(sign > 0n ? "debit" : "credit")) }),
       version,
+      ...(type && { side: sign > 0n ? "debit" : "credit" }),
     };
   }
 
@@ -201,12 +206,9 @@ export class Reports {
     }));
   }
 
-  statement(name: string, exact = this.sides.some((side) => side.name === name)) {
+  statement(name: string, exact = false) {
     const counts = (other: string) => (exact ? other === name : isUnder(other, name));
-    const sign = this.signOfName(
-      name,
-      this.sides.filter((side) => counts(side.name)),
-    );
+    const sign = signOf(this.typeOfName(name) ?? "asset");
     let balance = 0n;
     return groups(
       this.posted.filter((side) => counts(side.name)),
