@@ -49,9 +49,9 @@ test.each(["", "Our journal /  / ", "When,To,From,Sum / ", "Firm,of,Ada,Lovelace
 );
 
 test("a first row with a mistake is no header", async () => {
-  for (const date of ["", "Jan", "2025-13-45"]) {
-    const { problems } = await load(`${date},bank,sales,5.00 EUR / ${pairs}`, positions);
-    expect(problems).toMatchObject([{ line: 1 }]);
+  for (const row of [",a,b,5.00", "Jan,a,b,5", "Jan,a,b,EUR5", "Jan,bank,b,", "2025-13-45,a,b,5"]) {
+    const { problems } = await load(`${row} / ${pairs}`, positions);
+    expect(problems, row).toMatchObject([{ line: 1 }]);
   }
 });
 

@@ -50,15 +50,27 @@ const sides = wordTable<Side>({
 const flows = wordTable<Side>({
   debit: `-, −, Out, Outflow, Outgoing, Outbound, Money out, Paid out, Withdrawal, Expense, Spent, Af, Ausgang,
     Ausgabe, Belastung, Cargo, Egreso, Saída, Uscita, Addebito, Dépense, Uttag, Kiadás, Terhelés, Obciążenie, Výdaj,
-    Debetas, Расход, Списание, 支出, 出金`,
+    Debetas, Gider, Borç, Расход, Списание, 支出, 出金`,
   credit: `+, In, Inflow, Incoming, Inbound, Money in, Paid in, Deposit, Income, Bij, Eingang, Einnahme, Gutschrift,
     Abono, Ingreso, Entrada, Entrata, Accredito, Recette, Insättning, Bevétel, Jóváírás, Uznanie, Příjem, Приход,
-    Пополнение, 收入, 入金`,
+    Gelir, Alacak, Пополнение, 收入, 入金`,
 });
 
 export const sideOf = (text: string): Side | undefined => sides.get(wordKey(text));
 export const bankSideOf = (text: string): Side | undefined =>
   sideOf(text) ?? flows.get(wordKey(text));
+
+/** Also among a few words, as in `ACH_DEBIT`. That is weaker evidence, because "Debit card" may be how a customer paid. */
+export function bankSideIn(text: string): Side | undefined {
+  const whole = bankSideOf(text);
+  if (whole !== undefined || text.length > 30) return whole;
+  const words = text.split(/\P{L}+/u);
+  const found = words.flatMap(
+    (word) =>
+      (word.length > 3 ? bankSideOf(word) : word.length > 1 ? sideOf(word) : undefined) ?? [],
+  );
+  return words.length <= 3 && new Set(found).size === 1 ? found[0] : undefined;
+}
 
 const dateForms = [
   /\d{4}[-/.年] ?(?:\d\d?|\p{L}{3})[-/.月] ?\d\d?/u,
@@ -75,7 +87,7 @@ const date = new RegExp(
 export const isDateLike = (text: string): boolean => text.length <= cellMax && date.test(text);
 
 const figure =
-  /^[-−–+( ]*(?:\p{L}{0,3}\p{Sc}|[A-Z]{3} |kr\.? )?[-−–+( ]*[.,]?\d[\d.,'’ ]*[-−–+) ]*(?:\p{Sc}|\p{L}{1,4}\.?)?\)?$/u;
+  /^[-−–+( ]*(?:\p{L}{0,3}\p{Sc}|[A-Z]{3} ?|kr\.? )?[-−–+( ]*[.,]?\d[\d.,'’ ]*[-−–+) ]*(?:\p{Sc}|\p{L}{1,4}\.?)?\)?$/u;
 
 export const isFigureLike = (text: string): boolean =>
   text.length <= cellMax && figure.test(text) && !isDateLike(text);

@@ -1,8 +1,8 @@
 /**
  * Finds where the table of a CSV file begins: its separator, and its header or else its first row.
  *
- * Invariants: a line with a date or an amount is never the header. In a file without a header, only lines without
- * either are titles.
+ * Invariants: a line with a date or an amount is never the header. In a file without a header, only short lines
+ * without either are titles.
  */
 import { textOf } from "../../formats/tables/cells.ts";
 import { delimiters, lineEnd } from "../../formats/tables/text-tables.ts";
@@ -75,7 +75,7 @@ const hasDate = ({ cells }: Line): boolean => cells.length > 1 && cells.some(isD
 const hasValue = ({ cells }: Line): boolean =>
   cells.some((cell) => isDateLike(cell) || isMoneyLike(cell));
 
-/** The line above the rows, if it has a word wherever the first of them has a date or an amount. */
+/** The line above the rows, if it has a word wherever the first has a date or a figure, and no value of theirs. */
 function headerAbove(lines: readonly Line[]): Line | undefined {
   const dated = lines.filter(hasDate);
   const width = mostFrequent(dated.map(({ cells }) => cells.length));
@@ -86,7 +86,8 @@ function headerAbove(lines: readonly Line[]): Line | undefined {
   const fits = (cells: readonly string[]): boolean =>
     isName(cells[dateAt]) &&
     cells.filter((cell) => isName(cell)).length >= Math.max(2, width / 3) &&
-    first.cells.every((cell, at) => !isMoneyLike(cell) || !cells[at] || isName(cells[at]));
+    first.cells.every((cell, at) => !isFigureLike(cell) || !cells[at] || isName(cells[at])) &&
+    !rows.some((row) => row.cells.some((cell, at) => cell !== "" && cell === cells[at]));
   return lines.findLast(
     (each) =>
       each.line < first.line &&
@@ -133,7 +134,9 @@ export function findStart(head: string, judge: Judge): Start | undefined {
   const header = split && headerAbove(split.lines);
   if (header !== undefined) return startAt(split!, header);
   const isRow = (each: Line): boolean =>
-    hasValue(each) || each.cells.some((cell) => /^\d/.test(cell));
+    hasValue(each) ||
+    each.cells.some((cell) => /^\d/.test(cell) || isFigureLike(cell)) ||
+    each.cells.filter((cell) => cell !== "").length > 2;
   const first = split?.lines.find(isRow);
   const partial = named("partial");
   if (first === undefined || (partial && partial.line < split!.lines.find(hasDate)!.line))

@@ -129,7 +129,7 @@ function partsOf(written: string, positive: ValueRules["positive"]): Parts | nul
 
 const otherSymbols: Record<string, string[]> = {
   USD: ["US$"],
-  EUR: ["Euro", "Euros", "EURO", "EUROS", "euro", "euros"],
+  EUR: ["Euros", "EURO", "EUROS", "euro", "euros"],
   CHF: ["Fr.", "SFr."],
   DKK: ["kr."],
   INR: ["Rs", "Rs."],
@@ -143,7 +143,8 @@ function symbolsOf(code: string): string[] {
       .formatToParts(0)
       .flatMap(({ type, value }) => (type === "currency" ? value : [])),
   );
-  return [...symbols, ...(otherSymbols[code] ?? [])];
+  const name = new Intl.DisplayNames("en", { type: "currency" }).of(code)!;
+  return [...symbols, name, ...(otherSymbols[code] ?? [])];
 }
 
 /** The reader takes the codes and symbols that a row states. */

@@ -126,6 +126,7 @@ test.each<[string, string[], bigint?]>([
   ],
   [`${usual} / Pending transactions / 2025-03-28,-60,Fuel`, ["5 pending"]],
   [usual.replace("Memo", "Memo / Pending / 2025-03-28,-60 / Posted transactions"), ["3 pending"]],
+  [`${usual} / 2025-03-31,889.50,*** BALANCE ***`, ["4 balance"], 1000n],
   [`${usual} / 2025-03-31,889.50,Neuer Kontostand`, ["4 balance"], 1000n],
   [
     "Date,Memo,Amount / 2025-03-13,Saldo anterior,10 / 2025-03-14,,900 / 2025-03-14,SALDO DO DIA,910 / 2025-03-27,,-20.50",
@@ -154,6 +155,13 @@ test.each<[string, string, StatementRules?]>([
   ],
   [withColumn("Paid with", "", "US Dollar"), "--columns=skip=#3"],
   [withColumn("Way", "Eingang", "Ausgang", "20.50"), "--columns=side=#3"],
+  [withColumn("Type", "ACH_CREDIT", "ACH_DEBIT", "20.50"), "--columns=side=#3"],
+  [withColumn("Bank fees", "", "0.50", "-20.00"), "--columns=fee=#3"],
+  [
+    `${withColumn("Unit", "€", "Euro")} / 2025-03-28,1,£`,
+    "--columns=currency=#3",
+    { currency: "EUR" },
+  ],
   [withColumn("Way", "+", "-", "20.50"), "--columns=side=#3"],
   [withColumn("Mark", "CR", "", "20.50"), "--columns=side=#3"],
   [withColumn("Left", "910.00", "889.50"), "--columns=balance=#3"],
@@ -205,6 +213,11 @@ test.each<[string, string, StatementRules?]>([
   [`${usual} / ,,2025-03-28,5.00`, "more values"],
   ["2025-03-14,900.00,,900.00 / 2025-03-27,,20.50,879.50", "debit=#N,credit=#N"],
   ["Date,Memo,Amount / 2025:03:14,5.00,", "--columns=amount=#2"],
+  [withColumn("Type", "Deposit", "Payment", "20.50"), "tells debits from credits"],
+  [
+    "Date,Amount,Balance,Way / 2025-03-14,9,9,x / 2025-03-15,2,7,y / 2025-03-16,1,8,x",
+    "--columns=side=NAME",
+  ],
   [`${usual} / 2025-03-28,,Rent`, "no amount"],
   [`${usual} / 2025-03-28,,5.00`, "no amount"],
   ["Memo,Date,Amount / a,2025-03-14,5 / b;2025-03-15;6;x", "other columns than the rest"],

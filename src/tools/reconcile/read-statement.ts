@@ -182,10 +182,13 @@ class RowReader {
       balance === undefined || isStated
         ? "delete this row"
         : `ignore the balances with --columns=skip=${positionOf(balance)}${balance.isChosen ? " in place of balance=" : ""}`;
+    const side = figures.isUnsigned
+      ? "if a column tells debits from credits, name it with --columns=side=NAME. Otherwise "
+      : "";
     throw file.errorAt(
       line,
       null,
-      `the balance does not follow from the other rows, so one is missing, changed or out of order; export the statement again, or ${remedy}.`,
+      `the balance does not follow from the other rows, so one is missing, changed or out of order; ${side}export the statement again, or ${remedy}.`,
     );
   }
 

@@ -20,8 +20,8 @@ const phrases: Record<Label, string> = {
   closing: `(closing|ending|end|final) (ledger |book )?balance|(balance )?(carried forward|c/f)|endsaldo|schlusssaldo|
     endbestand|neuer (kontostand|saldo)|solde final|nouveau solde|saldo (final|finale|końcowe|atual)|eindsaldo|
     utgående saldo|konečný zůstatek|likutis pabaigai|lõppsaldo|beigu atlikums|исходящий остаток`,
-  running: `(daily|end of day|ledger|current|account) balance|balance(?= (as|at|on) )|kontostand|tagessaldo|
-    saldo do dia|s a l d o|solde(?= au )`,
+  running: `(daily|end of day|ledger|current|account) balance|balance|saldo|solde|kontostand|tagessaldo|
+    saldo do dia|s a l d o`,
   other:
     "available (balance|credit|funds)|(credit|overdraft) limit|saldo dispon[ií]\\p{L}+|solde disponible",
   total: `(sub-?|grand )?totals?( (for|of) .*| debits| credits| amount| withdrawals| deposits)?|sum|summe|gesamt|
@@ -30,11 +30,9 @@ const phrases: Record<Label, string> = {
 };
 const tail = "( (as of|as at|at|on|am|vom|per|au|al|em) .*\\d.*| [\\d./-]+)? ?:?";
 const patternOf = (text: string): RegExp =>
-  new RegExp(`^(?:${text.replace(/\n */g, "")})${tail}$`, "iu");
+  new RegExp(`^[-*= ]*(?:${text.replace(/\n */g, "")})${tail}[-*= ]*$`, "iu");
 const labels = Object.entries(phrases).map(([name, text]) => [name, patternOf(text)] as const);
 const anyLabel = patternOf(Object.values(phrases).join("|"));
-/** With a date, these may be the memo of a payment, or a shop. */
-const bareBalance = /^(?:(?:new )?balance|saldo|solde) ?:?$/i;
 
 const pendingMemo = /^pending(?: ?[-:]| transaction| card| purchase|$)|[([]pending[)\]]$/i;
 const heading = /^(\p{L}+)(?: (?:transactions|items|activity|payments|umsätze))?:?$/iu;
@@ -97,7 +95,8 @@ export class RowKinds {
       if (!isDated || isMemo || (label !== "running" && label !== "other")) return label;
     }
     if (isDated) return undefined;
-    if (texts.some((each) => bareBalance.test(each))) return "running";
+    // With a date, it would be a shop.
+    if (texts.some((each) => /^new balance ?:?$/i.test(each))) return "closing";
     return /^total /i.test(texts[this.file.column("date")!.at] ?? "") ? "total" : undefined;
   }
 

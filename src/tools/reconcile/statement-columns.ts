@@ -55,6 +55,10 @@ export const statementKind: FileKind<Role> = {
 const valuesOf = (file: StatementFile, { at }: Column<Role>): string[] =>
   file.sample.map((cells) => cells[at] ?? "");
 
+/** The fees have been subtracted from it. */
+export const isNet = ({ name }: Column<Role>): boolean =>
+  netNames.some((each) => nameKey(name).startsWith(nameKey(each)));
+
 function give({ roles }: Proposal): void {
   for (const [role, column] of Object.entries(roles)) column.role = role as Role;
 }
@@ -149,9 +153,7 @@ export function chooseColumns(file: StatementFile, code: string | undefined): vo
     [amount.role, converted.role] = [undefined, "amount"];
     amount = converted;
   }
-  const { name } = amount;
-  const isNet = netNames.some((each) => nameKey(name).startsWith(nameKey(each)));
-  if (isNet && !file.column("fee")?.isChosen) drop("fee");
+  if (isNet(amount) && !file.column("fee")?.isChosen) drop("fee");
   if (file.column("side") || valuesOf(file, amount).some(isNegative)) return;
   const type = free.find(
     (column) => typeNames.test(nameKey(column.name)) && valuesOf(file, column).every(bankSideOf),

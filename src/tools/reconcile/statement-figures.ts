@@ -6,9 +6,15 @@
  */
 import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
-import { bankSideOf, isNegative, type Side } from "../journal-import/cell-kinds.ts";
+import {
+  bankSideIn,
+  bankSideOf,
+  isCurrencyLike,
+  isNegative,
+  type Side,
+} from "../journal-import/cell-kinds.ts";
 import { type Column, positionOf } from "../journal-import/column-file.ts";
-import { AmountReader, type ValueRules } from "../journal-import/journal-values.ts";
+import { AmountReader, ifReadable, type ValueRules } from "../journal-import/journal-values.ts";
 import { shortened } from "./items.ts";
 import { type StatementFile, statementKind } from "./statement-columns.ts";
 import type { Role } from "./statement-names.ts";
@@ -50,6 +56,8 @@ export class StatementFigures {
   /** Of the fees on money received, and on all rows. */
   private readonly feeSigns = { received: 0, all: 0 };
   private markedCredits = 0;
+  /** The answers of `isForeign`, since a refused currency costs an exception. */
+  private readonly foreign = new Map<string, boolean>();
 
   constructor(
     private readonly file: StatementFile,
@@ -92,8 +100,7 @@ export class StatementFigures {
 
   /** Some credit cards mark only their credits, so that every amount would be read as one. @throws {UserError} */
   refuseHalfSigned(): void {
-    const [positive, negative] = this.signs.unsided;
-    if (this.hasSides || negative > 0 || [0, positive].includes(this.markedCredits)) return;
+    if (!this.isUnsigned || [0, this.signs.unsided[0]].includes(this.markedCredits)) return;
     throw this.file.error(
       "some amounts are marked as credits, but none as a debit; write a minus before the amounts that were paid, or a plus before all.",
       "amount",
@@ -123,8 +130,11 @@ export class StatementFigures {
     if (text === "") return undefined;
     const currency = this.currencyOf(row, role);
     const wanted = this.code ?? this.account.usual;
-    const isForeign = /^[a-z]{3}$/i.test(currency) && !this.isInChart(currency);
-    if (isForeign && wanted !== undefined && currency !== this.by[role]!.unit)
+    if (
+      wanted !== undefined &&
+      currency !== this.by[role]!.unit &&
+      this.isForeign(currency, wanted)
+    )
       throw this.mixedError(role, text, currency, wanted);
     try {
       const { units, code } = this.amounts.read(text, currency);
@@ -141,9 +151,23 @@ export class StatementFigures {
     return this.amounts.read(text, this.code ?? "").units;
   }
 
-  /** Whether the text means the statement's currency. @throws {CellError} */
-  isOwnCurrency(text: string): boolean {
-    return this.amounts.codeOf(text, this.code ?? "") === this.code;
+  /** Whether the text is a currency, and does not mean the wanted one. */
+  isForeign(text: string, wanted = this.code ?? ""): boolean {
+    if (text === "" || text === wanted) return false;
+    const id = `${text}\n${wanted}`;
+    let isForeign = this.foreign.get(id);
+    if (isForeign === undefined) {
+      if (!/^[a-z]{3}$/i.test(text) && !isCurrencyLike(text) && !this.isInChart(text)) return false;
+      isForeign =
+        text.toUpperCase() !== wanted && !ifReadable(() => this.amounts.codeOf(text, wanted));
+      this.foreign.set(id, isForeign);
+    }
+    return isForeign;
+  }
+
+  /** No amount has a minus, and no column gives the sides. */
+  get isUnsigned(): boolean {
+    return !this.hasSides && this.signs.unsided[1] === 0;
   }
 
   /** Whether the file says which currency the row's amount has. */
@@ -156,10 +180,7 @@ export class StatementFigures {
     const role = this.by.amount ? "amount" : "debit";
     const [wanted, written] = [this.rules.currency, this.currencyOf(row, role)];
     return (
-      wanted !== undefined &&
-      written !== this.by[role]!.unit &&
-      /^[a-z]{3}$/i.test(written) &&
-      written.toUpperCase() !== wanted.toUpperCase()
+      wanted !== undefined && written !== this.by[role]!.unit && this.isForeign(written, wanted)
     );
   }
 
@@ -200,7 +221,7 @@ export class StatementFigures {
   /** A column that the user has named may mark only one side. @throws {CellError} */
   private sideIn(row: RawRow): Side {
     const text = this.text(row, "side");
-    const side = bankSideOf(text);
+    const side = bankSideIn(text);
     if (side !== undefined) return side;
     const unused = (["debit", "credit"] as const).filter((each) => !this.signs[each].some(Boolean));
     if (text === "" && this.by.side!.isChosen && unused.length === 1) return unused[0]!;
@@ -209,7 +230,7 @@ export class StatementFigures {
 
   private sideOf(row: RawRow, role: Role): Side | undefined {
     if (role === "debit" || role === "credit") return role;
-    return role === "amount" && this.by.side ? bankSideOf(this.text(row, "side")) : undefined;
+    return role === "amount" && this.by.side ? bankSideIn(this.text(row, "side")) : undefined;
   }
 
   /** Spells a side as the reader of amounts knows it. In a column of debits, the end of `5.00 DR` is no second sign. */

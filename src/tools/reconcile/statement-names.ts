@@ -41,7 +41,7 @@ export const names = {
     Кредит, 收入, 入金, 入金金額, お預入れ, お預り金額`),
   side: list(`Debit/Credit, Credit/Debit, Credit debit indicator, D/C, Dr/Cr, Cr/Dr, Soll/Haben, S/H, Af Bij,
     Debit credit indicator, Debit or credit, Credit or debit, C/D, D/K, CreditDebet, Debet/Credit, Debet/Kredit, Debit/Kredit,
-    Deebet/Kreedit, Debets/Kredīts, Soll/Haben-Kennzeichen, Sens, 收/支`),
+    Deebet/Kreedit, Debets/Kredīts, Soll/Haben-Kennzeichen, Sens, Debit/Credit flag, 收/支, 借贷`),
   status:
     list(`Status, State, Transaction status, Payment status, Balance impact, Booking status, Pending, Is pending,
     Info, Buchungsstatus, Auswirkung auf Guthaben, Statut, État, Estado, Stato, Stav, Статус, 交易状态, 当前状态`),

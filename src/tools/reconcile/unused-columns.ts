@@ -2,17 +2,24 @@
  * Watches the columns of a statement that have no role, and that `--columns` does not skip.
  *
  * Invariant: a column whose values are currencies, sides, balances or statuses stops the run, whatever its name, unless
- * the columns in use say the same.
+ * the columns in use say the same. So does one with a name like that of fees.
  */
 import { type RawRow, shown } from "../../formats/tables/table.ts";
-import { bankSideOf, isCurrencyLike, isFigureLike, nameKey } from "../journal-import/cell-kinds.ts";
+import {
+  bankSideIn,
+  isCurrencyLike,
+  isFigureLike,
+  isMoneyLike,
+  nameKey,
+} from "../journal-import/cell-kinds.ts";
 import { type Column, labelOf, positionOf } from "../journal-import/column-file.ts";
 import { ifReadable } from "../journal-import/journal-values.ts";
 import { Statuses } from "../journal-import/statuses.ts";
-import type { StatementFile } from "./statement-columns.ts";
+import { isNet, type StatementFile } from "./statement-columns.ts";
 import type { StatementFigures } from "./statement-figures.ts";
 import type { Role } from "./statement-names.ts";
 
+const feeName = /\b(?:fees?|charges)\b|gebühr|commission/i;
 const balanceName = /balance|saldo|solde|kontostand/;
 /** Figures that are unreadable, or that do not follow, before a column is no longer taken for balances. */
 const missesMax = 50;
@@ -28,6 +35,7 @@ class Tally {
   hasSideWord = false;
   unposted: string | undefined;
   figures = 0;
+  hasMoney = false;
   /** How often a figure followed from the one before it and the amounts between them, and how often not. */
   hits = 0;
   misses = 0;
@@ -65,7 +73,7 @@ export class UnusedColumns {
             sample.some((cells) => cells[column.at] === "+"),
           ),
       );
-    this.lacksBalance = file.column("balance") === undefined;
+    this.lacksBalance = !sample.some((cells) => cells[file.column("balance")?.at ?? -1]);
   }
 
   /** @param units - What the payment adds to the account. */
@@ -113,6 +121,10 @@ export class UnusedColumns {
     const isNamed = balanceName.test(nameKey(column.name)) && 2 * tally.figures > filled;
     if (this.lacksBalance && (isNamed || (hits > 0 && 2 * hits >= misses)))
       return ["balance", "seems to hold balances", "they are not those after each row"];
+    const amount = this.file.column("amount");
+    const lacksFee = this.lacksBalance && !this.file.column("fee") && !(amount && isNet(amount));
+    if (lacksFee && tally.hasMoney && feeName.test(column.name.replaceAll("_", " ")))
+      return ["fee", "seems to hold fees", "the amounts include them"];
     return undefined;
   }
 
@@ -125,8 +137,9 @@ export class UnusedColumns {
     ];
     const count = debitsOut + debitsIn + creditsOut + creditsIn;
     if (2 * count <= filled && (this.hasNegative || !hasSideWord)) return false;
-    // A card may mark only its credits.
-    if (count === filled && creditsIn > 0 && count < this.payments && !this.hasNegative)
+    // A card may mark only its credits, and a bank may have many words for its debits.
+    const marksCredits = count === filled || hasSideWord;
+    if (marksCredits && creditsIn > 0 && creditsIn < this.payments && !this.hasNegative)
       return true;
     return debitsIn > debitsOut && (isBankView || creditsOut <= creditsIn);
   }
@@ -134,7 +147,7 @@ export class UnusedColumns {
   private noteWord(tally: Tally, text: string, row: RawRow, isPositive: boolean): void {
     const status = this.statuses.ofWord(text, tally.column.name);
     if (status !== undefined && status !== "posted") tally.unposted ??= text;
-    const side = bankSideOf(text);
+    const side = bankSideIn(text);
     if (side !== undefined && (text !== "-" || tally.hasPlus)) {
       tally.sides[side][isPositive ? 1 : 0]! += 1;
       tally.hasSideWord ||= text.length > 3;
@@ -142,7 +155,7 @@ export class UnusedColumns {
     if (!isCurrencyLike(text) && !this.figures.isInChart(text)) return;
     tally.currencies += 1;
     if (tally.foreign !== undefined || this.figures.statesCurrency(row)) return;
-    if (!ifReadable(() => this.figures.isOwnCurrency(text))) tally.foreign = text;
+    if (this.figures.isForeign(text)) tally.foreign = text;
   }
 
   private noteFigure(tally: Tally, text: string, units: bigint): void {
@@ -152,6 +165,7 @@ export class UnusedColumns {
       return;
     }
     tally.figures += 1;
+    tally.hasMoney ||= figure !== 0n && isMoneyLike(text);
     const { sum } = this;
     const openings = [figure - sum, figure + sum, figure + sum - units, figure - sum + units];
     // A copy of the amount follows by chance if one amount is twice the next, and so does a constant if two cancel out.
