@@ -99,9 +99,10 @@ export async function balance(
   const { knownAt } = branch;
 
   let held = branch.held.get(sign) ?? 0n;
-  const end = period.through < dayMax ? chart.zone.endOf(period.through) : branch.version;
-  if (end < branch.version) {
-    const then = end > 0n ? end : 1n;
+  const end = period.through < dayMax ? chart.zone.endOf(period.through) : knownAt;
+  // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
+  if (end < branch.version || (held !== 0n && knownAt === period.knownAt)) {
+    const then = end > knownAt ? knownAt : end > 0n ? end : 1n;
     // The answer to the tag shows the level of this history, which a restore may have lowered.
     const past = await Branch.read(channel, { ...query, knownAt: then, tags: [incomingTag] });
     held = past.held.get(sign) ?? 0n;

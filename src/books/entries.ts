@@ -4,16 +4,32 @@ import { readEntry, skipRecord } from "../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../protocol/books/entry.ts";
 import { EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import type { Entry } from "../protocol/books/values.ts";
+import { momentOf } from "./calendar.ts";
 import type { ReadChannel } from "./channel.ts";
 
-/** Its state is the ledger's. @param key - Checked. */
+/** Whether the entry is a hold whose deadline is not after the moment. */
+export function isDueAt({ hold, recorded }: Entry, moment: bigint): boolean {
+  if (hold?.seconds === undefined) return false;
+  return momentOf("recorded", recorded) + BigInt(hold.seconds) * 1_000_000_000n <= moment;
+}
+
+/** A hold has ended at its deadline, although the ledger records that later, or much later if it was not running. */
+export function endIfDue(entry: Entry, moment: bigint): Entry {
+  if (entry.state !== "held" || !isDueAt(entry, moment)) return entry;
+  entry.state = "expired";
+  delete entry.remaining;
+  return entry;
+}
+
+/** Without `correctStates`. @param key - Checked. */
 export async function findEntry(
   channel: ReadChannel,
   key: string,
   knownAt = 0n,
 ): Promise<Entry | undefined> {
   const page = await channel.read({ kind: ItemKind.readEntry, text: key, knownAt });
-  return page.count === 0 ? undefined : readEntry(page.items(), channel.chart!);
+  if (page.count === 0) return undefined;
+  return endIfDue(readEntry(page.items(), channel.chart!), page.next.knownAt);
 }
 
 /**

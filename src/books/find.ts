@@ -139,7 +139,7 @@ async function scanPage<T>(
     const part = { page, found: [] as T[], scanned: 0, words: 0 };
     for (let index = 0; index < page.count; index += 1) {
       const start = reader.at;
-      const item = source.read(reader, channel.chart!);
+      const item = source.read(reader, channel.chart!, knownAt);
       if (item === null) continue;
       part.scanned += 1;
       if (!matches(item)) continue;

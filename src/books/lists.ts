@@ -17,7 +17,7 @@ import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import type { WordReader } from "../protocol/books/words.ts";
 import type { Page, ReadChannel } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
-import { correctStates } from "./entries.ts";
+import { correctStates, endIfDue } from "./entries.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { checkBranch, periodFields, periodOf } from "./totals.ts";
@@ -35,8 +35,8 @@ export interface Source<T> {
   readonly query: Query;
   /** Tells apart the cursors of lists that share a query. */
   readonly variant?: string | undefined;
-  /** Reads one item. Null if the filter does not want it. */
-  read(reader: WordReader, chart: KnownChart): T | null;
+  /** Reads one item of a page with that moment. Null if the filter does not want it. */
+  read(reader: WordReader, chart: KnownChart, moment: bigint): T | null;
   /** The moment of the first page, if the source has read something already. */
   readonly knownAt?: bigint | undefined;
   /** Completes the items of a page. */
@@ -70,7 +70,7 @@ export async function readPage<T>(
       if (page.next.knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();
       const reader = page.items();
       for (let index = 0; index < page.count; index += 1) {
-        const item = source.read(reader, channel.chart!);
+        const item = source.read(reader, channel.chart!, page.next.knownAt);
         if (item !== null) items.push(item);
       }
       position = page.next;
@@ -140,8 +140,8 @@ export async function entrySource(
   return {
     query: isNewestFirst(filter) ? backwards(query) : query,
     finish: (entries) => correctStates(channel, entries),
-    read(reader, chart) {
-      const entry = readEntry(reader, chart);
+    read(reader, chart, moment) {
+      const entry = endIfDue(readEntry(reader, chart), moment);
       const named =
         text === "" ||
         entry.lines.some(({ debit, credit }) => isUnder(debit, text) || isUnder(credit, text));

@@ -1,11 +1,14 @@
 /**
  * What postings do not say about holds, worked out from the holds themselves: what was captured or released with an
- * earlier date, and what holds could still add at a past moment.
+ * earlier date, what had reached its deadline before the ledger recorded that, and what holds could still add at a past
+ * moment.
  */
+import { readEntry } from "../protocol/books/decode.ts";
+import { QueryFlag } from "../protocol/books/format.ts";
 import { dayText, momentText } from "../protocol/books/texts.ts";
 import type { Entry, Line } from "../protocol/books/values.ts";
 import type { ReadChannel } from "./channel.ts";
-import { findEntry } from "./entries.ts";
+import { findEntry, isDueAt } from "./entries.ts";
 import { entrySource, pagesOf } from "./lists.ts";
 import { amountOf } from "./money.ts";
 
@@ -18,6 +21,7 @@ export interface Reserved {
 
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
 
+/** Those that the totals of that moment count, overdue or not. */
 async function* openHolds(
   channel: ReadChannel,
   account: string,
@@ -25,14 +29,15 @@ async function* openHolds(
   changedThrough = 0,
 ): AsyncGenerator<Entry[]> {
   const filter = { account, state: "held", knownAt: momentText(at) } as const;
+  const flags = QueryFlag.held | (changedThrough === 0 ? 0 : QueryFlag.overdue);
   const holds = pagesOf(channel, async () => {
-    const source = await entrySource(channel, filter);
-    return { ...source, query: { ...source.query, changedThrough } };
+    const { query } = await entrySource(channel, filter);
+    return { query: { ...query, flags, changedThrough }, read: readEntry };
   });
   let after: string | undefined;
   do {
     const { items, next } = await holds.page({ after, limit: 1000 });
-    yield items;
+    yield items.filter(({ state }) => state === "held");
     after = next;
   } while (after !== undefined);
 }
@@ -64,8 +69,8 @@ export async function* reservedAt(
 }
 
 /**
- * Of what was reserved at `then`, the end of the day: what was later captured, released or replaced by less, with a date up
- * to that day. Such a capture is in the day's posted balance already.
+ * Of what the totals count as reserved at `then`: what was overdue, and what was later captured, released or replaced by
+ * less, with a date up to `day`. Such a capture is in the day's posted balance already.
  * @param ledgerFilters - The ledger can leave out the holds to which nothing like that has happened. Level 4 cannot.
  */
 export async function* endedSince(
@@ -77,6 +82,8 @@ export async function* endedSince(
 ): AsyncGenerator<Reserved> {
   const endedOf = async (hold: Entry): Promise<Reserved[]> => {
     const reserved = reservedBy(channel, hold.remaining!, code);
+    if (isDueAt(hold, then)) return [...reserved.values()];
+    if (then === knownAt) return [];
     const left = reservedBy(channel, hold.remaining!, code);
     const change = (lines: readonly Line[], to: (units: bigint, given: bigint) => bigint): void => {
       const given = reservedBy(channel, lines, code);
@@ -99,6 +106,8 @@ export async function* endedSince(
     for (const [pair, each] of reserved) each.units -= least(each.units, left.get(pair)!.units);
     return [...reserved.values()];
   };
-  for await (const holds of openHolds(channel, account, then, ledgerFilters ? day : 0))
+  // If later entries do not count, the first day lets the ledger leave out the most.
+  const changedThrough = then === knownAt ? 1 : day;
+  for await (const holds of openHolds(channel, account, then, ledgerFilters ? changedThrough : 0))
     yield* (await Promise.all(holds.map(endedOf))).flat();
 }

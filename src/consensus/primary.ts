@@ -35,6 +35,7 @@ import {
   RequestQueue,
   writePrepare,
 } from "./clients/request-queue.ts";
+import { HoldGate } from "./hold-gate.ts";
 import { ownPrepareSizeMax, writeOwnPrepare } from "./log/own-prepares.ts";
 import { Pipeline } from "./log/pipeline.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
@@ -85,6 +86,7 @@ type Options = Pick<
   | "sessions"
   | "sessionsMax"
   | "stateMachine"
+  | "time"
 >;
 
 export class Primary {
@@ -92,6 +94,7 @@ export class Primary {
   private readonly state: ReplicaState;
   private readonly pipeline = new Pipeline();
   private readonly queue: RequestQueue;
+  private readonly gate: HoldGate;
   private readonly requests: PrepareRequests;
   /** Clients with a request in the queue or the pipeline. */
   private readonly clientsInFlight: U128Map;
@@ -126,6 +129,7 @@ export class Primary {
     this.state = parts.state;
     this.counters = options.counters.primary;
     this.queue = new RequestQueue(options.pool, options.requestQueueMax, options.grouping);
+    this.gate = new HoldGate(this.state, this.queue, this.pipeline, options.stateMachine);
     const prepares = options.requestQueueMax + pipelinePrepareMax;
     this.clientsInFlight = new U128Map(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
@@ -161,6 +165,7 @@ export class Primary {
       assert(journal.hasPrepare(op), "the primary counts its own copy only if that is durable");
       entry.ackBits = 1 << state.replica;
       this.noteClients(message);
+      if (this.postsEntries(message)) entry.deadlineNsMin = 0;
     }
     this.ticksSincePrepare = 0;
     this.ticksHeld = 0;
@@ -185,6 +190,15 @@ export class Primary {
     this.noteOwn(prepare, true);
   }
 
+  private postsEntries(prepare: Message): boolean {
+    const { requests } = this;
+    let found = false;
+    if (requests.open(prepare.buffer))
+      while (requests.next()) found ||= requests.operation === Operation.postEntries;
+    requests.close();
+    return found;
+  }
+
   /** The view ends, or never began: releases the state that only a primary has. Clients retry. */
   leave(): void {
     this.parts.handover.stop();
@@ -195,6 +209,7 @@ export class Primary {
       this.queue.recycle(item);
     }
     this.clientsInFlight.clear();
+    this.gate.waiting = 0;
     this.pulseInFlight = false;
     this.upgradeInFlight = false;
     this.heartbeat.stop();
@@ -249,19 +264,44 @@ export class Primary {
     return Math.max(this.state.commitMax, this.readFloor);
   }
 
+  /** Whether a read with this index must wait for overdue holds of books. @param since - See `HoldGate.delaysRead`. */
+  delaysRead(op: number, since: Uint32Array): boolean {
+    const { wall } = this;
+    const isClusterTime = this.parts.clock.wallNs(wall, 0);
+    // The own clock is good enough to decide whether to wait for the cluster's.
+    if (!isClusterTime) this.options.time.wallNs(wall, 0);
+    if (this.pulsesPaused || !this.gate.delaysRead(op, wall, since, isClusterTime)) return false;
+    if (this.parts.clock.wallNs(wall, 0)) this.pulseAt(wall);
+    return true;
+  }
+
   // ── Preparing ────────────────────────────────────────────────────────────────────────────────
 
   /** Once per loop turn, after its completions: starts the prepares that may start now. */
   flush(): void {
     assert(this.state.isNormalPrimary, "only the primary prepares");
     while (this.mayPrepare()) {
+      const isAdmitted = this.gate.admits(this.wall);
+      if (!isAdmitted && !this.pulsesPaused) {
+        if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.prepareOwn(null, true);
+        return;
+      }
       const item = this.queue.shift();
-      this.prepare(item);
+      this.gate.onShifted();
+      if (isAdmitted || !item.postsEntries) this.prepare(item);
+      else this.drop(item);
       this.queue.recycle(item);
       if (this.queuedBeforeUpgrade === 0) continue;
       this.queuedBeforeUpgrade -= 1;
       this.readFloor = this.state.op;
     }
+  }
+
+  /** On a full disk, entries must neither meet overdue holds nor block new sessions. Their clients retry. */
+  private drop(item: PendingPrepare): void {
+    for (let request = 0; request < item.requests; request += 1)
+      this.clientsInFlight.delete(item.entries, item.clientAt(request));
+    item.message!.pool.unref(item.message!);
   }
 
   private mayPrepare(): boolean {
@@ -335,6 +375,7 @@ export class Primary {
       sealHeader(message.bytes, words, 0);
     }
     this.replicate(message);
+    if (item.postsEntries) this.gate.onEntries(item.timestampSpan);
   }
 
   /** Journals and sends the sealed prepare of the next op; takes over the caller's reference. */
@@ -488,7 +529,8 @@ export class Primary {
   }
 
   private pulseWanted(time: Uint32Array): boolean {
-    if (this.pulseInFlight || this.pulsesPaused) return false;
+    // While requests wait for holds, `flush` logs the pulses. Any other would take the time that they have waited for.
+    if (this.pulseInFlight || this.pulsesPaused || this.gate.waiting > 0) return false;
     const { stateMachine } = this.options;
     // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
     const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
@@ -539,6 +581,7 @@ export class Primary {
       assert(this.clientsInFlight.count === 0, "only a primary has clients in flight");
       return;
     }
+    assert(this.gate.waiting <= this.queue.length, "only queued requests wait for holds");
     assert(this.heartbeat.running, "a primary sends heartbeats");
     assert(pipeline.length >= state.op - state.commitMin, "the pipeline holds every unexecuted op");
     if (pipeline.length === 0) return;

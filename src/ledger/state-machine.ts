@@ -337,7 +337,8 @@ export class StateMachine {
     return this.state.awaitsCopies;
   }
 
-  private holdDue(timeLow: number, timeHigh: number): boolean {
+  /** A hold of a book may have reached its deadline by this time, and no pulse has ended it. */
+  holdDue(timeLow: number, timeHigh: number): boolean {
     const { nextDeadline } = this.state.bookTimes;
     return u64Compare(nextDeadline[0]!, nextDeadline[1]!, timeLow, timeHigh) <= 0;
   }

@@ -28,7 +28,7 @@ export interface Mark {
 /** The lowest level with books and the feed. */
 export const booksLevel = 4;
 
-/** A primary needs one tick to expire holds, once its cluster has agreed on the time. */
+/** A primary needs one tick to expire plain holds, once its cluster has agreed on the time. */
 const expiryTicksMax = 1000;
 
 export class Life {
@@ -171,7 +171,8 @@ export class Life {
     const { entries, transfers } = this.model.apply({ kind: "wait", hour }).expired!;
     this.reach("a hold of a book expires", entries.length > 0);
     this.reach("a plain hold expires", transfers.length > 0);
-    if (entries.length + transfers.length > 0) await this.awaitExpiries();
+    // The holds of books have ended for the very next call.
+    if (transfers.length > 0) await this.awaitExpiries();
   }
 
   /** Brings the readers up to date that have something to read, and returns them. */
@@ -205,7 +206,7 @@ export class Life {
       const facts = await reader.connected(() => readBalances(reader, model.books.keys()));
       const wrong = differences(model.balances(), facts);
       if (wrong.length === 0) return;
-      const mayExpire = wrong.every((line) => /^account|: held of/.test(line));
+      const mayExpire = wrong.every((line) => line.startsWith("account"));
       const isPatient = mayExpire && cluster.ticks < first + expiryTicksMax;
       this.check(isPatient, "balances equal the model's", ...wrong);
     }

@@ -54,6 +54,8 @@ export interface World {
   /** Voting replicas; those from here to `replicaTotal` − 1 are standbys. */
   readonly replicaCount: number;
   readonly replicaTotal: number;
+  /** Some members may run an earlier release. */
+  readonly hasOldRelease?: boolean;
   /** Microseconds since the start; never goes back. */
   readonly nowUs: number;
   /**

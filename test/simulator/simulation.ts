@@ -92,6 +92,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   readonly cluster: Uint32Array;
   readonly replicaCount: number;
   readonly replicaTotal: number;
+  readonly hasOldRelease: boolean;
   readonly clientCount: number;
   readonly queue = new EventQueue();
   readonly callbacks = new Callbacks(this.queue);
@@ -129,6 +130,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     this.options = swarm.load;
     this.replicaCount = swarm.replicaCount;
     this.replicaTotal = swarm.replicaCount + swarm.standbys;
+    this.hasOldRelease = swarm.rollout.oldRelease !== null;
     this.clientCount = swarm.load.clients;
     this.cluster = simulatedCluster;
     this.trace = new Trace(this.queue);

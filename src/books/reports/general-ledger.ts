@@ -21,8 +21,8 @@ export async function generalLedgerSource(
   return {
     query,
     variant: `general ledger ${currency ?? ""}`,
-    read(reader, chart) {
-      const entry = read(reader, chart);
+    read(reader, chart, moment) {
+      const entry = read(reader, chart, moment);
       if (entry === null) return null;
       const postings = postingsOf(entry, query.text!, currency).map((side) =>
         Object.assign(side, { type: chart.rules.of(side.account)!.type }),

@@ -38,8 +38,9 @@ export class PendingPrepare {
   replyBytes = 0;
   /** Rows that its requests may add to each table. An entry of a book can add more than its size suggests. */
   rows = 0;
-  /** No request may join: a register, or grouping is off. */
+  /** No request may join: a register, grouping is off, or its time is fixed. */
   closed = false;
+  postsEntries = false;
   readonly entries = new Uint32Array(groupRequestsMax * entryWords);
 
   /**
@@ -59,6 +60,12 @@ export class PendingPrepare {
     this.replyBytes = 0;
     this.rows = 0;
     this.closed = false;
+    this.postsEntries = false;
+  }
+
+  /** Where `entries` has the client of one of its requests. */
+  clientAt(request: number): number {
+    return request * entryWords + groupEntry.word.client;
   }
 }
 
@@ -104,6 +111,13 @@ export class RequestQueue {
     this.addEntry(item, request, delta, replyBytes);
     this.waiting.push(item);
     return true;
+  }
+
+  /** Keeps later requests out of the items that wait now, and returns their number. */
+  close(): number {
+    const last = this.waiting.peekLast();
+    if (last !== undefined) last.closed = true;
+    return this.length;
   }
 
   /** Takes the oldest item out. The caller seals it, then calls `recycle`. */
@@ -179,6 +193,7 @@ export class RequestQueue {
     item.deltas += delta;
     item.rows += rowsOf(request, delta);
     item.replyBytes += replyBytes;
+    item.postsEntries ||= operationOf(request) === Operation.postEntries;
   }
 }
 

@@ -15,6 +15,8 @@ class PipelineEntry {
   readonly checksum = new Uint32Array(4);
   /** Bit r: replica r has the prepare on disk. A repeated acknowledgement is harmless. */
   ackBits = 0;
+  /** No hold of a book that the op creates ends earlier (hold-gate.ts). */
+  deadlineNsMin = Number.POSITIVE_INFINITY;
 
   get acks(): number {
     return bitCount(this.ackBits);
@@ -49,6 +51,7 @@ export class Pipeline {
     entry.op = op;
     u128Copy(entry.checksum, 0, words, at);
     entry.ackBits = 0;
+    entry.deadlineNsMin = Number.POSITIVE_INFINITY;
     return entry;
   }
 

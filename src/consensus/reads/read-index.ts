@@ -6,7 +6,7 @@
  *   follower, standby:  question to the primary ─▶ its next round ─▶ index
  *
  * A later view needs a replica of that quorum, so none had begun when the round did. Whatever was committed by then is
- * therefore at or below `Primary.readIndex`.
+ * therefore at or below `Primary.readIndex`. A primary's round also waits until the overdue holds of books have ended.
  *
  * Invariants:
  * - An answer counts only with the nonce of the open round, and in the view in which that round began.
@@ -44,6 +44,9 @@ export class ReadIndex {
   /** Of a primary's open round: its index, and a bit for each replica that has confirmed the view. */
   private op = 0;
   private confirmed = 0;
+  /** It has found overdue holds, and the cluster time at which it did. */
+  private awaitsHolds = false;
+  private readonly since = new Uint32Array(2);
   private readonly repeat = new Timer({ ticks: 5, ticksMax: 20 });
   /** By member: the round that its question waits for or 0, and the question's nonce. */
   private readonly askerRounds: Float64Array;
@@ -96,6 +99,7 @@ export class ReadIndex {
       this.op = this.parts.primary.readIndex();
       if (this.op === -1) return;
       this.confirmed = 1 << state.replica;
+      this.awaitsHolds = this.parts.primary.delaysRead(this.op, this.since.fill(0xffff_ffff));
     }
     this.begun += 1;
     this.view = state.view;
@@ -118,6 +122,11 @@ export class ReadIndex {
   private endIfConfirmed(): void {
     const { state, askerRounds } = this;
     if (!this.isOpen || !state.isPrimary || !this.hasQuorum || state.commitMax < this.op) return;
+    if (this.awaitsHolds) {
+      if (this.parts.primary.delaysRead(this.op, this.since)) return;
+      this.awaitsHolds = false;
+      this.op = state.commitMax;
+    }
     for (let member = 0; member < askerRounds.length; member += 1) {
       if (askerRounds[member] === 0 || askerRounds[member]! > this.begun) continue;
       askerRounds[member] = 0;

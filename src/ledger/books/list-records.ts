@@ -5,8 +5,8 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import { u64ReadNumber } from "../../core/u128.ts";
-import { EntryView, entryKeyWord } from "../../protocol/books/entry.ts";
+import { u64CompareAt, u64ReadNumber } from "../../core/u128.ts";
+import { EntryView, entryKeyWord, entrySecondsWord } from "../../protocol/books/entry.ts";
 import {
   bookLimits,
   EntryFlag,
@@ -78,6 +78,7 @@ export class ListRecords {
   /** Those that its walks have taken. */
   private steps = 0;
   private readonly partRows = new Float64Array(chunkRecords);
+  private readonly overdue = new Uint8Array(chunkRecords);
   private readonly holds: OpenHolds;
   private readonly gaps: NameGaps;
 
@@ -312,6 +313,7 @@ export class ListRecords {
   private *keepChanged(count: number): Work<number> {
     const { rows, days, related, partRows } = this;
     const { index, loaded, room } = this.parts;
+    yield* this.findOverdue(count);
     for (let item = 0; item < count; item += 1)
       writeChainKey(this.keys, item * keyWords, Chain.parts, rows[item]!, 1);
     yield* index.findAll(this.keys, count, partRows);
@@ -326,13 +328,32 @@ export class ListRecords {
         related[item] !== rows[item] && loaded.word(head.kind, item) === RecordKind.entry;
       const isExtended = (loaded.word(recordHeadWords, item) & EntryFlag.hold) !== 0;
       const isDated = loaded.word(head.day, item) <= this.page.changedThrough;
-      if (partRows[item] === none && !(isSettled && (isExtended || isDated))) continue;
+      const isChanged = partRows[item] !== none || (isSettled && (isExtended || isDated));
+      if (!isChanged && this.overdue[item] === 0) continue;
       rows[kept] = rows[item]!;
       days[kept] = days[item]!;
       kept += 1;
     }
     related.fill(none, 0, kept);
     return kept;
+  }
+
+  /** If the query asks for them: marks the holds whose deadline is not after the page's moment. */
+  private *findOverdue(count: number): Work {
+    const { page, overdue } = this;
+    const { loaded, disk, room } = this.parts;
+    const { words } = loaded.memory;
+    overdue.fill(0, 0, count);
+    if ((page.flags & QueryFlag.overdue) === 0) return;
+    yield* loaded.loadAll(this.rows, count, 1);
+    room.spend(count);
+    for (let item = 0; item < count; item += 1) {
+      const at = loaded.at[item]!;
+      const secondsAt = at + recordHeadWords + entrySecondsWord;
+      if (words[secondsAt] === 0) continue;
+      disk.state.computeExpiry(words, at + head.time, words, secondsAt);
+      if (u64CompareAt(disk.state.expiresAt, 0, page.knownAt, 0) <= 0) overdue[item] = 1;
+    }
   }
 
   /** Returns how many rows of the chunk it has dealt with. */

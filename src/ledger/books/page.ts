@@ -45,7 +45,7 @@ export class Page {
   count = 0;
   more = false;
 
-  private readonly knownAt = new Uint32Array(2);
+  readonly knownAt = new Uint32Array(2);
   private readonly reader = new WordReader();
   private readonly times: TermWalk;
   private headAt = 0;

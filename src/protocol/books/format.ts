@@ -208,6 +208,8 @@ export const QueryFlag = {
   held: 1,
   /** `listTotals`: without the names below. `listBooks`: only those that the caller may read. */
   exact: 2,
+  /** `listEntries` with `changedThrough`: also the holds whose deadline the moment has reached. */
+  overdue: 2,
   /** All lists but `listTotals`: backwards. `from` is then the latest day, and `through` the earliest. */
   newest: 4,
 } as const;

@@ -275,15 +275,18 @@ export class BackupSource {
     this.answer(asked, message, Outcome.ok, stateBody.size);
   }
 
-  /** A pulse that is due, or that an op in the pipeline makes due, continues the last timestamp instead of the clock. */
+  /**
+   * A pulse that is due, or that an op in the pipeline makes due, continues the last timestamp instead of the clock. So
+   * may a request that has waited for pulses.
+   */
   private claimTime(words: Uint32Array, at: number): void {
     const { replica, stateMachine } = this.parts!;
     const last = replica.lastTimestamp;
-    const mayPulse =
-      replica.op > replica.commitMin ||
+    const mayContinue =
+      !replica.primary.isIdle ||
       stateMachine.hasBacklog ||
       stateMachine.pulseDue(last[0]!, last[1]!);
-    if (mayPulse) words.set(last, at);
+    if (mayContinue) words.set(last, at);
     else replica.clock.wallNs(words, at);
   }
 

@@ -15,6 +15,7 @@ import {
   sum,
 } from "./book.ts";
 import type { ReferenceBooks } from "./books.ts";
+import { deadlineOf } from "./rules.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -184,7 +185,12 @@ function datedList(book: Book, kind: number, query: Query, now: bigint): Listed[
     .filter(
       ({ lines }) => name === "" || accountsOf(lines).some((key) => isUnder(nameOf(key), name)),
     )
-    .filter((hold) => changedThrough === 0 || mayHaveChanged(hold, changedThrough, now))
+    .filter(
+      (hold) =>
+        changedThrough === 0 ||
+        mayHaveChanged(hold, changedThrough, now) ||
+        ((query.flags & 2) > 0 && deadlineOf(hold) <= moment),
+    )
     .map((booked) => ({
       from: booked.day,
       row: booked.row,

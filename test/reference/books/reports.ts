@@ -1,6 +1,7 @@
 /** What the library must answer about one book at one moment. All sums are formed anew from the lines of its entries. */
 import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, sum } from "./book.ts";
 import type { Rule } from "./chart.ts";
+import { deadlineOf } from "./rules.ts";
 import {
   type AccountKey,
   currencyOf,
@@ -59,8 +60,10 @@ function groups(sides: readonly Side[], keyOf: (side: Side) => unknown): Side[][
   return [...byKey.values()];
 }
 
-function stateOf({ entry }: Booked, followers: readonly Booked[]): string {
-  const first = entry.hold ? "held" : onlyAdjusts(entry) ? "adjusted" : "posted";
+function stateOf(booked: Booked, followers: readonly Booked[], moment: bigint): string {
+  const { entry } = booked;
+  const ofHold = deadlineOf(booked) <= moment ? "expired" : "held";
+  const first = entry.hold ? ofHold : onlyAdjusts(entry) ? "adjusted" : "posted";
   const outcome = followers.at(-1)?.outcome ?? first;
   const tookNothing = followers.every(({ lines }) => lines.every(({ amount }) => amount === 0n));
   return outcome === "partly_reversed" && tookNothing ? "posted" : outcome;
@@ -119,9 +122,14 @@ export class Reports {
    * What a hold reserved between the accounts of a line at the end of the view's last day, less what was captured or
    * released later with a date up to that day.
    */
-  private reserved(hold: Booked, pair: Line, happened: (booked: Booked) => boolean): bigint {
+  private reserved(
+    hold: Booked,
+    pair: Line,
+    happened: (event: { time: bigint }) => boolean,
+  ): bigint {
     const { moment, through } = this.view;
     if (!happened(hold) || hold.followers.some(happened)) return 0n;
+    if (happened({ time: deadlineOf(hold) })) return 0n;
     const then = amountBetween(heldBy(hold, hold.parts.filter(happened)), pair);
     let amount = then;
     for (let link: Booked | undefined = hold; link?.entry.hold; link = link.followers[0]) {
@@ -157,7 +165,7 @@ export class Reports {
     const type = this.typeOfName(name);
     const sign = signOf(type ?? "asset");
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
-    const happened = ({ time }: Booked) =>
+    const happened = ({ time }: { time: bigint }) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
     const holds = [...new Set(sides.map(({ of }) => of))].filter(({ entry }) => entry.hold);
     const ours = new Set(
@@ -285,7 +293,7 @@ export class Reports {
     const { entry, day, time, lines } = booked;
     const parts = knownAt(this.view.moment, booked.parts);
     const followers = knownAt(this.view.moment, booked.followers);
-    const state = stateOf(booked, followers);
+    const state = stateOf(booked, followers, this.view.moment);
     const memos = lineMemosOf(entry);
     const shown = ({ debit, credit, amount }: Line, at: number) => ({
       debit: nameOf(debit),

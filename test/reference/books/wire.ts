@@ -539,7 +539,7 @@ export const blankQuery = {
   through: lastDay,
   limit: 10_000,
   currency: 0,
-  /** 1: only open holds. 2: without the names below. */
+  /** 1: only open holds. 2: without the names below, or with `changedThrough` also overdue holds. */
   flags: 0,
   changedThrough: 0,
   name: "",

@@ -176,6 +176,14 @@ export const bookCanaries: readonly Canary[] = [
         add(root, Math.max(day, totals[groupTotals.lastDay]!), change, at);
     },
   ),
+  {
+    name: "write-meets-overdue-hold",
+    what: "a request is logged although the hold of a book is overdue",
+    replicasMin: 1,
+    install({ replica }) {
+      replica.primary["gate"].admits = () => true;
+    },
+  },
   bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {
     Object.defineProperty(books["parts"], "extendsEntries", { value: true });
   }),

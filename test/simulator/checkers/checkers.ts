@@ -3,13 +3,14 @@
  * their layouts, and execute the history on the reference ledger.
  *
  *   executed op ─▶ history ─ first time ─▶ checkpoints named, timestamps, sessions
- *                                         ─▶ replay ─▶ money ─▶ requests and waiting replies
+ *                                         ─▶ replay ─▶ money, deadlines ─▶ requests and waiting replies
  *   reply ─▶ replies ─▶ replay's answer          durable checkpoint ─▶ checkpoints
  */
 import { checksumMatches } from "../../../src/native/checksum.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import { Checkpoints } from "./checkpoints.ts";
+import { Deadlines } from "./deadlines.ts";
 import { FinalState, type Query } from "./final-state.ts";
 import { type Fail, History } from "./history.ts";
 import { Liveness } from "./liveness.ts";
@@ -27,6 +28,8 @@ export interface CheckersOptions {
   readonly waitMaxUs: number;
   /** Default: that of format level 2. */
   readonly pulseEntriesMax?: number | undefined;
+  /** A primary may run a release before 0.4.0, which lets requests meet overdue holds. */
+  readonly hasOldRelease?: boolean | undefined;
   readonly fail: Fail;
   /** The range of clock readings at this time of the simulation, or null if it is unknown. */
   readonly clocks: ((nowUs: number) => ClockRange) | null;
@@ -51,6 +54,7 @@ export class Checkers {
   readonly timestamps: Timestamps;
   readonly checkpoints: Checkpoints;
   readonly liveness: Liveness;
+  private readonly deadlines: Deadlines | null;
   private readonly fail: Fail;
   /** Accounts and changes of the reference that `money` has seen. */
   private changesSeen = 0;
@@ -60,7 +64,8 @@ export class Checkers {
     this.fail = fail;
     this.history = new History(fail);
     this.replay = new Replay(fail, options.pulseEntriesMax);
-    this.replies = new Replies(this.replay, fail);
+    this.deadlines = options.hasOldRelease ? null : new Deadlines(this.ledger.books, fail);
+    this.replies = new Replies(this.replay, fail, this.deadlines);
     this.sessions = new Sessions(options.clientsMax, fail);
     this.money = new Money(fail);
     this.timestamps = new Timestamps(fail);
@@ -90,6 +95,7 @@ export class Checkers {
     this.sessions.execute(prepare);
     this.replay.execute(prepare);
     this.followMoney(op);
+    this.deadlines?.executed(prepare);
     this.replies.executed(prepare);
   }
 

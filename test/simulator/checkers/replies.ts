@@ -18,6 +18,7 @@ import { frame, replyHeader, requestHeader } from "../../../src/wire/header.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
+import type { Deadlines } from "./deadlines.ts";
 import type { Fail } from "./history.ts";
 import { hex, type ObservedPrepare, type ObservedRequest } from "./prepare.ts";
 import { Answer, type Executed, type Replay, reads } from "./replay.ts";
@@ -60,6 +61,7 @@ export class Replies {
   constructor(
     private readonly replay: Replay,
     private readonly fail: Fail,
+    private readonly deadlines: Deadlines | null,
   ) {}
 
   /** A client sends this request for the first time. */
@@ -175,6 +177,7 @@ export class Replies {
       mayBeLater ? replay.op : op,
     );
     if (typeof shown === "string") this.fail(`${name}: ${shown}`);
+    this.deadlines?.read(sent.after, shown);
     this.acknowledged = Math.max(this.acknowledged, shown);
   }
 
