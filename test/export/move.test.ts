@@ -25,6 +25,7 @@ import { importLedger, takesExactImport } from "../../src/tools/copy/import/impo
 import { checkMove } from "../../src/tools/copy/move/check.ts";
 import { sendCopies } from "../../src/tools/copy/move/copies.ts";
 import { movePass } from "../../src/tools/copy/move/move.ts";
+import { leaveReceipt } from "../../src/tools/copy/move/receipts.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
@@ -337,6 +338,7 @@ test("a check compares what was moved in both directions", async () => {
     const other = await having(some);
     await expect(checkMove({ source: whole, target: other })).rejects.toThrow(message);
     await expect(checkMove({ source: other, target: whole })).rejects.toThrow(message);
+    await leaveReceipt({ source: whole, target: other }, { account: 30n, transfer: 3n * second });
     expect(
       await checkMove({ source: whole, target: other, compareSince: 3n * second }),
     ).toMatchObject({ outcome: "equal", compared: { accounts: 3, transfers: 1 } });
@@ -355,6 +357,26 @@ test("a check compares what was moved in both directions", async () => {
     outcome: "equal",
     compared: { accounts: 11 },
   });
+});
+
+test("a check fails for a cluster that has not received the move", async () => {
+  const [first, second, third] = [await oldLedger(), await emptyLedger(), await emptyLedger()];
+  await send(first, [move(1n, 1n, 2n, 5n)]);
+  const refuses = (source: Ledger, target: Ledger) =>
+    expect(checkMove({ source, target })).rejects.toThrow("has not received a move");
+  await refuses(second, third);
+  // The second move copies exactly the rows that its source has received.
+  for (const [source, target] of [
+    [first, second],
+    [second, third],
+  ] as const) {
+    await movePass({ source, target, finishes: true });
+    await refuses(target, source);
+    expect(await checkMove({ source, target })).toMatchObject({ outcome: "equal" });
+  }
+  await send(second, [move(2n, 1n, 2n, 900n)]);
+  await refuses(third, second);
+  expect(await checkMove({ source: second, target: third })).toMatchObject({ outcome: "lacking" });
 });
 
 test("--check fails before --finish, and until later records of the old cluster are carried over", async () => {

@@ -14,12 +14,12 @@ export const moveCommand = defineCommand({
     "while the old cluster serves. Then stop the applications, and run it with --finish. " +
     "Nothing else may write to the new cluster before. TLS applies only to the new cluster.",
   options: {
-    from: addresses({ help: "Addresses of the old cluster, which is only read", required: true }),
+    from: addresses({ help: "Addresses of the old cluster, which is not changed", required: true }),
     "from-cluster": u128({ help: "Id of the old cluster", defaultText: "that of --cluster" }),
     ...clusterOptions("Addresses of all replicas of the new cluster"),
     finish: flag("The last pass: afterwards the new cluster expires holds by itself"),
     check: flag(
-      "Copy nothing; fail if the move is unfinished, or the new cluster differs or lacks records",
+      "Copy nothing; fail if there is no finished move, or the new cluster differs or lacks records",
     ),
     "compare-since": text({
       help: "Do not compare older transfers again; give the time that the last pass printed",

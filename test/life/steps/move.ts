@@ -49,6 +49,11 @@ export const moveStep: Step = {
     for (const write of random.chance(0.5) ? writes : writes.reverse()) {
       await forgotten.send([write]).finally(() => forgotten.close());
       life.check(!(await passesCheck()), "--check fails after a write to the old cluster");
+      const exchanged = ["move", `--from=${target.ports.join()}`, ...old.options, "--check"];
+      life.check(
+        (await life.attempt(exchanged)).status !== 0,
+        "--check fails with exchanged sides",
+      );
       await life.perform([write]);
       life.check(await passesCheck(), "--check passes once the new cluster has that write");
     }

@@ -1,9 +1,10 @@
 /**
- * Checks a finished move, while applications may already write to the new cluster. Nothing is written.
+ * Checks a finished move, while applications may already write to the new cluster. Nothing changes.
  *
  * A move copies a prefix with its timestamps. So each table has a _border_: the newest row that both sides have with
  * the same timestamp.
  *
+ * - The new cluster must have received the move (receipts.ts), because the next rules treat the sides differently.
  * - Up to the border, both sides must be equal byte for byte. Balances follow from those rows.
  * - After it, the new cluster must have each row of the old one, submitted again. No pass can rule such rows out: an
  *   application may be forgotten.
@@ -25,6 +26,7 @@ import { copyPage, type Page } from "../history/page.ts";
 import { latestTimestamp, pages, rawAccountPages, type TimeFilter } from "../history/snapshot.ts";
 import { compareRows, type Noun } from "./compare.ts";
 import { type Counts, checkCompareSince, metered, type Pass, resetAccounts } from "./move.ts";
+import { wasMovedTo } from "./receipts.ts";
 
 /** What the old cluster has after the border of a table. */
 interface Tail {
@@ -85,6 +87,11 @@ export async function checkMove(
       advice,
     ),
   };
+  if (!(await wasMovedTo(sides, { account: accounts.border, transfer: transfers.border }))) {
+    throw new UserError(
+      "the cluster at --addresses has not received a move from the one at --from; give the old cluster as --from and the new one as --addresses, and check a move of release 0.3.0 with that release.",
+    );
+  }
   const [noun, { lacking, since }] =
     accounts.lacking > 0 ? (["account", accounts] as const) : (["transfer", transfers] as const);
   if (lacking > 0) return { outcome: "lacking", noun, count: lacking, since };

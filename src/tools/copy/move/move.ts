@@ -2,7 +2,7 @@
  * One pass of a move: copies what a running cluster has gained since the last pass, and compares both sides.
  *
  * The target is the only record of progress. It holds a prefix of the source's accounts and a prefix of its history, so
- * a pass continues after the target's newest rows, whatever ended the pass before. The source is only read. The target
+ * a pass continues after the target's newest rows, whatever ended the pass before. The source never changes. The target
  * expires no hold until a pass that `finishes` has found both sides equal.
  */
 import { randomUUID } from "node:crypto";
@@ -31,6 +31,7 @@ import { type Page, partOf, recordWords } from "../history/page.ts";
 import { latestTimestamp, rawAccountPages, timestampMax } from "../history/snapshot.ts";
 import { compareRows, difference, type Noun, rowText } from "./compare.ts";
 import { endCopies, sendCopies } from "./copies.ts";
+import { leaveReceipt } from "./receipts.ts";
 
 export interface Pass {
   readonly source: ExtendedClient;
@@ -96,6 +97,8 @@ export async function movePass(pass: Pass): Promise<Moved> {
     accounts: await compareAccounts(pass, until),
   };
   const has = await newestRows(target);
+  if (pass.finishes || copied.accounts + copied.transfers > 0)
+    await leaveReceipt(pass, { account: has.account.timestamp, transfer: has.transfer.timestamp });
   if (pass.finishes) {
     await sleep(Math.max(0, quietUntilMs - performance.now()));
     // Later expiries do not count: the target makes the same ones by itself.
