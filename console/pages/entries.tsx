@@ -127,7 +127,8 @@ const actionTexts: Readonly<Record<HoldAction, string>> = {
   increase: "Increases the hold",
 };
 
-function linesTitle({ hold, action }: Entry): string {
+function linesTitle({ hold, action, state }: Entry): string {
+  if (state === "undone") return "Removed by an undo";
   if (action === "increase") return "Added to the hold";
   if (action === "release-part") return "Released from the hold";
   return hold ? "Held lines" : "Lines";

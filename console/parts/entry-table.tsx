@@ -16,6 +16,7 @@ const tones: Readonly<Record<EntryState, Tone>> = {
   expired: "plain",
   partly_reversed: "bad",
   reversed: "bad",
+  undone: "bad",
 };
 
 export const stateBadge = ({ state, force }: Entry) => (

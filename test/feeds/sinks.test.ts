@@ -37,7 +37,7 @@ import {
   untilExpiries,
 } from "./harness.ts";
 import { Child, Postgres, password, Rabbit } from "./services.ts";
-import { expectViews, fill } from "./varied-books.ts";
+import { addUndone, expectViews, fill } from "./varied-books.ts";
 
 const {
   pending,
@@ -239,6 +239,7 @@ describe("PostgreSQL", () => {
 
       const feed = command(args);
       await fillAll(1);
+      for (const name of names) await addUndone(client, name);
       for (const books of all)
         await feed.until(async () => (await books.entry("late1"))!.state === "expired");
       await expectCopy(client, "views", feed);

@@ -1,6 +1,11 @@
 /** Books with overlapping patterns and entries in every state, and what the SQL views must say about them. */
 import { expect } from "vitest";
+import { Channel } from "../../src/books/channel.ts";
 import { type Books, type NewEntry, Refused } from "../../src/books/index.ts";
+import { undoneLines } from "../../src/books/writes/encode-entry.ts";
+import { post } from "../../src/books/writes/post.ts";
+import type { ExtendedClient } from "../../src/client/index.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
 
 const accounts = {
@@ -70,6 +75,12 @@ export async function fill(books: Books, seed: number, round: 0 | 1): Promise<vo
     await books.post(key, entry).catch((error) => expect(error).toBeInstanceOf(Refused));
 }
 
+/** As an import posts it. */
+export async function addUndone(client: ExtendedClient, book: string): Promise<void> {
+  const channel = new Channel(senderOf(client)!, book, "");
+  await post(channel, "dropped", { date: "2024-01-20", lines: [] }, undefined, undoneLines);
+}
+
 export async function expectViews(
   books: Books,
   name: string,
@@ -78,7 +89,7 @@ export async function expectViews(
   const entries: unknown[][] = [];
   for await (const { key, state, by, verified, recorded } of books.entries())
     entries.push([key, state, by, verified, recorded.slice(0, 26)]);
-  expect(new Set(entries.map(([, state]) => state)).size).toBe(8);
+  expect(new Set(entries.map(([, state]) => state)).size).toBe(9);
   const recorded = `to_char(recorded at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US')`;
   const details = await sql(
     `select key, state, poster, verified, ${recorded} from entry_details where book = '${name}'`,

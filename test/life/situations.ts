@@ -28,6 +28,8 @@ export const situations = [
   "an undo opens a hold again",
   "an undo takes a part from an open hold",
   "an undo drops an entry with asked amounts",
+  "an undo drops a capture that would take another amount",
+  "an undo drops a reversal that would take another amount",
   "a ledger with books is raised",
   "an undo takes rows of 'books entries'",
   "an undo takes lines of an export",

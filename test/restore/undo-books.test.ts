@@ -60,18 +60,18 @@ test("removes entries with their retries, keeps later settings, and lists what d
     `removed '${key}`,
     "now_fails spends it below_minimum",
     "removed part",
-    "amount_differs rest 10.00 USD from income:fees to bank",
+    "now_fails rest amount_differs",
     "stays_rejected refused below_minimum",
   ]);
   expect(undone.stdout).toContain('entry "part" of book main: 4.00 USD from income:fees to bank');
-  expect(undone.stdout).toContain("accounts whose balances change: 3");
+  expect(undone.stdout).toContain("accounts whose balances change: 4");
   expect(await all(undone.books.entries())).toMatchObject([
     { key: "top-up" },
-    { key, lines: [] },
-    { key: "spends it", lines: [] },
-    { key: "sale", recorded: sale.recorded },
+    { key, lines: [], state: "undone" },
+    { key: "spends it", lines: [], state: "undone" },
+    { key: "sale", recorded: sale.recorded, state: "posted" },
     { key: "part", lines: [] },
-    { key: "rest" },
+    { key: "rest", lines: [] },
   ]);
   expect(await codeOf(undone.books.post(key, mistake))).toBe("key_reused");
   expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
@@ -97,7 +97,7 @@ nightlyTest("imported entries with their own posters are undone, and keep them",
   const undone = await undo(ledger, "key\nwrong\n");
   expect(undone.changes).toEqual(["removed wrong", "now_fails spends it below_minimum"]);
   expect((await all(undone.books.entries())).slice(1)).toMatchObject([
-    { key: "wrong", by: "till", lines: [] },
+    { key: "wrong", by: "till", lines: [], state: "undone" },
     { key: "spends it", by: "billing", lines: [] },
     { key: "stays", by: "web shop", lines: [line(ada, fees, 5)] },
   ]);
@@ -149,14 +149,18 @@ nightlyTest("requests that were executed in part keep their entries and times", 
   const roomier = await undo(ledger, "id,key\n666,\n,group-2");
   expect(roomier.changes).toEqual(["removed 666", "removed group-2"]);
   expect(await all(roomier.books.entries())).toEqual(
-    entries.map((entry) => (entry.key === "group-2" ? { ...entry, lines: [] } : entry)),
+    entries.map((entry) =>
+      entry.key === "group-2" ? { ...entry, lines: [], state: "undone" } : entry,
+    ),
   );
   const tighter = await undo(ledger, "key\nopens");
   expect(tighter.changes).toEqual(["removed opens"]);
   expect(tighter.stdout).toMatch(/^ {2}entry "opens" of book main: .{200}…$/m);
   expect(tighter.rows[0]!["content"]).toMatch(/wallets:1:499$/);
   expect(await all(tighter.books.entries())).toEqual(
-    entries.map((entry) => (entry.key === "opens" ? { ...entry, lines: [] } : entry)),
+    entries.map((entry) =>
+      entry.key === "opens" ? { ...entry, lines: [], state: "undone" } : entry,
+    ),
   );
 });
 

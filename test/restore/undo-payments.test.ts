@@ -71,7 +71,7 @@ nightlyTest(
 );
 
 nightlyTest(
-  "a hold that loses a part holds another amount, and so does the capture of its rest",
+  "a hold that loses a part holds another amount, and loses the capture of its rest",
   async () => {
     const { ledger, books } = await openShop(fresh());
     const part = (key: string, settles: string, action: NewEntry["action"], amount: number) =>
@@ -91,10 +91,11 @@ nightlyTest(
     expect(undone.changes).toEqual([
       "removed less",
       "removed shipped",
-      "amount_differs rest 10.00 USD from wallets:ada to income:fees",
+      "now_fails rest amount_differs",
       "removed more",
       "now_fails tip exceeds_hold",
       "held_differs open 9.00 USD from wallets:ada to income:fees",
+      "held_again ended",
       "held_differs small 10.00 USD from wallets:ada to income:fees",
     ]);
     expect(undone.rows[0]!["content"]).toBe(

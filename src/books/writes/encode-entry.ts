@@ -11,6 +11,7 @@ import { Echo } from "../../protocol/books/echo.ts";
 import { Action } from "../../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
+import { undoneData } from "../../protocol/books/undone.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { dayOf } from "../calendar.ts";
 import {
@@ -61,6 +62,9 @@ export interface EncodedEntry {
   readonly lines: number;
   readonly echo: Echo | null;
 }
+
+/** As the `booked` lines of an empty entry with a date, this very list makes it the copy of an undone one. */
+export const undoneLines: readonly Line[] = [];
 
 /** Null while it is in use, because a getter or `toJSON` of the caller may post too. */
 let spareMoves: Moves | null = null;
@@ -129,7 +133,7 @@ export function encodeEntry(
     writer.text(key);
     writer.text(memo);
     writer.text(link);
-    writer.text(data);
+    writer.text(booked === undoneLines ? undoneData : data);
     writer.word(tags.length / 2);
     for (let at = 0; at < tags.length; at += 2) writer.text(tagText(tags[at]!, tags[at + 1]!));
     moves.write(writer);

@@ -19,7 +19,7 @@ import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { type Channel, hasCode } from "../channel.ts";
-import { repeatsCopy } from "../entries.ts";
+import { repeatsCopy, repeatsUndone } from "../entries.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { type Item, type Result, type Series, Waiter } from "../lane.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
@@ -163,6 +163,7 @@ export abstract class EntryWaiter extends Waiter {
     if (result.status === BookStatus.keyReused) {
       if (this.data !== undefined && (await this.repeatsOlderData())) return;
       if (await repeatsCopy(channel, item.key, item.content)) return;
+      if (await repeatsUndone(channel, item.key, item.content)) return;
     }
     throw refusalOf(result, item, item.chart);
   }

@@ -45,10 +45,7 @@ const headings: Readonly<Record<Change["change"], { plain?: string; books?: stri
     plain: "transfers that were booked and now fail",
     books: "entries and changes of books that now fail, whose keys stay used",
   },
-  amount_differs: {
-    plain: "transfers that now have another amount",
-    books: "entries that now have other lines",
-  },
+  amount_differs: { plain: "transfers that now have another amount" },
   saw_other_balance: { books: "entries that stay, but depended on a balance that changes" },
   stays_rejected: {
     plain: "rejected events that would have succeeded; they stay rejected",

@@ -295,8 +295,19 @@ const entry = {
   date,
   lines,
   state: oneOf(
-    ["posted", "held", "settled", "released", "expired", "partly_reversed", "reversed", "adjusted"],
-    "`adjusted`: it only increased a hold or released a part of it, so its lines moved no money.",
+    [
+      "posted",
+      "held",
+      "settled",
+      "released",
+      "expired",
+      "partly_reversed",
+      "reversed",
+      "adjusted",
+      "undone",
+    ],
+    "`adjusted`: it only increased a hold or released a part of it, so its lines moved no money. " +
+      "`undone`: an undo has removed or dropped it, so it has booked nothing.",
   ),
   remaining: optional(listOf(Line, { description: "Of an open hold: what it still holds." })),
   followers: listOf(text("The key of an entry that settles or reverses it.")),

@@ -30,6 +30,7 @@ import {
   smallUnitsAt,
   tagsFrom,
 } from "./texts.ts";
+import { isUndone } from "./undone.ts";
 import type {
   BookRecord,
   Entry,
@@ -153,7 +154,8 @@ function entryOf(
     verified,
   };
   if (entry.state === "held") entry.remaining = entry.lines.map((line) => ({ ...line }));
-  addDetails(entry, names, chart);
+  if (isUndone(view)) entry.state = "undone";
+  else addDetails(entry, names, chart);
   return entry;
 }
 
@@ -321,6 +323,8 @@ export function recordAt(memory: Words, at: number, chart: Currencies): BookReco
   // A reader that knows no actions must not take these for posted money.
   const lines = view.onlyAdjusts ? [] : own;
   if (view.date !== 0) entry.date = date;
+  const key = textAt(memory, view.keyAt);
+  if (isUndone(view)) return { type: "entry", ...recorded, key, entry, date, lines, undone: true };
   addDetails(entry, names, chart);
-  return { type: "entry", ...recorded, key: textAt(memory, view.keyAt), entry, date, lines };
+  return { type: "entry", ...recorded, key, entry, date, lines };
 }

@@ -55,6 +55,7 @@ export function writeEmptyEntry(
   source: Uint32Array,
   keyAt: number,
   linkAt: number,
+  data = "",
 ): void {
   writer.word(flags | EntryFlag.hasLines);
   writer.word(date);
@@ -64,7 +65,8 @@ export function writeEmptyEntry(
   writer.word(0); // Memo.
   if (linkAt === -1) writer.word(0);
   else writer.copyText(source, linkAt);
-  writer.zeros(5); // Data, tags, accounts, lines and expectations.
+  writer.text(data);
+  writer.zeros(4); // Tags, accounts, lines and expectations.
 }
 
 export class Movements {

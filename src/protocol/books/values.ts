@@ -96,7 +96,10 @@ export interface NewEntry {
   force?: Force[] | undefined;
 }
 
-/** `"adjusted"` is an entry that only increased a hold or released a part of it. Its lines moved no money. */
+/**
+ * `"adjusted"` is an entry that only increased a hold or released a part of it. Its lines moved no money.
+ * `"undone"` is an entry that `pacioli undo` has removed or dropped. It has booked nothing, and its key stays used.
+ */
 export type EntryState =
   | "posted"
   | "held"
@@ -105,7 +108,8 @@ export type EntryState =
   | "expired"
   | "partly_reversed"
   | "reversed"
-  | "adjusted";
+  | "adjusted"
+  | "undone";
 
 /** Who wrote a record, and when. */
 export interface Recorded {
@@ -162,7 +166,10 @@ export type BookRecord = Recorded &
     | { type: "lock"; through: Day }
     | { type: "settings"; account: string; settings: Settings }
     | { type: "account"; account: string; currency: string }
-    /** `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. */
-    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[] }
+    /**
+     * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,
+     * an undo has left only its key and date.
+     */
+    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[]; undone?: true }
     | { type: "expiry"; key: string }
   );

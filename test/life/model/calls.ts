@@ -148,6 +148,8 @@ export const linesText = (lines: readonly Line[]): string =>
 export type Facts = Map<string, string>;
 
 export function entryFact(entry: {
+  /** Only in the model: null if an undo has left nothing but the key. */
+  post?: Post | null;
   lines: readonly Line[];
   state: string;
   /** Of an open hold: what it still holds of each line. */
@@ -157,7 +159,8 @@ export function entryFact(entry: {
   by: string;
   texts: Post["texts"];
 }): string {
-  if (entry.lines.length === 0) return "no lines";
+  if (entry.post === null) return "undone, no lines";
+  if (entry.lines.length === 0) return `${entry.state}, no lines`;
   // An import turns an expiry into a release.
   const state = entry.state.replace(/^(expired|released)$/, "freed");
   const until = state === "held" ? ` ${entry.left} until hour ${entry.deadline ?? "never"}` : "";

@@ -1,11 +1,12 @@
 /**
  * What an undo must give (docs/operating/undo.md): every event happens again at its old hour, except the named ones.
  *
- * Invariants: a refusal stays one. An acknowledged key stays used. An entry fails only if a rule now refuses it; a version
- * that it had expected is no such rule. An amount that was worked out stays.
+ * Invariants: a refusal stays one. An acknowledged key stays used. An entry that stays has its old amounts. It is
+ * dropped only if a rule now refuses it, or if it takes all that is left of another and that has changed. A version that
+ * it had expected is no such rule.
  */
 import { transientStatuses } from "../../reference/records.ts";
-import { asBooked, type Post, type Transfers } from "./calls.ts";
+import { asBooked, type Line, type Post, type Transfers } from "./calls.ts";
 import { Model, type Past, statusName } from "./model.ts";
 
 export const entryName = ({ book, key }: { book: string; key: string }): string => `${book} ${key}`;
@@ -14,8 +15,10 @@ export interface Undone {
   readonly model: Model;
   /** The rows of the list, each as its change and the entry's name, the transfer's id or the book. */
   readonly rows: readonly string[];
-  /** The entries that were booked and now fail. */
+  /** The entries that were booked and now fail, each with the lines that it had booked. */
   readonly dropped: readonly Post[];
+  /** Those of them that would have booked other amounts. */
+  readonly changed: readonly Post[];
   /** By book: the date of each entry that changes in a locked period. */
   readonly lockedDates: ReadonlyMap<string, readonly string[]>;
 }
@@ -27,6 +30,7 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
   const model = new Model();
   const rows = new Set<string>();
   const dropped: Post[] = [];
+  const changed: Post[] = [];
   const lockedDates = new Map<string, string[]>();
   /** The holds that have lost a part or their end. */
   const unsettled: { book: string; key: string }[] = [];
@@ -35,19 +39,16 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     if (outcome.status !== "ok") return;
     const event = asBooked(call, outcome);
     const name = entryName(event);
-    let change = "removed";
+    const lines = outcome.lines!;
     if (!named.has(name)) {
-      const now = model.apply(event, acknowledged);
-      if (now.status !== "ok") model.dropRefusal();
-      else if (now.moved![0] === outcome.moved![0]) return;
-      change = now.status === "ok" ? "amount_differs" : "now_fails";
+      if (takesOtherAmounts(model, event, lines)) changed.push(event);
+      else if (model.apply(event, acknowledged).status === "ok") return;
+      else model.dropRefusal();
+      dropped.push(event.lines === undefined && lines.length > 0 ? { ...event, lines } : event);
     }
-    if (change !== "amount_differs")
-      model.apply({ kind: "spend-key", book: event.book, key: event.key }, acknowledged);
-    if (change !== "amount_differs" && event.settles !== undefined)
-      unsettled.push({ book: event.book, key: event.settles });
-    if (change === "now_fails") dropped.push(event);
-    rows.add(`${change} ${name}`);
+    model.apply({ kind: "spend-key", book: event.book, key: event.key }, acknowledged);
+    if (event.settles !== undefined) unsettled.push({ book: event.book, key: event.settles });
+    rows.add(`${named.has(name) ? "removed" : "now_fails"} ${name}`);
     if (event.date > old.books.get(event.book)!.lockedThrough) return;
     rows.add(`locked_period ${event.book}`);
     lockedDates.set(event.book, [...(lockedDates.get(event.book) ?? []), event.date].sort());
@@ -93,7 +94,17 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     if (before!.state === "held" && now!.state === "held" && `${before!.left}` !== `${now!.left}`)
       rows.add(`held_differs ${entryName(hold)}`);
   }
-  return { model, rows: [...rows], dropped, lockedDates };
+  return { model, rows: [...rows], dropped, changed, lockedDates };
+}
+
+/** @param booked - The lines that it had booked. */
+function takesOtherAmounts({ books }: Model, post: Post, booked: readonly Line[]): boolean {
+  const link = post.settles ?? post.reverses;
+  if (link === undefined || post.lines !== undefined || post.action === "release") return false;
+  const { left, lines } = books.get(post.book)!.entries.get(link)!;
+  // A reversal omits the lines with nothing left.
+  const taken = post.reverses === undefined ? left : left.filter(Boolean);
+  return lines.length > 0 && `${taken}` !== `${booked.map(({ amount }) => amount)}`;
 }
 
 /** Of entries and plain holds, by name or id. */

@@ -68,6 +68,9 @@ export function judgeList(life: Life, expected: Undone, printed: Printed): boole
   life.reach("an undo opens a hold again", count(/^held_again/) > 0);
   life.reach("an undo takes a part from an open hold", count(/^held_differs/) > 0);
   life.reach("an undo drops an entry with asked amounts", expected.dropped.some(asksAmounts));
+  const changes = (link: "settles" | "reverses") => expected.changed.some((post) => post[link]);
+  life.reach("an undo drops a capture that would take another amount", changes("settles"));
+  life.reach("an undo drops a reversal that would take another amount", changes("reverses"));
   return hasOthers;
 }
 
@@ -89,7 +92,7 @@ function changedAccounts(old: Model, now: Model): number {
   return new Set(changed.map((id) => id.replace(/posted to|debits of|held of/, ""))).size;
 }
 
-/** If the command says that a removed entry's key is free, it must be. */
+/** If the command says that a removed entry's key is free, it must be. An empty entry must not find it paid. */
 export async function judgeKeyClaim(
   life: Life,
   mistakes: readonly (Post | Transfers)[],
@@ -103,4 +106,8 @@ export async function judgeKeyClaim(
     "an undo says truly whether a key is free",
     `${entryName(removed)}: ${answer!.status}`,
   );
+  const { state } = await (await life.posters[0].books(removed.book)).post(removed.key, {
+    lines: [],
+  });
+  life.checkEqual(state, "undone", "an empty entry finds a removed one undone");
 }

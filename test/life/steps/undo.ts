@@ -4,7 +4,14 @@
  */
 import { existsSync } from "node:fs";
 import type { Life } from "../life.ts";
-import { dayBefore, type Line, linesText, type Post, type Transfers } from "../model/calls.ts";
+import {
+  dayBefore,
+  type Line,
+  linesText,
+  type Post,
+  paymentsLevel,
+  type Transfers,
+} from "../model/calls.ts";
 import type { Model } from "../model/model.ts";
 import type { BookItem } from "../model/resubmitted.ts";
 import { entryName, undone } from "../model/undone.ts";
@@ -71,6 +78,8 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
   if (life.backup === null) await backUp(life);
   const given = life.model.books.size > 0 && life.random.chance(0.85) && (await windfall(life));
   if (given) mistakes.add(given);
+  const part = life.model.books.size > 0 && life.random.chance(0.5) && (await takeInTwoSteps(life));
+  if (part) mistakes.add(part);
   const { folder, marks } = await backUpCalls(life);
   const booked = life.model.history
     .slice(marks[0]!.events)
@@ -101,6 +110,21 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
     await backUp(life);
   }
   return { folder, mistakes: [...mistakes] };
+}
+
+/** Captures or reverses a part of a new entry, and then the rest. Returns the first step, if it is booked. */
+async function takeInTwoSteps(life: Life): Promise<Post | null> {
+  const caller = new Caller(life);
+  const line = { debit: "bank", credit: "sales", amount: 10, currency: caller.currency };
+  const holds = life.level >= paymentsLevel && life.random.chance(0.5);
+  const { key } = await caller.post({ lines: [line], ...(holds && { hold: {} }) });
+  const part = await caller.post(
+    holds
+      ? { settles: key, action: "capture-part", lines: [{ ...line, amount: 4 }] }
+      : { reverses: key, lines: [{ ...line, debit: "sales", credit: "bank", amount: 4 }] },
+  );
+  await caller.post(holds ? { settles: key } : { reverses: key });
+  return caller.book.entries.has(part.key) ? part : null;
 }
 
 /** The operator lifts the lock, freezes and maximums that would refuse these lines, and pays in what they spend. */

@@ -63,6 +63,7 @@ const entryDetails = (schema: string): string => {
   return `
   select e.seq, e.book, e.key, e.date, e.hold, e.memo, e.tags, e.settles, e.reverses, e.action, e.force,
     case
+      when r.record->>'undone' = 'true' then 'undone'
       when e.hold then coalesce(later.ending, 'held')
       when e.action in ('release-part', 'increase') then 'adjusted'
       when later.taken is null then 'posted'

@@ -144,7 +144,7 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
 }
 
 /** Only what is read before the entry is posted. The library checks the rest. */
-function checkEntry({ recorded, entry, lines }: FileRecord & { type: "entry" }): void {
+function checkEntry({ recorded, entry, lines, undone }: FileRecord & { type: "entry" }): void {
   const { hold, settles, action, expect = [], force = [], lines: asked = [] } = entry;
   for (const list of [lines, asked, expect, force, hold === undefined ? [] : [hold]]) {
     if (!Array.isArray(list) || !list.every(isObject))
@@ -156,6 +156,13 @@ function checkEntry({ recorded, entry, lines }: FileRecord & { type: "entry" }):
   // A copy takes its amounts from the booked lines, by position.
   if (asked.some(({ upTo }) => upTo !== undefined) && asked.length !== lines.length)
     throw new Refused("malformed", "an entry with upTo needs a booked line for each of its lines");
+  if (
+    undone !== undefined &&
+    (undone !== true ||
+      lines.length + asked.length > 0 ||
+      Object.keys(entry).some((field) => field !== "lines" && field !== "date"))
+  )
+    throw new Refused("malformed", "an undone entry has only a key and a date");
   if (onlyAdjusts(entry) && lines.length > 0)
     throw new Refused("malformed", `"${action}" books no lines`);
   if (hold?.seconds === undefined) return;

@@ -10,6 +10,7 @@ import { Channel, readSettings } from "../../../books/channel.ts";
 import { findEntry } from "../../../books/entries.ts";
 import { keyOf } from "../../../books/input.ts";
 import { sendChange } from "../../../books/writes/change.ts";
+import { undoneLines } from "../../../books/writes/encode-entry.ts";
 import { post, takesPosters } from "../../../books/writes/post.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import { chartJson } from "../../../protocol/books/chart-notes.ts";
@@ -55,7 +56,7 @@ async function writeEntry(
       step.key,
       step.entry,
       undefined,
-      step.lines,
+      step.undone ? undoneLines : step.lines,
       by,
     );
     // A retry matches whatever its amounts were worked out to be.

@@ -9,31 +9,17 @@ import { forEachAccount } from "../../../books/totals.ts";
 import { assert } from "../../../core/assert.ts";
 import { formatCount } from "../../../core/count-text.ts";
 import type { Movements } from "../../../protocol/books/entry.ts";
-import { BookStatus, ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
+import { ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";
 import { dayText, momentText } from "../../../protocol/books/texts.ts";
 import type { BookRecord, Day, Line } from "../../../protocol/books/values.ts";
 import { textAt, type Words } from "../../../protocol/books/words.ts";
 import { statusName } from "../../../protocol/status.ts";
-import { headerOp } from "../../../wal/headers.ts";
-import {
-  consultedAccounts,
-  hadEffect,
-  isEntry,
-  isRefusal,
-  keyOf,
-  settingsNameOf,
-} from "./book-rewriter.ts";
+import { consultedAccounts, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
 import type { Findings } from "./findings.ts";
 import { entryId, entryOfId } from "./id-set.ts";
-import { type Item, unexecuted, type WatchedBooks } from "./watched-books.ts";
-
-const statusOf = ({ status }: Item): string =>
-  status === unexecuted ? "no_room" : statusName(BookStatus, status)!;
-
-const bytesOf = ({ memory, at, end }: Movements): Uint8Array =>
-  memory.bytes.subarray(4 * at, 4 * end);
+import { hadEffect, type Item, isEntry, statusOf, type WatchedBooks } from "./watched-books.ts";
 
 const linesText = (lines: readonly Line[]): string =>
   lines.map(({ debit, credit, amount }) => `${amount} from ${debit} to ${credit}`).join("; ") ||
@@ -68,24 +54,14 @@ export class BookComparison {
 
   /** After an op of a rewrite that keeps refusals. @param removed - The times of its named entries. */
   async compareItems(logged: Words, removed: ReadonlySet<bigint>): Promise<void> {
-    const { items } = this.before;
     const { findings } = this;
-    for (const [index, old] of items.entries()) {
+    if (findings.areNew) return;
+    for (const [index, old] of this.before.items.entries()) {
       const now = this.after.items[index]!;
-      assert(now.time === old.time, "items keep their times");
-      const isEmptied = removed.has(old.time) || findings.dropped.has(old.time);
-      if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
-      else if (hadEffect(now)) {
-        if (isEmptied) await this.listEmptied(old);
-        else if (isEntry(old.kind)) await this.compareEntry(old);
-      } else {
-        // Settings fail if an entry of the same op now opens their name.
-        const suspectsOp = now.status === unexecuted || !isEntry(old.kind);
-        if (findings.divides(headerOp(logged.words, 0), items.length, suspectsOp)) continue;
-        assert(!isEmptied, "an empty entry can take the place of a booked one");
-        if (isEntry(old.kind)) findings.drop(old.time, statusOf(now));
-        else this.listFailedChange(logged, old, now);
-      }
+      if (!hadEffect(old)) continue;
+      if (!hadEffect(now)) this.listFailedChange(logged, old, now);
+      else if (removed.has(old.time) || findings.dropped.has(old.time)) await this.listEmptied(old);
+      else if (isEntry(old.kind)) await this.listIfStale(old);
     }
   }
 
@@ -112,36 +88,24 @@ export class BookComparison {
     this.list.dropped.addEntry(book, record);
   }
 
-  private async compareEntry(item: Item): Promise<void> {
-    const { before, after, list } = this;
-    const { book, time } = item;
-    const old = before.open(time);
-    const differs = Buffer.compare(bytesOf(old.moves), bytesOf(after.open(time).moves)) !== 0;
-    const isStale = consultedAccounts(old).some((account) =>
-      this.touched.has(accountId(book, old.moves, account)),
-    );
-    if (!differs && !isStale) return;
-    const record = await before.entryOf(item);
+  private async listIfStale(item: Item): Promise<void> {
+    const { book, time: timestamp } = item;
+    const old = this.before.open(timestamp);
+    const isTouched = (account: number) => this.touched.has(accountId(book, old.moves, account));
+    if (!consultedAccounts(old).some(isTouched)) return;
+    const record = await this.before.entryOf(item);
     const { key, date } = record;
-    const row = { timestamp: time, book, key, date, content: contentOf(record) };
-    if (!differs) return list.add({ ...row, change: "saw_other_balance" });
-    this.noteDifference(item, date);
-    this.touch(book, after.open(time).moves);
-    const now = await after.entryOf(item);
-    list.add({ ...row, change: "amount_differs", new_content: contentOf(now) });
+    const content = contentOf(record);
+    this.list.add({ change: "saw_other_balance", timestamp, book, key, date, content });
   }
 
   private noteDifference({ book, time }: Item, date: Day): void {
     const { moves } = this.before.open(time);
     if (moves.accounts === 0) return;
-    this.touch(book, moves);
-    const dates = this.dates.get(book) ?? new Map<Day, number>();
-    this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));
-  }
-
-  private touch(book: string, moves: Movements): void {
     for (let account = 0; account < moves.accounts; account += 1)
       this.touched.add(accountId(book, moves, account));
+    const dates = this.dates.get(book) ?? new Map<Day, number>();
+    this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));
   }
 
   /** After a pulse: the holds that one of the ledgers has expired. */

@@ -1,8 +1,8 @@
 /**
  * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
  * that must have no effect only gets a kind that does not exist. That holds for every item that had changed nothing.
- * A named entry becomes an empty one, padded to its size, and so does one that now fails. Its key thus stays used, and
- * no retry books it again.
+ * A named entry becomes an undone one (protocol/books/undone.ts), padded to its size, and so does one that is dropped
+ * (entry-judge.ts). Its key thus stays used, and no retry books it again.
  *
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
  * later settings must name another version. It has also set the versions of its accounts. An entry that expected a
@@ -22,13 +22,13 @@ import {
   entryDateWord,
   entryKeyWord,
   expectWords,
-  writeEmptyEntry,
 } from "../../../protocol/books/entry.ts";
 import {
   entryAt,
   isPadded,
   itemEnd,
   itemHeadWords,
+  itemSpan,
   paddingShift,
   roomMax,
 } from "../../../protocol/books/envelope.ts";
@@ -44,9 +44,13 @@ import {
 } from "../../../protocol/books/format.ts";
 import { changeHead } from "../../../protocol/books/items.ts";
 import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
+import { writeUndone } from "../../../protocol/books/undone.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
+import { headerOp } from "../../../wal/headers.ts";
+import { EntryJudge } from "./entry-judge.ts";
+import type { Findings } from "./findings.ts";
 import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
-import type { Item } from "./watched-books.ts";
+import { hadEffect, type Item, isEntry } from "./watched-books.ts";
 import type { Ledgers } from "./watched-ledger.ts";
 
 const { recordWords, userData64Word } = recordConstants;
@@ -54,14 +58,9 @@ const { recordWords, userData64Word } = recordConstants;
 const noKind = 0;
 const empty = allocateWords(16 + bookLimits.keyBytes / 4);
 
-export const isEntry = (kind: number): boolean => kind === ItemKind.entry || isPadded(kind);
-
 /** Whether a rule has refused the entry. */
 export const isRefusal = ({ kind, status }: Item): boolean =>
   isEntry(kind) && status >= BookStatus.keyReused;
-
-export const hadEffect = ({ kind, status }: Item): boolean =>
-  kind !== ItemKind.dryRun && status === BookStatus.ok;
 
 export const keyOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, entryAt(prepare.words, at) + entryKeyWord);
@@ -103,16 +102,18 @@ function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number
 }
 
 /** Leaves only the date and the key of the entry in the item at words[at]. */
-function makeEmpty(words: Uint32Array, at: number): void {
+function makeUndone(words: Uint32Array, at: number): void {
   const from = entryAt(words, at);
   const writer = new WordWriter().open(empty);
-  writeEmptyEntry(writer, 0, words[from + entryDateWord]!, words, from + entryKeyWord, -1);
+  writeUndone(writer, words[from + entryDateWord]!, words, from + entryKeyWord);
   const first = at + itemHeadWords;
   const end = itemEnd(words, at);
+  // An entry that has only a key and a date has no room for the mark, and nothing to undo.
+  if (writer.at > end - from) return;
   const padding = end - first - writer.at;
   // Earlier padding stays, because it may have a poster.
   if (!isPadded(words[at]!)) words[at] = ItemKind.paddedEntry;
-  // The item's span depends on these flags.
+  // The item's span depends on these flags. Without padding they are lost: see `keepsSpans`.
   words[first] = (words[first]! & linkFlags) | (padding << paddingShift);
   words
     .fill(0, Math.max(from, first + 1), end)
@@ -124,13 +125,22 @@ export class BookRewriter {
   readonly removed = new Set<string>();
   /** The times of those in the last op. */
   readonly removedTimes = new Set<bigint>();
+  /** Null unless the rewrite keeps refusals. */
+  private readonly judge: EntryJudge | null;
 
   /** @param prepare - Holds a copy of the op that `before` has just executed. */
   constructor(
     private readonly ledgers: Ledgers,
     private readonly ids: IdSet,
     private readonly prepare: Words,
-  ) {}
+    private readonly findings: Findings,
+    private readonly keepsRefusals: boolean,
+  ) {
+    const { before, after } = ledgers;
+    this.judge = keepsRefusals
+      ? new EntryJudge(before.books, after.books, findings, this.removedTimes)
+      : null;
+  }
 
   /** Notes the named entries for `adjust`. Returns how many of the ids and keys the op has. */
   async findNamed(): Promise<number> {
@@ -170,15 +180,16 @@ export class BookRewriter {
   }
 
   /** For every op from the first removal on. */
-  adjust(keepsRefusals: boolean, dropped: ReadonlyMap<bigint, string>): void {
+  adjust(): void {
+    const { keepsRefusals, findings } = this;
     const { books, batches } = this.ledgers.before;
     const { words } = this.prepare;
     for (const item of books.items) {
       const { at, time } = item;
       if (!hadEffect(item)) {
         if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
-      } else if (this.removedTimes.has(time) || (keepsRefusals && dropped.has(time)))
-        makeEmpty(words, at);
+      } else if (this.removedTimes.has(time) || (keepsRefusals && findings.dropped.has(time)))
+        makeUndone(words, at);
       else if (isEntry(item.kind)) makeCopy(words, at, books.open(time), books.dayOf(time));
     }
     let spare = roomMax;
@@ -187,8 +198,26 @@ export class BookRewriter {
     for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));
   }
 
-  /** Before each part of an op, for the items that `after` has yet to execute. */
-  async renumberSettings(logged: Words): Promise<void> {
+  /** Otherwise the op must be divided, or the items before a shorter one would get other times. */
+  keepsSpans({ words }: Words): boolean {
+    const { items } = this.ledgers.before.books;
+    return items.every(({ at }) => itemSpan(words, at) === itemSpan(this.prepare.words, at));
+  }
+
+  /** Before each part of an op. @param itemsMax - Of that part. */
+  async beforePart(logged: Words, itemsMax: number): Promise<void> {
+    await this.renumberSettings(logged);
+    for (const { at } of (await this.judge?.lookAhead(itemsMax)) ?? [])
+      makeUndone(this.prepare.words, at);
+  }
+
+  /** @param first - The index of the part's first item. */
+  afterPart(logged: Words, first: number): void {
+    this.judge?.judge(headerOp(logged.words, 0), first);
+  }
+
+  /** For the items that `after` has yet to execute. */
+  private async renumberSettings(logged: Words): Promise<void> {
     if (this.removed.size === 0) return;
     const { before, after } = this.ledgers;
     const { words } = this.prepare;

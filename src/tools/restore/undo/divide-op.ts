@@ -3,7 +3,8 @@
  * its own, and a write to a book one op for every few items.
  *
  * Invariant: every event and item keeps its order and its time. An item's time counts back from the end of its request,
- * so a part that ends at the time of its last item gives each of them the old one.
+ * so a part that ends at the time of its last item gives each of them the old one. An item whose span has shrunk begins
+ * a part, so that no other counts back over it.
  */
 import { readU64 } from "../../../backup/prepares.ts";
 import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
@@ -20,44 +21,52 @@ import { writesBook } from "./watched-books.ts";
 
 const { word, at: byte } = prepareHeader;
 
-/** Writes one part after the other into `part`, and yields after each. The caller links and seals it. */
+/**
+ * Writes one part after the other into `part`, and yields it. The caller links and seals it.
+ * @param logged - Has the times. `whole` is its rewritten copy.
+ */
 export function* divideOp(
+  logged: Memory,
   whole: Memory,
   requests: PrepareRequests,
   itemsMax: number,
   part: Memory,
-): Generator<void> {
-  assert(requests.open(whole), "a committed prepare has a sound table");
+): Generator<Memory> {
+  assert(requests.open(logged), "a committed prepare has a sound table");
   while (requests.next()) {
     if (writesBook(requests.operation)) {
-      yield* divideWrite(whole, requests, itemsMax, part);
+      yield* divideWrite(logged, whole, requests, itemsMax, part);
       continue;
     }
     const { bodyAt, bodySize, timestamp } = requests;
     writeHeader(whole, requests, part, bodySize, readU64(timestamp, 0));
     part.bytes.set(whole.bytes.subarray(bodyAt, bodyAt + bodySize), headerSize);
-    yield;
+    yield part;
   }
 }
 
 function* divideWrite(
+  logged: Memory,
   whole: Memory,
   requests: PrepareRequests,
   itemsMax: number,
   part: Memory,
-): Generator<void> {
+): Generator<Memory> {
   const { words } = whole;
   const { bodyAt, bodySize, timestamp } = requests;
-  const { items, itemsAt, span } = envelopeOf(whole.bytes, bodyAt, bodySize)!;
+  const { items, itemsAt, span } = envelopeOf(logged.bytes, bodyAt, bodySize)!;
   const head = words.subarray(bodyAt / 4, itemsAt);
   let time = readU64(timestamp, 0) - BigInt(span);
   let at = itemsAt;
   let left = items;
   do {
     const first = at;
-    const count = Math.min(left, itemsMax);
-    for (let item = 0; item < count; item += 1, at = itemEnd(words, at))
-      time += BigInt(itemSpan(words, at));
+    let count = 0;
+    for (; count < Math.min(left, itemsMax); count += 1, at = itemEnd(words, at)) {
+      const loggedSpan = itemSpan(logged.words, at);
+      if (count > 0 && loggedSpan !== itemSpan(words, at)) break;
+      time += BigInt(loggedSpan);
+    }
     left -= count;
     const bodyWords = cellWords * Math.ceil((head.length + at - first) / cellWords);
     const body = part.words.subarray(headerWords, headerWords + bodyWords).fill(0);
@@ -67,7 +76,7 @@ function* divideWrite(
     writeHeader(whole, requests, part, 4 * bodyWords, time);
     // A session executes each request once. The prepare's checksum is no client's id.
     if (left > 0) u128Copy(part.words, word.client, words, frame.word.checksum);
-    yield;
+    yield part;
   } while (left > 0);
 }
 

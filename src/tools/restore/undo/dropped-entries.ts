@@ -47,7 +47,8 @@ export class DroppedEntries {
   addEntry(book: string, record: BookRecord & { type: "entry" }): void {
     const entry = { ...record.entry, date: record.date };
     // It has happened with these amounts. A program that posts it must not get others worked out.
-    if (entry.lines?.some(({ upTo }) => upTo !== undefined)) entry.lines = record.lines;
+    const isWorkedOut = entry.lines?.some(({ upTo }) => upTo !== undefined) ?? true;
+    if (isWorkedOut && record.lines.length > 0) entry.lines = record.lines;
     for (const link of ["settles", "reverses"] as const) {
       const target = entry[link];
       if (target !== undefined) entry[link] = this.newKeys.get(entryId(book, target)) ?? target;

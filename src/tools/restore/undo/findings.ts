@@ -4,8 +4,10 @@
  *
  *   an entry fails              the next rewrite puts an empty one in its place, which keeps its key used
  *   a request runs out of room  the next rewrite divides its op into several (divide-op.ts)
+ *   an entry gets other amounts both of these (entry-judge.ts)
  *
- * Invariant: no entry is dropped because an earlier one lacked room. After that, the rewrite only divides ops.
+ * Invariant: no entry is dropped because an earlier one lacked room or got other amounts. After that, the rewrite only
+ * divides ops.
  */
 
 /** Opening its accounts rarely takes an entry more than four times its own room. */
@@ -20,6 +22,11 @@ export class Findings {
   areNew = false;
   private readonly crowded = new Set<number>();
 
+  /** Whether the current rewrite has so far booked only what the final one will. */
+  get areSound(): boolean {
+    return this.crowded.size === 0;
+  }
+
   beginRewrite(): void {
     this.areNew = false;
     this.crowded.clear();
@@ -31,14 +38,17 @@ export class Findings {
    * @param suspectsOp - The cause may be what else the op holds.
    */
   divides(op: number, items: number, suspectsOp: boolean): boolean {
-    if (this.crowded.has(op)) return true;
-    const itemsMax = this.itemsMax.get(op);
     // With one item in each op, there is no more room to give.
-    if (this.crowded.size === 0 && (!suspectsOp || itemsMax === 1)) return false;
-    this.itemsMax.set(op, Math.ceil((itemsMax ?? items) / divisor));
+    if (this.areSound && (!suspectsOp || this.itemsMax.get(op) === 1)) return false;
+    this.divide(op, items);
+    return true;
+  }
+
+  divide(op: number, items: number): void {
+    if (this.crowded.has(op)) return;
+    this.itemsMax.set(op, Math.ceil((this.itemsMax.get(op) ?? items) / divisor));
     this.crowded.add(op);
     this.areNew = true;
-    return true;
   }
 
   drop(time: bigint, status: string): void {

@@ -28,7 +28,7 @@ export const isIdColumn = (name: string): boolean => /^(transfer)?ids?$/.test(co
 export const isKeyColumn = (name: string): boolean => columnKey(name) === "key";
 
 const day = String.raw`^\d{4}-\d\d-\d\d`;
-const state = "(?:posted|held|settled|released|expired|partly_reversed|reversed|adjusted)";
+const state = "(?:posted|held|settled|released|expired|partly_reversed|reversed|adjusted|undone)";
 const figure = String.raw`-?\d[\d.]*`;
 
 /** CSV rows without their header. */

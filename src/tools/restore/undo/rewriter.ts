@@ -85,8 +85,9 @@ export class Rewriter {
   private readonly head = scratchMemory(headerSize);
 
   constructor(private readonly options: RewriterOptions) {
+    const { ids, findings, keepsRejections } = options;
     this.requests = new PrepareRequests(options.after.replay.parts.stateMachine);
-    this.books = new BookRewriter(options, options.ids, this.memory);
+    this.books = new BookRewriter(options, ids, this.memory, findings, keepsRejections);
     this.head.words.set(options.start.subarray(0, headerWords));
   }
 
@@ -95,11 +96,10 @@ export class Rewriter {
   }
 
   async rewrite(logged: Memory): Promise<void> {
-    const { before, after, keepsRejections, findings, onExecuted } = this.options;
-    const { bytes, words } = this.memory;
+    const { before, after, onExecuted } = this.options;
     if (this.found > 0) await this.addPulses(logged);
     await before.execute(logged);
-    bytes.set(logged.bytes);
+    this.memory.bytes.set(logged.bytes);
     for (const batch of before.batches) this.markRemovals(batch);
     this.found += await this.books.findNamed();
     if (this.found > 0) {
@@ -111,19 +111,29 @@ export class Rewriter {
       }
       for (const batch of before.batches) this.spoil(batch);
       this.sawRejection ||= before.books.items.some(isRefusal);
-      this.books.adjust(keepsRejections, findings.dropped);
+      this.books.adjust();
     }
-    const itemsMax = findings.itemsMax.get(headerOp(words, 0));
     after.beginOp();
-    await this.books.renumberSettings(logged);
-    if (itemsMax === undefined) await this.append(this.memory);
-    else {
-      for (const _ of divideOp(this.memory, this.requests, itemsMax, this.part)) {
-        await this.append(this.part);
-        await this.books.renumberSettings(logged);
-      }
-    }
+    await (this.found > 0 ? this.appendInParts(logged) : this.append(this.memory));
     await onExecuted(logged, { events: this.removals, entries: this.books.removedTimes });
+  }
+
+  /** Most ops have one part. */
+  private async appendInParts(logged: Memory): Promise<void> {
+    const { after, findings } = this.options;
+    const { books, memory } = this;
+    const itemsMax = findings.itemsMax.get(headerOp(logged.words, 0)) ?? Number.POSITIVE_INFINITY;
+    await books.beforePart(logged, itemsMax);
+    const staysWhole = itemsMax === Number.POSITIVE_INFINITY && books.keepsSpans(logged);
+    const parts = staysWhole
+      ? [memory]
+      : divideOp(logged, memory, this.requests, itemsMax, this.part);
+    for (const part of parts) {
+      const first = after.books.items.length;
+      await this.append(part);
+      books.afterPart(logged, first);
+      await books.beforePart(logged, itemsMax);
+    }
   }
 
   private markRemovals({ ofTransfers, at, first, count }: Batch): void {

@@ -10,11 +10,18 @@ import { cellsFor } from "../../../ledger/books/records.ts";
 import { envelopeOf } from "../../../protocol/body.ts";
 import { recordAt } from "../../../protocol/books/decode.ts";
 import { EntryView } from "../../../protocol/books/entry.ts";
-import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
-import { cellWords, ItemKind, RecordKind, recordLayout } from "../../../protocol/books/format.ts";
+import { isPadded, itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
+import {
+  BookStatus,
+  cellWords,
+  ItemKind,
+  RecordKind,
+  recordLayout,
+} from "../../../protocol/books/format.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { allocateWords, textAt } from "../../../protocol/books/words.ts";
 import { Operation } from "../../../protocol/operations.ts";
+import { statusName } from "../../../protocol/status.ts";
 import type { Memory } from "../../../wal/headers.ts";
 
 const head = recordLayout.word;
@@ -33,6 +40,14 @@ export interface Item {
   readonly time: bigint;
   readonly status: number;
 }
+
+export const isEntry = (kind: number): boolean => kind === ItemKind.entry || isPadded(kind);
+
+export const hadEffect = ({ kind, status }: Item): boolean =>
+  kind !== ItemKind.dryRun && status === BookStatus.ok;
+
+export const statusOf = ({ status }: Item): string =>
+  status === unexecuted ? "no_room" : statusName(BookStatus, status)!;
 
 export class WatchedBooks {
   /** For each write, the word of the prepare that has its room. */

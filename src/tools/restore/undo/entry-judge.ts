@@ -1,0 +1,128 @@
+/**
+ * Finds the entries that an undo must drop although nobody named them (findings.ts): those that a rule now refuses, and
+ * those that would now book other amounts.
+ *
+ * Only an entry that takes all that is left of another, its *target*, can do the latter. It cannot be given its old
+ * amounts, because its item has no room for lines, and its retries must still match. The ledger does not refuse it, and
+ * once it is booked, the rest of the rewrite proves nothing. So the judge looks ahead, and drops it before its op.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { findEntry } from "../../../books/entries.ts";
+import { assert } from "../../../core/assert.ts";
+import { u128IsZero } from "../../../core/u128.ts";
+import type { Movements } from "../../../protocol/books/entry.ts";
+import { EntryFlag, linkFlags } from "../../../protocol/books/format.ts";
+import type { Line } from "../../../protocol/books/values.ts";
+import { textAt } from "../../../protocol/books/words.ts";
+import type { Findings } from "./findings.ts";
+import { entryId } from "./id-set.ts";
+import {
+  hadEffect,
+  type Item,
+  isEntry,
+  statusOf,
+  unexecuted,
+  type WatchedBooks,
+} from "./watched-books.ts";
+
+const amountDiffers = "amount_differs";
+
+const bytesOf = ({ memory, at, end }: Movements): Uint8Array =>
+  memory.bytes.subarray(4 * at, 4 * end);
+
+function hasAmounts(moves: Movements): boolean {
+  for (let line = 0; line < moves.lines; line += 1)
+    if (!u128IsZero(moves.memory.words, moves.amountAt(line))) return true;
+  return false;
+}
+
+export class EntryJudge {
+  /** The `entryId`s of the targets that have lost a part or a reversal. */
+  private readonly shaken = new Set<string>();
+
+  /** @param removed - The times of the named entries in the current op. */
+  constructor(
+    private readonly before: WatchedBooks,
+    private readonly after: WatchedBooks,
+    private readonly findings: Findings,
+    private readonly removed: ReadonlySet<bigint>,
+  ) {}
+
+  /** Drops and returns those of the next items that would book other amounts. It may miss some. */
+  async lookAhead(count: number): Promise<Item[]> {
+    const { before, findings, shaken } = this;
+    if (!findings.areSound) return [];
+    const next = this.after.items.length;
+    /** The targets that one of these items may change first. */
+    const busy = new Set<string>();
+    const dropped: Item[] = [];
+    for (const item of before.items.slice(next, next + count)) {
+      const target = this.targetOf(item);
+      if (target === null) continue;
+      const takesAll = !before.open(item.time).has(EntryFlag.hasLines);
+      if (this.isEmptied(item)) this.noteLoss(item);
+      else if (takesAll && shaken.has(target) && !busy.has(target) && (await this.differs(item))) {
+        findings.drop(item.time, amountDiffers);
+        dropped.push(item);
+      } else busy.add(target);
+    }
+    return dropped;
+  }
+
+  /** After a part of an op, for its items from `first` on. */
+  judge(op: number, first: number): void {
+    const { before, after, findings } = this;
+    const count = before.items.length;
+    for (let index = first; index < after.items.length; index += 1) {
+      const [old, now] = [before.items[index]!, after.items[index]!];
+      const { time } = old;
+      assert(now.time === time, "items keep their times");
+      if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
+      else if (hadEffect(now)) {
+        if (!isEntry(old.kind) || this.isEmptied(old)) continue;
+        const moves = bytesOf(before.open(time).moves);
+        if (Buffer.compare(moves, bytesOf(after.open(time).moves)) === 0) continue;
+        if (findings.areSound) findings.drop(time, amountDiffers);
+        // In a smaller op, `lookAhead` sees more.
+        findings.divide(op, count);
+      } else {
+        // Settings fail if an entry of the same op now opens their name.
+        const suspectsOp = now.status === unexecuted || !isEntry(old.kind);
+        if (findings.divides(op, count, suspectsOp) || !isEntry(old.kind)) continue;
+        assert(!this.isEmptied(old), "an empty entry can take the place of a booked one");
+        findings.drop(time, statusOf(now));
+        this.noteLoss(old);
+      }
+    }
+  }
+
+  private isEmptied({ time }: Item): boolean {
+    return this.removed.has(time) || this.findings.dropped.has(time);
+  }
+
+  /** The `entryId` of what the item had settled or reversed, or null. */
+  private targetOf(item: Item): string | null {
+    if (!isEntry(item.kind) || !hadEffect(item)) return null;
+    const entry = this.before.open(item.time);
+    return entry.has(linkFlags) ? entryId(item.book, textAt(entry.memory, entry.linkAt)) : null;
+  }
+
+  private noteLoss(item: Item): void {
+    const target = this.targetOf(item);
+    if (target !== null && hasAmounts(this.before.open(item.time).moves)) this.shaken.add(target);
+  }
+
+  /** For an item whose target is `shaken`. False if a rule will refuse it because that target is gone. */
+  private async differs(item: Item): Promise<boolean> {
+    const { entry, lines } = await this.before.entryOf(item);
+    const target = await findEntry(this.after.channel(item.book), entry.settles ?? entry.reverses!);
+    if (target === undefined || target.lines.length === 0) return false;
+    // Reversals only subtract, but the parts that a hold has lost may cancel out.
+    if (entry.reverses !== undefined) return true;
+    const amounts = (list: readonly Line[]) => list.map(({ amount }) => amount);
+    return (
+      target.remaining !== undefined &&
+      !isDeepStrictEqual(amounts(target.remaining), amounts(lines))
+    );
+  }
+}
