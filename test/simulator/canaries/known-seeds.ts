@@ -76,4 +76,5 @@ export const knownSeeds: Readonly<Record<string, bigint>> = {
   "trust-stale-headers": 11n,
   "voteless-not-asked": 25n,
   "walk-block-before": 10n,
+  "write-meets-overdue-hold": 20n,
 };
