@@ -6,6 +6,8 @@
  *   references  every row names its entry's key, and amounts vary
  *   equal       one amount and no references; the bank is a day late
  *   ambiguous   the same with one row missing, so that all the others are listed
+ *   heavy       as many lines, references and characters as the limits allow, and nothing matches. To try the memory:
+ *               NODE_OPTIONS=--max-old-space-size=1024 and --shape=heavy --rows=25000 --rounds=1
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -40,6 +42,17 @@ async function fill(books: Books, shape: string, rows: number): Promise<string> 
     const batch = [];
     for (let at = first; at < Math.min(rows, first + batchSize); at += 1) {
       const key = `order-${at}`;
+      if (shape === "heavy") {
+        const memo = [..."abcd"]
+          .map((letter) => `${letter}${at}`)
+          .join(" ")
+          .padEnd(120, " €");
+        const lines = Array(4).fill({ debit: "bank", credit: "sales", amount: `${at}.10 USD` });
+        // The number in the usual key would be a fifth reference.
+        batch.push({ key: `${at}k`, entry: { date: dateOf(at, 0), memo, lines } });
+        statement.push(`${dateOf(at, 1)},${at}.99,,${memo}`);
+        continue;
+      }
       const [figure, reference] =
         shape === "references" ? [`${1 + (at % 4999)}.50`, key] : ["9.99", ""];
       const lines = [{ debit: "bank", credit: "sales", amount: `${figure} USD` }];
@@ -64,7 +77,8 @@ async function measure(shape: string, rows: number): Promise<{ wall: number; cpu
       const [start, usage] = [performance.now(), process.cpuUsage()];
       const { agrees } = await reconcile(books, chart, "bank", path, march);
       const { user, system } = process.cpuUsage(usage);
-      if (agrees === (shape === "ambiguous")) throw new Error(`wrong result for ${shape}`);
+      if (agrees === ["ambiguous", "heavy"].includes(shape))
+        throw new Error(`wrong result for ${shape}`);
       rounds.push({ wall: (performance.now() - start) / 1000, cpu: (user + system) / 1e6 });
     }
     return rounds.sort((a, b) => a.cpu - b.cpu)[rounds.length >> 1]!;

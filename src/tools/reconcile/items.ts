@@ -74,35 +74,42 @@ export const referenceKey = (text: string): string =>
 export const amountKey = ({ units }: Item): string => String(units);
 export const withAmount = (item: Item, texts: readonly string[]): string[] =>
   texts.map((text) => `${item.units} ${text}`);
+export const isEntry = (item: StatementItem | BookItem): item is BookItem => "key" in item;
 export const isPair = ({ rows, entries }: Group): boolean =>
   rows.length === 1 && entries.length === 1;
 
-/** One group for each key that both sides have. An item is in a group once, even if it repeats the key. */
+/**
+ * One group for each key that both sides have. An item is in a group once, even if it repeats the key.
+ * There may be a million, so each iteration makes them anew from one short list for each key.
+ */
 export function groupsBy(
   { rows, entries }: Group,
   keysOfRow: (row: Item) => readonly string[],
   keysOfEntry = keysOfRow,
-): Group[] {
-  if (entries.length === 0) return [];
-  const groups = new Map<string, Group>();
-  for (const row of rows) {
-    for (const key of keysOfRow(row)) {
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, { rows: [row], entries: [] });
-      else if (group.rows.at(-1) !== row) group.rows.push(row);
+): Iterable<Group> {
+  if (!entries.some((entry) => keysOfEntry(entry).length > 0)) return [];
+  const lists = new Map<string, (StatementItem | BookItem)[]>();
+  const add = (key: string, item: StatementItem | BookItem): void => {
+    const list = lists.get(key);
+    if (list === undefined) {
+      if (!isEntry(item)) lists.set(key, [item]);
+    } else if (list.at(-1) !== item) {
+      // `push` would make room for 17 items, and most lists end with two.
+      if (list.length === 1) lists.set(key, [list[0]!, item]);
+      else list.push(item);
     }
-  }
-  if (groups.size === 0) return [];
-  for (const entry of entries) {
-    for (const key of keysOfEntry(entry)) {
-      const group = groups.get(key);
-      if (group === undefined || group.entries.at(-1) === entry) continue;
-      // `push` would make room for 17 entries, and most groups get one.
-      if (group.entries.length === 0) groups.set(key, { rows: group.rows, entries: [entry] });
-      else group.entries.push(entry);
-    }
-  }
-  return [...groups.values()].filter((group) => group.entries.length > 0);
+  };
+  for (const row of rows) for (const key of keysOfRow(row)) add(key, row);
+  if (lists.size === 0) return [];
+  for (const entry of entries) for (const key of keysOfEntry(entry)) add(key, entry);
+  return {
+    *[Symbol.iterator]() {
+      for (const list of lists.values()) {
+        const at = list.findIndex(isEntry);
+        if (at > 0) yield { rows: list.slice(0, at), entries: list.slice(at) } as Group;
+      }
+    },
+  };
 }
 
 export function filtered({ rows, entries }: Group, keeps: (item: Item) => boolean): Group {

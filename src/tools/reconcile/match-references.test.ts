@@ -72,6 +72,7 @@ test.each<[Row, Booked]>([
   [{ reference: "884213" }, { tags: { voucher: "1043" } }],
   [{ reference: "TX-88213" }, { tags: { invoice: "INV-41" } }],
   [{ cheque: "1042" }, { memo: "Invoice 7781", tags: { centre: "4100" } }],
+  [{ memo: "INV-41" }, { tags: { invoice_total: "120.00" } }],
   [{ memo: "Payout 88213" }, { key: "payout-1" }],
   [{ memo: "Invoice 2026-041" }, { memo: "INV-41" }],
   [{ skipped: "Cheque 1042" }, { memo: "Cheque 1043" }],
@@ -86,6 +87,7 @@ test.each<[Row, Booked]>([
 test.each<[Row, Booked]>([
   [{ cheque: "1042" }, { tags: { checkNumber: "1043" } }],
   [{ cheque: "1042" }, { tags: { voucher: "1043" } }],
+  [{ memo: "Schecknr. 1042" }, { tags: { chequenumber: "1043" } }],
   [{ cheque: "999" }, { key: "cheque-1001" }],
   [{ memo: "Cheque 7" }, { key: "cheque-8" }],
   [{ memo: "CHECK 1042" }, { memo: "Cheque no. 1043", tags: { voucher: "1042" } }],

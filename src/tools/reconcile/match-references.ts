@@ -40,8 +40,12 @@ function withEqualAmounts(group: Group): Group {
 /** One row and one entry. Two mere words never link them: that would be no better than the amount alone. */
 function matchEqual(pool: Pool, matches: Group[]): void {
   const candidates = withEqualAmounts(pool.free());
+  // A pair comes up again for each reference that it shares.
+  const refused = new Map<Item, Item>();
   const take = (pair: Group): void => {
-    if (!hasConflict(pair)) pool.take(matches, pair);
+    const [row, entry] = [pair.rows[0]!, pair.entries[0]!];
+    if (refused.get(row) === entry || hasConflict(pair)) refused.set(row, entry);
+    else pool.take(matches, pair);
   };
   for (const [ofRow, ofEntry] of [
     [exact, exact],
@@ -65,20 +69,18 @@ function matchEqual(pool: Pool, matches: Group[]): void {
 }
 
 /** For each item that is alone on its side of some groups: it, and all that those have on the other side. */
-function* unions(groups: readonly Group[], side: keyof Group): Generator<Group> {
-  const lists = new Map<Item, Group[]>();
+function* unions(groups: Iterable<Group>, side: keyof Group, other: keyof Group): Generator<Group> {
+  const partners = new Map<Item, Set<Item>>();
   for (const group of groups) {
-    const [item, other] = group[side];
-    if (item === undefined || other !== undefined) continue;
-    if (lists.get(item)?.push(group) === undefined) lists.set(item, [group]);
+    const [item, second] = group[side];
+    if (second !== undefined) continue;
+    const found = partners.get(item!) ?? new Set();
+    for (const partner of group[other]) found.add(partner);
+    partners.set(item!, found);
   }
-  for (const list of lists.values()) {
-    if (list.length === 1) continue;
-    yield {
-      rows: [...new Set(list.flatMap(({ rows }) => rows))].sort(byDay),
-      entries: [...new Set(list.flatMap(({ entries }) => entries))].sort(byDay),
-    };
-  }
+  for (const [item, found] of partners)
+    if (found.size > 1)
+      yield { rows: [], entries: [], [side]: [item], [other]: [...found].sort(byDay) };
 }
 
 /** One item and several: a payout of many orders, a charge and its fee, or a transfer that names three invoices. */
@@ -94,8 +96,8 @@ function matchSums(pool: Pool, matches: Group[]): void {
   for (const group of groupsBy(pool.free(), exact)) take(group, 2);
   const groups = groupsBy(pool.free(), specific);
   for (const group of groups) take(group);
-  for (const side of ["rows", "entries"] as const)
-    for (const group of unions(groups, side)) take(group);
+  for (const group of unions(groups, "rows", "entries")) take(group);
+  for (const group of unions(groups, "entries", "rows")) take(group);
 }
 
 export function matchReferences(pool: Pool): Group[] {

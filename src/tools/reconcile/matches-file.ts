@@ -24,6 +24,7 @@ import {
   excessOf,
   type Group,
   type Item,
+  isEntry,
   type Span,
   type StatementItem,
   shortened,
@@ -169,7 +170,10 @@ export class MatchesFile {
   private add(line: number, id: string, label: string): void {
     const day = dayIn(id);
     if (day === undefined)
-      throw this.fault(line, `${shown(id)} is no id that --write-matches wrote; restore the line.`);
+      throw this.fault(
+        line,
+        `${shown(id)} is no id that --write-matches wrote; restore or delete the line.`,
+      );
     // In an unknown encoding, two names could become one.
     if (label.length > labelMax || label.includes("\ufffd")) {
       throw this.fault(
@@ -211,7 +215,7 @@ export class MatchesFile {
       }
       const match = matches.get(label.toLowerCase()) ?? { label, line, rows: [], entries: [] };
       matches.set(label.toLowerCase(), match);
-      if ("key" in item) match.entries.push(item);
+      if (isEntry(item)) match.entries.push(item);
       else match.rows.push(item);
     }
     for (const match of matches.values()) {
@@ -229,7 +233,7 @@ export class MatchesFile {
   }
 
   private idOf(item: StatementItem | BookItem): string {
-    return "key" in item ? entryId(item) : this.ids.get(item)!;
+    return isEntry(item) ? entryId(item) : this.ids.get(item)!;
   }
 
   private fault(line: number, text: string): UserError {

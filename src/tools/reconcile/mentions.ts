@@ -28,9 +28,14 @@ const labelsByKind = {
   payout: "payout payouts",
 };
 const labelledKinds = Object.keys(labelsByKind);
+/** Also as in `Schecknr` and `checknumber`. */
 const labels = new Map(
   Object.entries(labelsByKind).flatMap(([kind, words]) =>
-    words.split(" ").map((word) => [word, kind] as const),
+    words
+      .split(" ")
+      .flatMap((word) =>
+        ["", "no", "nr", "num", "number", "nummer", "id"].map((end) => [word + end, kind] as const),
+      ),
   ),
 );
 /** May stand between a label and its numbers. */
@@ -176,12 +181,15 @@ export const isSpecific = (mention: Mention): boolean =>
 export function seriesOf({ kind, value, weight }: Mention): string[] {
   const series: string[] = [];
   if (weight === "word") return series;
-  if (kind !== "" && weight === "reference") series.push(`${kind} ${value.split("-").length}`);
-  if (kind !== "" && value.length <= 2) series.push(`${kind} short`);
-  if (/^[\d-]{3,}$/.test(value) && !dayOrAmount.test(value)) {
-    const shape = value.replace(/\d/g, "0");
-    for (const each of labelledKinds)
-      if (kind === "" || kind === each) series.push(`?${each} ${shape}`);
+  // Most values are only digits, and need none of the patterns below.
+  const isPlain = !/\D/.test(value);
+  if (!isPlain && dayOrAmount.test(value)) return series;
+  if (kind !== "" && weight === "reference")
+    series.push(isPlain ? kind : `${kind}${value.replace(/[^-]+/g, "")}`);
+  if (value.length <= 2) return kind === "" ? series : [...series, `${kind} short`];
+  for (const each of labelledKinds) {
+    if ((kind === "" || kind === each) && (isPlain || /^[\d-]+$/.test(value)))
+      series.push(`?${each} ${isPlain ? value.length : value.replace(/\d/g, "0")}`);
   }
   return series;
 }
