@@ -48,7 +48,8 @@ async function fill(books: Books, shape: string, rows: number): Promise<string> 
           .join(" ")
           .padEnd(120, " €");
         const lines = Array(4).fill({ debit: "bank", credit: "sales", amount: `${at}.10 USD` });
-        batch.push({ key, entry: { date: dateOf(at, 0), memo, lines } });
+        // The number in the usual key would be a fifth reference.
+        batch.push({ key: `${at}k`, entry: { date: dateOf(at, 0), memo, lines } });
         statement.push(`${dateOf(at, 1)},${at}.99,,${memo}`);
         continue;
       }

@@ -1,6 +1,12 @@
 /** Lists of entries, names and records. Each page is a call of its own: see cursor.ts. */
 
-import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
+import {
+  isObject,
+  type Limit,
+  type LimitPart,
+  limitIn,
+  type Settings,
+} from "../protocol/books/chart.ts";
 import { readEntry, recordAt, skipRecord } from "../protocol/books/decode.ts";
 import { dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
 import type { Position, Query } from "../protocol/books/items.ts";
@@ -11,7 +17,7 @@ import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import type { WordReader } from "../protocol/books/words.ts";
 import type { Page, ReadChannel } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
-import { correctStates } from "./entries.ts";
+import { correctStates, endIfDue } from "./entries.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { checkBranch, periodFields, periodOf } from "./totals.ts";
@@ -29,8 +35,8 @@ export interface Source<T> {
   readonly query: Query;
   /** Tells apart the cursors of lists that share a query. */
   readonly variant?: string | undefined;
-  /** Reads one item. Null if the filter does not want it. */
-  read(reader: WordReader, chart: KnownChart): T | null;
+  /** Reads one item of a page with that moment. Null if the filter does not want it. */
+  read(reader: WordReader, chart: KnownChart, moment: bigint): T | null;
   /** The moment of the first page, if the source has read something already. */
   readonly knownAt?: bigint | undefined;
   /** Completes the items of a page. */
@@ -64,7 +70,7 @@ export async function readPage<T>(
       if (page.next.knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();
       const reader = page.items();
       for (let index = 0; index < page.count; index += 1) {
-        const item = source.read(reader, channel.chart!);
+        const item = source.read(reader, channel.chart!, page.next.knownAt);
         if (item !== null) items.push(item);
       }
       position = page.next;
@@ -134,8 +140,8 @@ export async function entrySource(
   return {
     query: isNewestFirst(filter) ? backwards(query) : query,
     finish: (entries) => correctStates(channel, entries),
-    read(reader, chart) {
-      const entry = readEntry(reader, chart);
+    read(reader, chart, moment) {
+      const entry = endIfDue(readEntry(reader, chart), moment);
       const named =
         text === "" ||
         entry.lines.some(({ debit, credit }) => isUnder(debit, text) || isUnder(credit, text));
@@ -153,13 +159,14 @@ function skipListed(reader: WordReader): number {
   return at;
 }
 
-function limitInForce(own: Limit | undefined, ofRule: Limit | undefined, rules: Rules): Limit {
-  if (!isObject(own ?? ofRule)) return own ?? ofRule ?? null;
+function limitInForce(own: Limit | undefined, ofRule: LimitPart | undefined, rules: Rules): Limit {
+  const limit = own ?? ofRule ?? null;
+  if (!isObject(limit)) return limit;
   const limits = rules.currencies.map((code) => [
     code,
     limitIn(own, code) ?? limitIn(ofRule, code),
   ]);
-  return Object.fromEntries(limits.filter(([, limit]) => limit !== null));
+  return Object.fromEntries(limits.filter(([, amount]) => amount !== null));
 }
 
 export function namedAccount(name: string, settings: Settings, rules: Rules): NamedAccount | null {

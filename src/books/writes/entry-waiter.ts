@@ -19,7 +19,7 @@ import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { type Channel, hasCode } from "../channel.ts";
-import { repeatsCopy } from "../entries.ts";
+import { repeatsCopy, repeatsUndone } from "../entries.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { type Item, type Result, type Series, Waiter } from "../lane.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
@@ -32,7 +32,7 @@ const accountCells = 6;
 /** A guess at the accounts of the entry that another settles or reverses. With more, it is sent once more. */
 const linkedAccounts = 4;
 
-type SentEntry = Omit<EncodedEntry, "guards" | "oddNames" | "echo">;
+type SentEntry = Omit<EncodedEntry, "guards" | "oddNames" | "isEmptyCapture" | "echo">;
 
 export class EntryItem implements Item, SentEntry {
   readonly operation = Operation.postEntries;
@@ -74,8 +74,8 @@ export class EntryItem implements Item, SentEntry {
 }
 
 /** A copy needs no guards: it was checked when it was first booked. */
-const isReady = ({ flags, guards, oddNames }: EncodedEntry): boolean =>
-  (flags & EntryFlag.copied) !== 0 || guards.length + oddNames.length === 0;
+const isReady = ({ flags, guards, oddNames, isEmptyCapture }: EncodedEntry): boolean =>
+  (flags & EntryFlag.copied) !== 0 || (guards.length + oddNames.length === 0 && !isEmptyCapture);
 
 /** Subclasses turn the result into what their caller gets. */
 export abstract class EntryWaiter extends Waiter {
@@ -163,6 +163,7 @@ export abstract class EntryWaiter extends Waiter {
     if (result.status === BookStatus.keyReused) {
       if (this.data !== undefined && (await this.repeatsOlderData())) return;
       if (await repeatsCopy(channel, item.key, item.content)) return;
+      if (await repeatsUndone(channel, item.key, item.content)) return;
     }
     throw refusalOf(result, item, item.chart);
   }

@@ -19,7 +19,7 @@ const ofNewEntry = {
 
 const details: Partial<Record<Action, Details>> = {
   define: {
-    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value.',
+    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. With "inherit": true, a narrower pattern keeps the limits of a wider one.',
     examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
   },
   post: {
@@ -68,7 +68,11 @@ const details: Partial<Record<Action, Details>> = {
   },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
   balance: { examples: ["wallets:ada --currency=USD"] },
-  statement: { examples: ["bank --from=2026-03-01 --through=2026-03-31", "expenses --group"] },
+  statement: {
+    text: "Like the balance, it includes the accounts below NAME.",
+    examples: ["bank --from=2026-03-01 --through=2026-03-31", "wallets:ada --exact"],
+    options: { zeros: "Show entries that change nothing in a table too" },
+  },
   entries: { examples: ["bank --from=2026-03-01", "--tag=order=1042", "--held"] },
   find: {
     text: "Each word must occur in a memo, the key or a tag's value. Case and accents do not count. It reads all entries of the period and the account, so give those in large books.",
@@ -97,11 +101,13 @@ const details: Partial<Record<Action, Details>> = {
   reconcile: {
     text:
       "Matches rows and entries by reference, then by amount and a nearby date. It lists the rest, " +
-      "and explains the difference of the balances. It stores nothing, and exits with 0 only if " +
+      "which you can pair by hand, and explains the difference of the balances. It stores nothing, and exits with 0 only if " +
       "everything agrees. A positive amount raises the account. Debit and credit columns are read " +
       "as a bank writes them; for those of your old ledger, give --invert.",
     examples: [
       "bank march.csv --from=2026-03-01 --through=2026-03-31",
+      "bank march.csv --write-matches=matches.csv",
+      "bank march.csv --matches=matches.csv",
       "bank march.csv --columns=date=Booked,amount=Sum --closing-balance=1250.00",
     ],
     options: {
@@ -109,7 +115,7 @@ const details: Partial<Record<Action, Details>> = {
       through: "The last day, if not that of the file's last payment or dated balance",
       currency: "Of amounts that name none. Rows in other currencies are left out",
       columns:
-        "Roles: date, amount, debit, credit, side, fee, balance, currency, reference, id, memo, skip",
+        "Roles: date, amount, debit, credit, side, status, fee, balance, currency, reference, id, memo, skip",
       "date-order": "How to read dates such as 01/02/2026",
       "decimal-mark": "How to read amounts such as 1,234",
       encoding: "Of the statement, such as windows-1252",

@@ -6,6 +6,7 @@ import { choice, flag, integer, type OptionValues, text, texts } from "../option
 import { fileOption, refuseWithFile } from "../with-file.ts";
 import { changeOptions } from "./change-options.ts";
 import { importOptions } from "./import-options.ts";
+import { statusesOption } from "./statement-reading.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
 
@@ -25,7 +26,7 @@ export const booksOptions = {
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
   exact: flag("Only this account, without those below it"),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
-  group: flag("The statement of this name and all below it"),
+  group: flag("The statement of a group, even if the name has no account below it"),
   per: choice(["month", "quarter", "year"], {
     help: "Divide the period into columns. Without --from, it begins with the fiscal year",
   }),
@@ -49,6 +50,7 @@ export const booksOptions = {
     help: "What the columns of the file mean, such as date=Day,skip=Checked",
     valueName: "ROLE=NAME",
   }),
+  statuses: statusesOption,
   ...importOptions,
   days: integer({
     help: "How far apart the dates of equal amounts may be",
@@ -60,6 +62,14 @@ export const booksOptions = {
   "closing-balance": text({
     help: "The statement's balance at the end of the period",
     valueName: "AMOUNT",
+  }),
+  "write-matches": text({
+    help: "Write what stays open to a new CSV file, for pairing by hand",
+    valueName: "FILE",
+  }),
+  matches: text({
+    help: "Read the pairs from such a file, and check their sums",
+    valueName: "FILE",
   }),
   ...changeOptions,
   ...connectionOptions,
@@ -131,6 +141,7 @@ export const actions = {
     ...printing,
     "exact",
     "group",
+    "zeros",
     "currency",
     "from",
   ]),
@@ -157,8 +168,11 @@ export const actions = {
     "currency",
     "closing-balance",
     "days",
+    "write-matches",
+    "matches",
     "invert",
     "columns",
+    "statuses",
     "date-order",
     "decimal-mark",
     "encoding",
@@ -173,6 +187,7 @@ export const actions = {
     "decimal-mark",
     "encoding",
     "columns",
+    "statuses",
     "skip-unknown-columns",
     "write-chart",
     "book-similar",

@@ -38,7 +38,7 @@ export interface NewLine extends Line {
  * What an entry does to the hold that it `settles`. The last three are *parts*: the hold keeps its key and deadline, and
  * their lines are differences, each between the same two accounts as a held line.
  *
- * - `"capture"` posts the lines, or else all that is left, and ends the hold.
+ * - `"capture"` posts the lines, or without `lines` all that is left, and ends the hold. Empty `lines` are refused.
  * - `"release"` ends the hold.
  * - `"capture-part"` posts the lines, and holds that much less.
  * - `"release-part"` holds that much less.
@@ -86,7 +86,7 @@ export interface NewEntry {
    * `lines` is `[]`, or held anew with `hold`.
    */
   settles?: string | undefined;
-  /** With `settles`. Absent and empty `lines` then mean the same. Needs format level 5. */
+  /** With `settles`. Needs format level 5. */
   action?: HoldAction | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
@@ -96,7 +96,10 @@ export interface NewEntry {
   force?: Force[] | undefined;
 }
 
-/** `"adjusted"` is an entry that only increased a hold or released a part of it. Its lines moved no money. */
+/**
+ * `"adjusted"` is an entry that only increased a hold or released a part of it. Its lines moved no money.
+ * `"undone"` is an entry that `pacioli undo` has removed or dropped. It has booked nothing, and its key stays used.
+ */
 export type EntryState =
   | "posted"
   | "held"
@@ -105,7 +108,8 @@ export type EntryState =
   | "expired"
   | "partly_reversed"
   | "reversed"
-  | "adjusted";
+  | "adjusted"
+  | "undone";
 
 /** Who wrote a record, and when. */
 export interface Recorded {
@@ -131,7 +135,7 @@ export interface Entry extends NewEntry, Recorded {
   remaining?: Line[];
 }
 
-/** In the natural direction of the account's type. */
+/** Positive on the usual side of the name's type. A group without a type has the side of its first account. */
 export interface Balance {
   /** The balance without regard to holds. */
   posted: Money;
@@ -143,6 +147,8 @@ export interface Balance {
   incoming?: Money;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
+  /** The side that counts as positive. Only from `balance()`, and absent for a group that has no account yet. */
+  side?: "debit" | "credit";
 }
 
 /** The result of `post`. */
@@ -160,7 +166,10 @@ export type BookRecord = Recorded &
     | { type: "lock"; through: Day }
     | { type: "settings"; account: string; settings: Settings }
     | { type: "account"; account: string; currency: string }
-    /** `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. */
-    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[] }
+    /**
+     * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,
+     * an undo has left only its key and date.
+     */
+    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[]; undone?: true }
     | { type: "expiry"; key: string }
   );

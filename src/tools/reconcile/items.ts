@@ -2,6 +2,15 @@
 import { dayMs } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
 
+/** A number in a text, a key, a tag or a reference column. */
+export interface Mention {
+  /** Such as `cheque`, the letters before the number, or the name of its tag. Empty if nothing tells. */
+  readonly kind: string;
+  readonly value: string;
+  /** A `word` may be anything, such as a year. A `counter` is a short number in a key, such as that of `payout-1`. */
+  readonly weight: "reference" | "counter" | "word";
+}
+
 export interface Item {
   /** Since 1970. */
   readonly day: number;
@@ -10,8 +19,7 @@ export interface Item {
   readonly memo: string;
   /** Texts that identify it, as `referenceKey` gives them: reference columns, or a key and the values of tags. */
   readonly references: readonly string[];
-  /** Parts of its memo that may be a reference of the other side. */
-  readonly mentions: readonly string[];
+  readonly mentions: readonly Mention[];
 }
 
 export interface StatementItem extends Item {
@@ -40,10 +48,9 @@ export interface Span {
 }
 
 /** Characters of a memo that are shown and searched, and of a reference. */
-const textMax = 256;
-const mentionsMax = 8;
+export const textMax = 256;
 /** Saves an array for each item. */
-export const none: readonly string[] = [];
+export const none: readonly never[] = [];
 
 export const dayNumber = (date: Day): number => Date.parse(date) / dayMs;
 export const dateOf = (day: number): Day => new Date(day * dayMs).toISOString().slice(0, 10);
@@ -63,38 +70,46 @@ export const shortened = (text: string): string =>
 export const referenceKey = (text: string): string =>
   text.toLowerCase().replace(/^#?0*(?=\d+$)/, "");
 
-/** Words with a digit. Short ones are more likely a day or a quantity. */
-export function mentionsIn(memo: string): readonly string[] {
-  if (!/\d/.test(memo)) return none;
-  const words = memo.match(/[\p{L}\p{N}]+(?:[-_/.][\p{L}\p{N}]+)*/gu) ?? [];
-  return words
-    .filter((word) => word.length >= 3 && /\d/.test(word))
-    .slice(0, mentionsMax)
-    .map(referenceKey);
-}
+/** Text, because a `Map` hashes only the low bits of a bigint. */
+export const amountKey = ({ units }: Item): string => String(units);
+export const withAmount = (item: Item, texts: readonly string[]): string[] =>
+  texts.map((text) => `${item.units} ${text}`);
+export const isEntry = (item: StatementItem | BookItem): item is BookItem => "key" in item;
+export const isPair = ({ rows, entries }: Group): boolean =>
+  rows.length === 1 && entries.length === 1;
 
-/** One group for each key that a row has. An item is in a group once, even if it repeats the key. */
+/**
+ * One group for each key that both sides have. An item is in a group once, even if it repeats the key.
+ * There may be a million, so each iteration makes them anew from one short list for each key.
+ */
 export function groupsBy(
   { rows, entries }: Group,
   keysOfRow: (row: Item) => readonly string[],
   keysOfEntry = keysOfRow,
 ): Iterable<Group> {
-  const groups = new Map<string, Group>();
-  for (const row of rows) {
-    for (const key of keysOfRow(row)) {
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, { rows: [row], entries: [] });
-      else if (group.rows.at(-1) !== row) group.rows.push(row);
+  if (!entries.some((entry) => keysOfEntry(entry).length > 0)) return [];
+  const lists = new Map<string, (StatementItem | BookItem)[]>();
+  const add = (key: string, item: StatementItem | BookItem): void => {
+    const list = lists.get(key);
+    if (list === undefined) {
+      if (!isEntry(item)) lists.set(key, [item]);
+    } else if (list.at(-1) !== item) {
+      // `push` would make room for 17 items, and most lists end with two.
+      if (list.length === 1) lists.set(key, [list[0]!, item]);
+      else list.push(item);
     }
-  }
-  if (groups.size === 0) return [];
-  for (const entry of entries) {
-    for (const key of keysOfEntry(entry)) {
-      const group = groups.get(key);
-      if (group !== undefined && group.entries.at(-1) !== entry) group.entries.push(entry);
-    }
-  }
-  return groups.values();
+  };
+  for (const row of rows) for (const key of keysOfRow(row)) add(key, row);
+  if (lists.size === 0) return [];
+  for (const entry of entries) for (const key of keysOfEntry(entry)) add(key, entry);
+  return {
+    *[Symbol.iterator]() {
+      for (const list of lists.values()) {
+        const at = list.findIndex(isEntry);
+        if (at > 0) yield { rows: list.slice(0, at), entries: list.slice(at) } as Group;
+      }
+    },
+  };
 }
 
 export function filtered({ rows, entries }: Group, keeps: (item: Item) => boolean): Group {

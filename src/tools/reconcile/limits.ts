@@ -6,6 +6,7 @@ import type { Item } from "./items.ts";
 const limits = {
   rows: 250_000,
   entries: 250_000,
+  "rows and entries": 500_000,
   lines: 1_000_000,
   references: 1_000_000,
   "characters in memos and references": 40_000_000,
@@ -30,8 +31,9 @@ export class Usage {
   }
 
   addTexts({ memo, references, mentions }: Item, ...others: string[]): void {
-    this.add("references", references.length + mentions.length);
-    const texts = [memo, ...references, ...mentions, ...others];
+    // A reference with a digit is in both lists.
+    this.add("references", Math.max(references.length, mentions.length));
+    const texts = [memo, ...references, ...mentions.map(({ value }) => value), ...others];
     this.add(
       "characters in memos and references",
       texts.reduce((sum, { length }) => sum + length, 0),

@@ -25,8 +25,17 @@ export const accountRules = {
   bank: { type: "asset" },
   sales: { type: "income" },
   "wallets:*": { type: "liability", min: "0" },
-  "cards:*": { type: "liability" },
+  // The chart has `inherit`, so these two have the limits of `minByRule` only if every tool keeps that.
+  "wallets:bob": { type: "liability" },
+  "cards:*": { type: "liability", min: "0" },
+  "cards:cy": { type: "liability", min: null },
+  "guests:*:credit": { type: "liability" },
+  "guests:*:unpaid": { type: "asset" },
+  "sales:*": { type: "income" },
 } as const;
+/** Groups without a type of their own, whose accounts are on both sides. */
+export const guests = ["guests:ines", "guests:tom"] as const;
+export const isAsset = (name: string): boolean => name === "bank" || name.endsWith(":unpaid");
 /** A wallet that has a limit only if its settings give it one. */
 export const card = "cards:cy";
 export const wallets = ["wallets:ada", "wallets:bob", card] as const;
@@ -139,6 +148,8 @@ export const linesText = (lines: readonly Line[]): string =>
 export type Facts = Map<string, string>;
 
 export function entryFact(entry: {
+  /** Only in the model: null if an undo has left nothing but the key. */
+  post?: Post | null;
   lines: readonly Line[];
   state: string;
   /** Of an open hold: what it still holds of each line. */
@@ -148,7 +159,8 @@ export function entryFact(entry: {
   by: string;
   texts: Post["texts"];
 }): string {
-  if (entry.lines.length === 0) return "no lines";
+  if (entry.post === null) return "undone, no lines";
+  if (entry.lines.length === 0) return `${entry.state}, no lines`;
   // An import turns an expiry into a release.
   const state = entry.state.replace(/^(expired|released)$/, "freed");
   const until = state === "held" ? ` ${entry.left} until hour ${entry.deadline ?? "never"}` : "";

@@ -1,6 +1,7 @@
 /** What the library must answer about one book at one moment. All sums are formed anew from the lines of its entries. */
 import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, sum } from "./book.ts";
 import type { Rule } from "./chart.ts";
+import { deadlineOf } from "./rules.ts";
 import {
   type AccountKey,
   currencyOf,
@@ -59,8 +60,10 @@ function groups(sides: readonly Side[], keyOf: (side: Side) => unknown): Side[][
   return [...byKey.values()];
 }
 
-function stateOf({ entry }: Booked, followers: readonly Booked[]): string {
-  const first = entry.hold ? "held" : onlyAdjusts(entry) ? "adjusted" : "posted";
+function stateOf(booked: Booked, followers: readonly Booked[], moment: bigint): string {
+  const { entry } = booked;
+  const ofHold = deadlineOf(booked) <= moment ? "expired" : "held";
+  const first = entry.hold ? ofHold : onlyAdjusts(entry) ? "adjusted" : "posted";
   const outcome = followers.at(-1)?.outcome ?? first;
   const tookNothing = followers.every(({ lines }) => lines.every(({ amount }) => amount === 0n));
   return outcome === "partly_reversed" && tookNothing ? "posted" : outcome;
@@ -119,9 +122,14 @@ export class Reports {
    * What a hold reserved between the accounts of a line at the end of the view's last day, less what was captured or
    * released later with a date up to that day.
    */
-  private reserved(hold: Booked, pair: Line, happened: (booked: Booked) => boolean): bigint {
+  private reserved(
+    hold: Booked,
+    pair: Line,
+    happened: (event: { time: bigint }) => boolean,
+  ): bigint {
     const { moment, through } = this.view;
     if (!happened(hold) || hold.followers.some(happened)) return 0n;
+    if (happened({ time: deadlineOf(hold) })) return 0n;
     const then = amountBetween(heldBy(hold, hold.parts.filter(happened)), pair);
     let amount = then;
     for (let link: Booked | undefined = hold; link?.entry.hold; link = link.followers[0]) {
@@ -140,20 +148,24 @@ export class Reports {
     return amount;
   }
 
-  private signOfName(name: string, sides: readonly Side[]): bigint {
-    return signOf(
-      this.book.rule(name)?.type ??
-        (sides.every(({ type }) => signOf(type) < 0n) ? "liability" : "asset"),
-    );
+  /** Its own, or else that of the first account that was opened below it. */
+  private typeOfName(name: string): Rule["type"] | undefined {
+    const used = new Set(this.sides.map((side) => side.name));
+    const first = [...this.book.accounts.keys()]
+      .filter((key) => currencyOf(key) === this.view.currency)
+      .map(nameOf)
+      .find((account) => used.has(account) && isUnder(account, name));
+    return (this.book.rule(name) ?? (first === undefined ? first : this.book.rule(first)))?.type;
   }
 
   balance(name: string, exact = false) {
     const { moment, through, incoming } = this.view;
     const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
     const sides = this.sides.filter(counts);
-    const sign = this.signOfName(name, sides);
+    const type = this.typeOfName(name);
+    const sign = signOf(type ?? "asset");
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
-    const happened = ({ time }: Booked) =>
+    const happened = ({ time }: { time: bigint }) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
     const holds = [...new Set(sides.map(({ of }) => of))].filter(({ entry }) => entry.hold);
     const ours = new Set(
@@ -182,6 +194,7 @@ export class Reports {
       available: this.money(posted - held),
       ...(incoming && { incoming: this.money(reservedOn(sign > 0n ? "debit" : "credit")) }),
       version,
+      ...(type && { side: sign > 0n ? "debit" : "credit" }),
     };
   }
 
@@ -201,12 +214,9 @@ export class Reports {
     }));
   }
 
-  statement(name: string, exact = this.sides.some((side) => side.name === name)) {
+  statement(name: string, exact = false) {
     const counts = (other: string) => (exact ? other === name : isUnder(other, name));
-    const sign = this.signOfName(
-      name,
-      this.sides.filter((side) => counts(side.name)),
-    );
+    const sign = signOf(this.typeOfName(name) ?? "asset");
     let balance = 0n;
     return groups(
       this.posted.filter((side) => counts(side.name)),
@@ -283,7 +293,7 @@ export class Reports {
     const { entry, day, time, lines } = booked;
     const parts = knownAt(this.view.moment, booked.parts);
     const followers = knownAt(this.view.moment, booked.followers);
-    const state = stateOf(booked, followers);
+    const state = stateOf(booked, followers, this.view.moment);
     const memos = lineMemosOf(entry);
     const shown = ({ debit, credit, amount }: Line, at: number) => ({
       debit: nameOf(debit),
