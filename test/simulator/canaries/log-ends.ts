@@ -75,6 +75,7 @@ const lateWriteCleans: Canary = {
   name: "late-write-cleans",
   what: "a finished write marks its op as present although the header was replaced meanwhile",
   replicasMin: 3,
+  hasOwnTest: true,
   install({ journal }) {
     const onWritten = journal["onWritten"].bind(journal);
     journal["onWritten"] = (buffer, onDurable) => {

@@ -1,0 +1,82 @@
+/** A primary ends a checkpoint interval early once it holds enough work, so that a crash leaves little to replay. */
+import { expect, test } from "vitest";
+import { replayBytesAbove } from "../../src/consensus/replay-limit.ts";
+import type { Cluster } from "./cluster.ts";
+import { acknowledged, begin, expectKept, otherClient, reach, wait } from "./schedules.ts";
+import { slowDisk } from "./sick.ts";
+
+const interval = 54;
+const format = { checkpointInterval: interval, slotCount: 128 };
+/** About ten of the requests below. */
+const replayBytesMax = 5000;
+
+const checkpoints = ({ nodes }: Cluster) => nodes.map(({ parts }) => parts?.superblock.checkpointOp);
+
+function askUntilFilling(cluster: Cluster): void {
+  while (replayBytesAbove(cluster.primary!.replica, 0) < replayBytesMax) cluster.ask();
+}
+
+test("below the limit, the log holds only requests", () => {
+  const [cluster, primary] = begin(3, { format, replayBytesMax });
+  const { op } = primary.replica;
+  cluster.askTimes(5);
+  wait(cluster, 2);
+  expect([primary.replica.op, checkpoints(cluster)]).toEqual([op + 5, [0, 0, 0]]);
+});
+
+test("from the limit on, every replica gets a checkpoint that covers all requests", () => {
+  const [cluster] = begin(3, { format, replayBytesMax });
+  askUntilFilling(cluster);
+  expect(cluster.lastReply!.op).toBeLessThan(interval / 2);
+  wait(cluster, 1);
+  // Then the pulses end, and ordinary ops pace the checkpoint's writes.
+  const { op } = cluster.primary!.replica;
+  expect(op).toBeGreaterThan(interval);
+  cluster.askTimes(8);
+  wait(cluster, 1);
+  expect(cluster.primary!.replica.op).toBe(op + 8);
+  expect(checkpoints(cluster)).toEqual([interval, interval, interval]);
+});
+
+test("queries are no work", () => {
+  const [cluster] = begin(3, { format, replayBytesMax, levels: { max: 3 } });
+  for (let count = 0; count < 40; count += 1) cluster.lookUp();
+  wait(cluster, 1);
+  expect(cluster.primary!.replica.op).toBeGreaterThan(40);
+  expect(checkpoints(cluster)).toEqual([0, 0, 0]);
+});
+
+test("on slow disks, a request gets its turn between the pulses", () => {
+  const [cluster, primary] = begin(3, { format, replayBytesMax });
+  const { client, post } = otherClient(cluster);
+  askUntilFilling(cluster);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 30);
+  cluster.tick();
+  post(primary);
+  reach(cluster, () => client.inFlight === null);
+  expect(cluster.lastReply!.op).toBeLessThan(interval);
+  reach(cluster, () => primary.replica.op > interval);
+});
+
+test("no pulses use up the journal that an absent follower would catch up from", () => {
+  const [cluster, primary, next] = begin(3, { format, replayBytesMax: 4 * replayBytesMax });
+  next.stop();
+  while (replayBytesAbove(primary.replica, 0) < 4 * replayBytesMax) cluster.ask();
+  wait(cluster, 1);
+  expect(primary.replica.op).toBe(cluster.lastReply!.op);
+  expect(primary.replica.op).toBeLessThan(interval);
+});
+
+test("a handover in the middle of the pulses loses nothing", () => {
+  const [cluster, primary, next] = begin(3, { format, replayBytesMax });
+  askUntilFilling(cluster);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 10);
+  const { op } = primary.replica;
+  reach(cluster, () => primary.replica.op > op);
+  primary.replica.handover.begin(next.index);
+  reach(cluster, () => cluster.primary === next);
+  expect(next.replica.op).toBeLessThan(interval);
+  reach(cluster, () => next.replica.op > interval);
+  wait(cluster, 1);
+  expectKept(cluster, acknowledged(cluster));
+});
