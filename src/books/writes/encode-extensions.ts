@@ -68,6 +68,7 @@ export function askedOf(
     flags |= Ask.all;
     currency = chart.currency(amount.slice(4));
   } else {
+    if (amount === "all") refuse('"all" needs a currency, as in "all USD"');
     ({ units, currency } = amountOf("amount", amount, chart));
     if (units < 0n) refuse("amount must not be negative; exchange debit and credit");
   }
