@@ -94,6 +94,26 @@ test.for(Object.keys(ways))("captures and reversals of a changed rest, posted %s
   expect(await undone.books.balance(di, "USD")).toMatchObject({ posted: "7.00 USD" });
 });
 
+test("an undo names the groups whose sign it changes", async () => {
+  const { ledger, books } = await openShop(fresh());
+  const [wallet, unpaid] = [{ type: "liability" }, { type: "asset" }] as const;
+  await books.define({ accounts: { "customers:*:wallet": wallet, "customers:*:unpaid": unpaid } });
+  const topUp = (name: string) => ({ lines: [line("bank", `customers:${name}:wallet`, 20)] });
+  const fee = (name: string) => ({ lines: [line(`customers:${name}:unpaid`, fees, 3)] });
+  await ways["in one request"]!(books, {
+    "al-in": topUp("al"),
+    "al-fee": fee("al"),
+    "ines-in": topUp("ines"),
+    "ines-fee": fee("ines"),
+    "jo-in": topUp("jo"),
+  });
+  const undone = await undo(ledger, "key\nal-fee\nines-in\njo-in");
+  expect(undone.stdout).toContain(
+    'groups whose sign changes: 1\n  "customers:ines" of book main now counts debits of USD as positive\n',
+  );
+  expect(await undone.books.balance("customers:ines", "USD")).toMatchObject({ side: "debit" });
+});
+
 test("an undone entry never reads as paid, also after an export and import", async () => {
   const { ledger, books } = await openShop(fresh());
   const payment = { memo: "Order", lines: [line(ada, fees, 1)] };

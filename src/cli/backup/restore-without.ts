@@ -110,6 +110,12 @@ async function review(
     print(`  and ${formatCount(kind.count - kind.examples.length)} more`);
     isAllShown = false;
   }
+  if (list.turnedGroups.length > 0)
+    print(`groups whose sign changes: ${formatCount(list.turnedGroups.length)}`);
+  for (const { book, name, currency, side } of list.turnedGroups)
+    print(
+      `  ${JSON.stringify(name)} of book ${book} now counts ${side}s of ${currency} as positive`,
+    );
   print(`accounts whose balances change: ${formatCount(accounts)}`);
   if (list.differences === 0) print("every other event has the same result");
   if (!settings.dryRun || !isAllShown) {

@@ -18,6 +18,7 @@ import { statusName } from "../../../protocol/status.ts";
 import { consultedAccounts, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
 import type { Findings } from "./findings.ts";
+import { GroupSides } from "./group-sides.ts";
 import { entryId, entryOfId } from "./id-set.ts";
 import { hadEffect, type Item, isEntry, statusOf, type WatchedBooks } from "./watched-books.ts";
 
@@ -124,6 +125,7 @@ export class BookComparison {
   async finish(): Promise<number> {
     await this.listOpenHolds();
     await this.listLockedPeriods();
+    const sides = new GroupSides(this.before, this.after);
     let changed = 0;
     for (const account of this.touched) {
       const [book, currency, text] = JSON.parse(account) as [string, number, string];
@@ -140,6 +142,8 @@ export class BookComparison {
         );
       }
       if (difference.some((word) => word !== 0)) changed += 1;
+      for await (const group of sides.turnedAbove(book, currency, text))
+        this.list.turnedGroups.push(group);
     }
     return changed;
   }

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { writeOutput } from "../../../formats/output-file.ts";
 import { formatTimestamp } from "../../../formats/timestamps.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
+import type { TurnedGroup } from "./group-sides.ts";
 import { Spool } from "./spool.ts";
 
 export interface Change {
@@ -88,6 +89,8 @@ export class ChangeList {
   readonly bookKinds: Kinds = new Map();
   /** The rows other than the named transfers and their chains. */
   differences = 0;
+  /** They are no rows, because no event has another result. */
+  readonly turnedGroups: TurnedGroup[] = [];
   readonly dropped: DroppedEntries;
   private readonly spool: Spool;
   private readonly hash = createHash("sha256");
