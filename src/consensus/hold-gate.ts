@@ -2,8 +2,8 @@
  * Keeps requests away from the overdue holds of books. Only a pulse ends such a hold, and one pulse ends a few thousand.
  * So a request waits until the pulses have caught up, and then sees no hold beyond its deadline.
  *
- * While holds fall due all the time, pulses never catch up with the clock. So a request and its pulses keep the time at
- * which it began to wait, and a read waits only for the holds that were due when its round began.
+ * While holds fall due all the time, pulses never catch up with the clock. So a request that has waited takes the time
+ * right after the last pulse, and a read waits only for the holds that were due when its round began.
  *
  * Invariants:
  * - No op with requests begins at or after the deadline of an open hold of a book, unless pulses are paused.

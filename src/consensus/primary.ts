@@ -283,7 +283,7 @@ export class Primary {
     while (this.mayPrepare()) {
       const isAdmitted = this.gate.admits(this.wall);
       if (!isAdmitted && !this.pulsesPaused) {
-        if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.prepareOwn(null, true);
+        if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.pulseForGate();
         return;
       }
       const item = this.queue.shift();
@@ -295,6 +295,15 @@ export class Primary {
       this.queuedBeforeUpgrade -= 1;
       this.readFloor = this.state.op;
     }
+  }
+
+  /**
+   * A pulse at the request's time passes only 9 µs of deadlines, and those of one request can span milliseconds. So every
+   * other pulse follows the clock.
+   */
+  private pulseForGate(): void {
+    if (this.state.op % 2 === 0) this.pad();
+    else this.prepareOwn(null, true);
   }
 
   /** On a full disk, entries must neither meet overdue holds nor block new sessions. Their clients retry. */

@@ -42,10 +42,10 @@ class Shop extends Cluster {
   }
 
   /** Gives the primary a request, once. */
-  give(client: TestClient, operation: number, item: Item): void {
+  give(client: TestClient, operation: number, ...items: Item[]): void {
     const head = { rows: rowsMax, chartVersion: operation === change ? 0 : 1, book: "main" };
     const today = dayAt(this.time.now);
-    const body = encodeBookRequest({ ...head, today, poster: "", items: [item] });
+    const body = encodeBookRequest({ ...head, today, poster: "", items });
     this.primary!.receive(client.request(operation, body), fromClient);
   }
 
@@ -128,6 +128,33 @@ describe.each([
     expect(time).toBeGreaterThanOrEqual(sent);
     expect(time).toBeLessThan(sent + second / 10n);
   });
+});
+
+test("a write that arrives among dense deadlines needs no pulse for every few of them", () => {
+  const shop = new Shop(3);
+  // The extensions are 2 µs apart, and so are their deadlines.
+  const extension = { hold: true, seconds: 5, settles: true };
+  for (const make of [
+    (cart: number) => entryItem(`cart ${cart}`, [one], { hold: true, seconds: 60 }),
+    (cart: number) => entryItem(`longer ${cart}`, [], { ...extension, link: `cart ${cart}` }),
+  ]) {
+    shop.give(shop.client, post, ...times(100, make));
+    reach(shop, () => shop.client.inFlight === null);
+    expect(decodeResults(shop.lastReply!.body)!.at(99)!.status).toBe("ok");
+  }
+  const booked = Buffer.from(shop.lastReply!.bytes).readBigUInt64LE(replyHeader.at.timestamp);
+  const lastDeadline = booked + 5n * second;
+  reach(shop, () => shop.time.now > lastDeadline - second / 20n);
+  // The request is judged in the next tick.
+  shop.time.now = lastDeadline - 180_000n - second / 100n;
+  shop.loses = (_from, _to, bytes) => {
+    if (commandOf(bytes) === Command.prepare) shop.time.now += second / 1000n;
+    return false;
+  };
+  const { replica } = shop.primary!;
+  const { op } = replica;
+  shop.book(payout);
+  expect(replica.op - op).toBeLessThan(5);
 });
 
 test("a write that meets overdue holds on a full disk waits for room, and blocks no new session", () => {
