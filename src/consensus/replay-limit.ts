@@ -10,7 +10,7 @@
  *
  * Invariants:
  * - After each `sliceTicks`, a waiting request gets its turn.
- * - Filling takes at most one tick in `restFactor` + 1, however slow disks and links are.
+ * - After filling, it rests `restFactor` times as long, up to a minute. That limits what slow disks and links lose.
  * - It begins only while all followers keep up. Pulses use up the journal that an absent one would catch up from.
  */
 import { pipelinePrepareMax } from "../core/limits.ts";
@@ -42,6 +42,8 @@ const lagMax = 4 * pipelinePrepareMax;
 /** 50 ms. */
 const sliceTicks = 5;
 const restFactor = 24;
+/** A minute, so that a disk that once hung does not suspend the limit for long. */
+const restTicksMax = 6000;
 
 const operationWord = prepareHeader.at.operation >>> 2;
 const operationShift = 8 * (prepareHeader.at.operation & 3);
@@ -91,7 +93,7 @@ export class ReplayLimit {
   tick(): void {
     if (this.fills) {
       this.ticksHeld += 1;
-      this.ticksToRest += restFactor;
+      this.ticksToRest = Math.min(restTicksMax, this.ticksToRest + restFactor);
     } else if (this.ticksToRest > 0) {
       this.ticksToRest -= 1;
     } else {

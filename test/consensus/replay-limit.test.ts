@@ -10,7 +10,8 @@ const format = { checkpointInterval: interval, slotCount: 128 };
 /** About ten of the requests below. */
 const replayBytesMax = 5000;
 
-const checkpoints = ({ nodes }: Cluster) => nodes.map(({ parts }) => parts?.superblock.checkpointOp);
+const checkpoints = ({ nodes }: Cluster) =>
+  nodes.map(({ parts }) => parts?.superblock.checkpointOp);
 
 function askUntilFilling(cluster: Cluster): void {
   while (replayBytesAbove(cluster.primary!.replica, 0) < replayBytesMax) cluster.ask();
@@ -56,6 +57,20 @@ test("on slow disks, a request gets its turn between the pulses", () => {
   reach(cluster, () => client.inFlight === null);
   expect(cluster.lastReply!.op).toBeLessThan(interval);
   reach(cluster, () => primary.replica.op > interval);
+});
+
+test("after slow pulses, the limit rests before it fills another interval", () => {
+  const [cluster, primary] = begin(3, { format, replayBytesMax });
+  askUntilFilling(cluster);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 10);
+  wait(cluster, 2);
+  const { op } = primary.replica;
+  while (replayBytesAbove(primary.replica, op) < replayBytesMax) cluster.ask();
+  wait(cluster, 0.2);
+  expect(primary.replica.op).toBe(cluster.lastReply!.op);
+  wait(cluster, 30);
+  cluster.ask();
+  reach(cluster, () => primary.replica.op > 2 * interval);
 });
 
 test("no pulses use up the journal that an absent follower would catch up from", () => {
