@@ -25,7 +25,6 @@ import { importLedger, takesExactImport } from "../../src/tools/copy/import/impo
 import { checkMove } from "../../src/tools/copy/move/check.ts";
 import { sendCopies } from "../../src/tools/copy/move/copies.ts";
 import { movePass } from "../../src/tools/copy/move/move.ts";
-import { leaveReceipt } from "../../src/tools/copy/move/receipts.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
@@ -338,7 +337,6 @@ test("a check compares what was moved in both directions", async () => {
     const other = await having(some);
     await expect(checkMove({ source: whole, target: other })).rejects.toThrow(message);
     await expect(checkMove({ source: other, target: whole })).rejects.toThrow(message);
-    await leaveReceipt({ source: whole, target: other }, { account: 30n, transfer: 3n * second });
     expect(
       await checkMove({ source: whole, target: other, compareSince: 3n * second }),
     ).toMatchObject({ outcome: "equal", compared: { accounts: 3, transfers: 1 } });

@@ -55,8 +55,19 @@ export async function leaveReceipt({ source, target }: Sides, borders: Borders):
   await target.createTransfers(ids.map(receipt));
 }
 
-/** For sides that share the rows up to the borders: whether the target is the one that got them from the other. */
-export async function wasMovedTo({ source, target }: Sides, borders: Borders): Promise<boolean> {
+/**
+ * For sides that share the rows up to the borders: whether the target is the one that got them from the other.
+ * @param hasLaterRows - Of the target. Without any, the direction of a move by 0.3.0, which left no receipt, is harmless.
+ */
+export async function wasMovedTo(
+  { source, target }: Sides,
+  borders: Borders,
+  hasLaterRows: boolean,
+): Promise<boolean> {
   if (!takesCopies(source)) return true;
-  return (await countReceipts(target, borders)) > (await countReceipts(source, borders));
+  const [before, after] = [
+    await countReceipts(source, borders),
+    await countReceipts(target, borders),
+  ];
+  return after > before || (before === 0 && borders.account > 0n && !hasLaterRows);
 }
