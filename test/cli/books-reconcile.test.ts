@@ -107,6 +107,19 @@ test("the layouts of banks, providers and ledgers all agree with the books", asy
   expect(await all(books.records())).toEqual(records);
 });
 
+test("a column that is searched for references is listed as used", async () => {
+  const { stdout } = await printed("Date,Amount,Memo,Payee,Branch\n2024-03-20,-30,Rent,Ada,North");
+  expect(stdout).toContain("memo=Memo, memo=Payee\nColumns not used: Branch\n");
+});
+
+test("a name is compared with the sign of its balance, even if its accounts have the other", async () => {
+  const accounts = { card: { type: "liability" }, "card:prepaid": { type: "asset" } } as const;
+  await books.define({ ...chart, accounts: { ...chart.accounts, ...accounts } });
+  await books.post("top-up", { date: "2024-03-05", lines: [line("card:prepaid", fees, 5)] });
+  const text = "Date,Amount,Balance\n2024-03-05,-5,-5";
+  expect(await reconciled(text, march, "card")).toMatchObject({ agrees: true, books: "-5.00 USD" });
+});
+
 test("two memos do not link other amounts, and the exact date wins", async () => {
   await pay("phone", "03-10", -98, { memo: "Telekom R-778" });
   await pay("early", "03-19", -30);

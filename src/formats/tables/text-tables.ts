@@ -22,8 +22,8 @@ export interface CsvLayout {
   readonly delimiter: string;
   /** For a file without a header. */
   readonly names?: readonly string[];
-  /** A line with so many cells is never a comment. */
-  readonly rowCellsMin?: number;
+  /** Whether a line is a row even if it looks like a comment. */
+  readonly isRow?: (cells: readonly string[]) => boolean;
 }
 
 /** Characters. An exported line has fewer than 1,000. */
@@ -102,8 +102,8 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
           names = cells;
           cellsMin = names.findLastIndex((name) => headerKeys.includes(columnKey(name))) + 1;
         } else if (!isFiller(cells, names)) {
-          const isRow = cells.length >= (header.rowCellsMin ?? names.length);
-          if (isRow || !isComment(cells, names, cellsMin)) rows.push({ line, names, cells });
+          if (!isComment(cells, names, cellsMin) || header.isRow?.(cells))
+            rows.push({ line, names, cells });
         }
       };
       const regular = new RegularCsv(header.delimiter, onRecord);

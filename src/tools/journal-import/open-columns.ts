@@ -209,12 +209,14 @@ export function openColumns<Role extends string>(
   const read = nameReader(kind, choices);
   const guard = changeGuard(path);
   const text = decoded(path, kind, rules, read);
-  const otherFormat = otherFormatText(text.head, kind.noun);
-  if (otherFormat !== undefined) throw new UserError(`'${path}' ${otherFormat}.`);
   const start = findStart(text.head, (names) => {
     const roles = rolesIn(read(names), choices);
     return kind.isHeader(roles) ? "whole" : roles.size > 1 ? "partial" : undefined;
   });
+  // A memo of several lines may look like another format.
+  const hasHeader = start?.names && kind.isHeader(rolesIn(read(start.names), choices));
+  const otherFormat = hasHeader ? undefined : otherFormatText(text.head, kind.noun);
+  if (otherFormat !== undefined) throw new UserError(`'${path}' ${otherFormat}.`);
   if (start === undefined) throw noTableError(text, kind);
 
   const { line, delimiter, sample } = start;
@@ -228,7 +230,10 @@ export function openColumns<Role extends string>(
     start.names ? (start.names[at] ?? "") : `#${at + 1}`,
   );
   const columns = read(names);
-  const layout = { line, delimiter, rowCellsMin: Math.min(4, length) };
+  // A row may begin with a number such as `#1042`, and leave out its empty cells at the end.
+  const isRow = (cells: readonly string[]): boolean =>
+    cells.length >= Math.min(4, length) || (cells.some(isDateLike) && cells.some(isFigureLike));
+  const layout = { line, delimiter, isRow };
   const table = csvTable(text, start.names ? layout : { ...layout, names });
   const file = new ColumnFile(table, kind, columns, start, guard);
   checkChoices(file, choices);

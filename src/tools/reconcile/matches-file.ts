@@ -118,7 +118,8 @@ function findHeader({ path, head }: TextFile) {
       if (idAt < 0 || labelAt < 0) continue;
       if (names.lastIndexOf("id") !== idAt || names.lastIndexOf("match") !== labelAt)
         throw new UserError(`'${path}' has two columns named id or match; remove one.`);
-      return { line: index + 1, delimiter, rowCellsMin: 2, idAt, labelAt };
+      const isRow = (cells: readonly string[]): boolean => cells.length >= 2;
+      return { line: index + 1, delimiter, isRow, idAt, labelAt };
     }
   }
   throw new UserError(

@@ -144,13 +144,18 @@ interface Column {
   readonly known: string | undefined;
 }
 
-/** Also searches a column that lost its role to another, such as a Payee beside a Description. */
+/** A column of texts is searched even if another has taken its role, such as a Payee beside a Description. */
+export const roleOf = ({ role, known }: Column): string | undefined =>
+  role ?? (known === "memo" || known === "id" || known === "reference" ? known : undefined);
+
 export function mentionsInRow(
   columns: readonly Column[],
   cells: readonly unknown[],
 ): readonly Mention[] {
   const fields: Field[] = [];
-  for (const { at, name, known, role = known } of columns) {
+  for (const column of columns) {
+    const { at, name } = column;
+    const role = roleOf(column);
     if (role === "memo") fields.push({ text: textOf(cells[at]) });
     else if (role === "id") fields.unshift({ text: textOf(cells[at]), name: "id" });
     else if (role === "reference") {

@@ -1,6 +1,5 @@
 /** The books' side of a reconciliation: a name with all accounts below it, as `balance` sums them, at one moment. */
 import { isUnder, nameOf } from "../../books/input.ts";
-import { signOf } from "../../books/totals.ts";
 import type { Books } from "../../books/types.ts";
 import { UserError } from "../../core/user-error.ts";
 import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
@@ -61,7 +60,9 @@ export async function findAccount(
       `${name} has accounts of the types ${type} and ${other}; name one account.`,
     );
   const usual = [used, codes].find(({ length }) => length === 1)?.[0];
-  return { books, chart, name, sign: signOf(type), usual, knownAt };
+  // The name's own rule, or an account that is no longer used, may give it another side than its accounts have.
+  const { side } = await books.balance(name, used[0] ?? codes[0]!, { knownAt });
+  return { books, chart, name, sign: side === "credit" ? -1n : 1n, usual, knownAt };
 }
 
 /** The lines that changed the balance, with debits positive. Holds move no money. */

@@ -56,6 +56,21 @@ test.each<[string, string | Buffer, bigint?]>([
     "Our bank / 2025-03-14,900.00,910.00 / 2025-03-27,-20.50,889.50",
     1000n,
   ],
+  ["the balances before each row", withColumn("Balance", "10.00", "910.00"), 1000n],
+  [
+    "no header, and the balances before each row",
+    "2025-03-27,910.00,-20.50 / 2025-03-14,10.00,900.00",
+    1000n,
+  ],
+  [
+    "short rows that begin like comments",
+    "Ref,Date,Amount,Memo / #41,2025-03-14,900.00 / # Page 2, 2025-03-15 / #42,2025-03-27,-20.50",
+  ],
+  ["memos that are a side and a currency", withColumn("Memo", "Deposit", "Bob")],
+  [
+    "memos of several lines that look like a plain-text journal",
+    'Date,Amount,Memo / 2025-03-14 10:00,900,"Rent\n  and heating" / 2025-03-27,-20.50,"Prices\ninclude tax"',
+  ],
   ["no header, and both sides", "2025-03-14,,900.00,900.00 / 2025-03-27,20.50,,879.50", 0n],
   ["a tab after a quote", 'Date,Amount,Memo / 2025-03-14,"900.00"\t, / 2025-03-27,"-20.50"\t,'],
   [
@@ -142,6 +157,10 @@ test.each<[string, string[], bigint?]>([
     "Date,Net,Status,Balance Impact / 2025-03-14,900,Completed,Credit / 2025-03-20,-9,Completed,Memo / 2025-03-27,-20.50,Pending,Debit",
     ["3 memo"],
   ],
+  [
+    "Date,Amount,Info,Status / 2025-03-14,900,Credit,Done / 2025-03-20,-9,Debit,Declined / 2025-03-27,-20.50,Debit,Done",
+    ["3 failed"],
+  ],
   [`${withColumn("Pending", "false", "false")} / 2025-03-28,-60,true`, ["4 pending"]],
 ])("rows that are no payments are set apart: %s", async (text, apart, opening) => {
   expect(await read(text)).toEqual({ payments, apart, opening });
@@ -173,8 +192,19 @@ test.each<[string, string, StatementRules?]>([
   ["Date,Amount,Memo / 2025-03-14,,,900.00 / 2025-03-27,,,-20.50", "--columns=ROLE=#4"],
   ["Date,Gross,Fee / 2025-03-14,903.00,-3.00 / 2025-03-27,-21.00,0.50", "--columns=fee=#3"],
   ["Date,Amount,Currency / 2025-03-14,900,EUR / 2025-03-27,-20.50,GBP", "--columns=skip=#3"],
-  // The balances are those before each row.
-  [withColumn("Balance", "10.00", "910.00"), "--columns=skip=#3"],
+  [withColumn("Balance", "10.00", "900.00"), "--columns=skip=#3"],
+  // These names give a role that would leave the values unused.
+  [withColumn("Code", "C", "D", "20.50"), "--columns=side=#3"],
+  [withColumn("Details", "Credit", "Debit", "20.50"), "--columns=side=#3"],
+  [withColumn("Info", "Credit", "Debit", "20.50"), "--columns=side=#3"],
+  [withColumn("Status", "Credit", "Debit", "20.50"), "--columns=side=#3"],
+  [withColumn("Balance Impact", "Credit", "Debit", "20.50"), "--columns=side=#3"],
+  [
+    `${withColumn("Code", "EUR", "EUR")} / 2025-03-28,40,USD`,
+    "--columns=currency=#3",
+    { currency: "EUR" },
+  ],
+  [`${withColumn("Note", "Done", "Done")} / 2025-03-28,5,Rejected`, "--columns=status=#3"],
 ])("the advice for %s is %s, and gives the payments", async (text, advice, rules) => {
   await expect(read(text, rules)).rejects.toThrow(advice);
   const columns = [advice.slice("--columns=".length).replace("ROLE", "amount")];

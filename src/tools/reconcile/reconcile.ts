@@ -31,7 +31,7 @@ import {
 import { type Matching, match } from "./match.ts";
 import { matchReferences } from "./match-references.ts";
 import { MatchesFile, rowIds, writeMatches } from "./matches-file.ts";
-import { hasConflict } from "./mentions.ts";
+import { hasConflict, roleOf } from "./mentions.ts";
 import { Pool } from "./pool.ts";
 import { type Account, findAccount, readEntries } from "./read-account.ts";
 import {
@@ -344,9 +344,9 @@ export async function reconcile(
     from: dateOf(period.from),
     through: dateOf(period.through),
     knownAt: account.knownAt,
-    columns: statement.columns.map(({ name, role = "skip" }) => ({
-      name,
-      role: role === "skip" ? null : role,
+    columns: statement.columns.map((column) => ({
+      name: column.name,
+      role: column.role === "skip" ? null : (roleOf(column) ?? null),
     })),
     rows: {
       compared: inside.rows.length,

@@ -33,15 +33,17 @@ function roughly(text: string): number {
   return isNegative(text) ? -size : size;
 }
 
-/** Whether each balance is its neighbor's plus a change, whichever end the file begins with. */
-function follows({ texts }: Values, changes: readonly number[]): boolean {
+/**
+ * Whether each balance is its neighbor's plus a change, whichever end the file begins with. Balances before each row
+ * count only beside an amount with a sign, because they look like those after it with the sides exchanged.
+ */
+function follows({ texts }: Values, { roles, changes, isSigned }: Reading): boolean {
   const balances = texts.map(roughly);
   const steps = balances.slice(1).map((balance, at) => balance - balances[at]!);
-  return (
-    steps.length > 0 &&
-    (steps.every((step, at) => step === changes[at + 1]) ||
-      steps.every((step, at) => -step === changes[at]))
-  );
+  const fits = (next: number): boolean =>
+    steps.every((step, at) => step === changes[at + next]) ||
+    steps.every((step, at) => -step === changes[at + 1 - next]);
+  return steps.length > 0 && (fits(1) || (isSigned && "amount" in roles && fits(0)));
 }
 
 const most = ({ texts }: Values, fits: (text: string) => boolean): boolean =>
@@ -81,11 +83,13 @@ export class RolesByValues {
     );
     const amounts = figures.filter(({ column }) => !["balance", "skip"].includes(column.role!));
     const readings = [...this.singles(amounts), ...pairs(amounts)];
-    const proven = readings.flatMap(({ roles, changes }): Proposal["roles"][] =>
+    const proven = readings.flatMap((reading): Proposal["roles"][] =>
       figures
-        .filter(({ column }) => column.role !== "skip" && !Object.values(roles).includes(column))
-        .filter((values) => !values.texts.includes("") && follows(values, changes))
-        .map(({ column }) => ({ ...roles, balance: column })),
+        .filter(
+          ({ column }) => column.role !== "skip" && !Object.values(reading.roles).includes(column),
+        )
+        .filter((values) => !values.texts.includes("") && follows(values, reading))
+        .map(({ column }) => ({ ...reading.roles, balance: column })),
     );
     const [roles, other] = proven;
     // A debt may be shown with either sign, so a balance only confirms the usual order of debit and credit.

@@ -5,7 +5,7 @@
 import { byDay, type StatementItem } from "./items.ts";
 
 export interface FileRow extends StatementItem {
-  /** After this row, with the file's own sign. */
+  /** After this row or before it, with the file's own sign. */
   readonly balance: bigint | undefined;
 }
 
@@ -31,6 +31,7 @@ function follow(
   rows: readonly (FileRow | Stated)[],
   ends: readonly Stated[],
   sign: bigint,
+  isBefore = false,
 ): Balances {
   const result = { opening: undefined as bigint | undefined, faults: 0, line: 0 };
   const note = (line: number, opening: bigint): void => {
@@ -48,8 +49,9 @@ function follow(
       note(row.line, signed(row) - sum);
       continue;
     }
+    if (row.balance !== undefined)
+      note(row.line, sign * row.balance - sum - (isBefore ? 0n : row.units));
     sum += row.units;
-    if (row.balance !== undefined) note(row.line, sign * row.balance - sum);
   }
   for (const end of ends) note(end.line, signed(end) - (end.label === "closing" ? sum : 0n));
   return result;
@@ -62,7 +64,7 @@ function runsBackwards(order: readonly (FileRow | Stated)[]): boolean {
 
 /**
  * Files begin with their oldest or their newest row, some in another order within a day, and show a debt with either
- * sign. Returns the first reading without a fault, or else the one with the fewest.
+ * sign. A few give the balance before each row. Returns the first reading without a fault, or else the one with the fewest.
  * @param likelySign - For a file that fits both.
  */
 export function balancesOf(
@@ -91,6 +93,10 @@ export function balancesOf(
       if (result.faults === 0) return result;
       if (best === undefined || result.faults < best.faults) best = result;
     }
+  }
+  for (const [order, some] of readings.filter(([order]) => !runsBackwards(order))) {
+    const result = follow(order, some, likelySign, true);
+    if (result.faults === 0) return result;
   }
   return best!;
 }

@@ -19,7 +19,7 @@ import {
 } from "../journal-import/column-file.ts";
 import { Statuses } from "../journal-import/statuses.ts";
 import { type Proposal, RolesByValues } from "./roles-by-values.ts";
-import { names, netNames, type Role } from "./statement-names.ts";
+import { isImpactName, names, netNames, type Role } from "./statement-names.ts";
 
 export type StatementFile = ColumnFile<Role>;
 
@@ -31,7 +31,7 @@ function fits(role: Role, name: string, values: readonly string[]): boolean {
   const isWord = (text: string): boolean => /^[\p{L} ]+$/u.test(text);
   // "State" is also a part of an address.
   if (role === "status" && !/stat[uo]/i.test(name))
-    return values.some((text) => new Statuses().ofWord(text, name) ?? bankSideOf(text));
+    return isImpactName(name) || values.some((text) => new Statuses().ofWord(text, name));
   if (values.length === 0) return true;
   if (role === "date") return values.some((text) => /\d/.test(text));
   if (role === "currency") return !values.some(isDateLike);

@@ -1,7 +1,11 @@
 /** What banks, providers and ledgers call the columns of a statement. To support another bank, add its names here. */
-import { list } from "../journal-import/cell-kinds.ts";
+import { list, nameKey } from "../journal-import/cell-kinds.ts";
 
 export const netNames = list("Net, Net amount, Netto");
+
+const impactNames = list("Balance impact, Auswirkung auf Guthaben").map(nameKey);
+/** PayPal says "Debit" or "Credit" there of each row that changed the balance, whatever its other status is. */
+export const isImpactName = (name: string): boolean => impactNames.includes(nameKey(name));
 
 /** The earlier name wins. `debit` and `credit` are the bank's, and so the opposite of the account's. */
 export const names = {

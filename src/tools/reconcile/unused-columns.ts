@@ -2,11 +2,13 @@
  * Watches the columns of a statement that have no role, and that `--columns` does not skip.
  *
  * Invariant: a column whose values are currencies, sides, balances or statuses stops the run, whatever its name, unless
- * the columns in use say the same. So does one with a name like that of fees.
+ * the columns in use say the same. So does one with a name like that of fees. A name such as `Code` gives a role that
+ * cannot change money, so such a column is watched too, and stops the run if it has nothing but such words.
  */
 import { type RawRow, shown } from "../../formats/tables/table.ts";
 import {
   bankSideIn,
+  bankSideOf,
   isCurrencyLike,
   isFigureLike,
   isMoneyLike,
@@ -19,6 +21,7 @@ import { isNet, type StatementFile } from "./statement-columns.ts";
 import type { StatementFigures } from "./statement-figures.ts";
 import type { Role } from "./statement-names.ts";
 
+const harmlessRoles: readonly (Role | "skip" | undefined)[] = ["reference", "id", "memo", "status"];
 const feeName = /\b(?:fees?|charges)\b|gebühr|commission/i;
 const balanceName = /balance|saldo|solde|kontostand/;
 /** Figures that are unreadable, or that do not follow, before a column is no longer taken for balances. */
@@ -33,6 +36,7 @@ class Tally {
   /** Rows with each side, by whether their amount is positive. */
   readonly sides = { debit: [0, 0], credit: [0, 0] };
   hasSideWord = false;
+  statuses = 0;
   unposted: string | undefined;
   figures = 0;
   hasMoney = false;
@@ -49,6 +53,13 @@ class Tally {
     readonly column: Column<Role>,
     readonly hasPlus: boolean,
   ) {}
+
+  /** How many values there are of the most frequent kind: sides, currencies or statuses. */
+  get words(): number {
+    const { debit, credit } = this.sides;
+    const sides = debit[0]! + debit[1]! + credit[0]! + credit[1]!;
+    return Math.max(sides, this.currencies, this.statuses);
+  }
 }
 
 export class UnusedColumns {
@@ -65,7 +76,9 @@ export class UnusedColumns {
   ) {
     const { sample } = file;
     this.tallies = file.columns
-      .filter(({ role }) => role === undefined)
+      .filter(
+        ({ role, isChosen }) => role === undefined || (!isChosen && harmlessRoles.includes(role)),
+      )
       .map(
         (column) =>
           new Tally(
@@ -86,8 +99,10 @@ export class UnusedColumns {
       const text = this.file.text(row, tally.column);
       if (text === "") continue;
       tally.filled += 1;
+      const isFree = tally.column.role === undefined;
+      if (!isFree && tally.filled > tally.words + 1) continue;
       if (!/\d/.test(text)) this.noteWord(tally, text, row, isPositive);
-      else if (this.lacksBalance && tally.misses - tally.hits * 2 < missesMax)
+      else if (isFree && this.lacksBalance && tally.misses - tally.hits * 2 < missesMax)
         this.noteFigure(tally, text, units);
     }
   }
@@ -100,7 +115,7 @@ export class UnusedColumns {
       const [role, what, exception] = found;
       const place = positionOf(tally.column);
       throw this.file.error(
-        `the column is not used, but it ${what}; use it with --columns=${role}=${place}, or if ${exception}, add --columns=skip=${place}.`,
+        `the column is ${tally.column.role ? `read as the ${tally.column.role}` : "not used"}, but it ${what}; use it with --columns=${role}=${place}, or if ${exception}, add --columns=skip=${place}.`,
         shown(labelOf(tally.column)),
       );
     }
@@ -108,7 +123,9 @@ export class UnusedColumns {
 
   private meaningOf(tally: Tally, isBankView: boolean): [Role, string, string] | undefined {
     const { column, filled, foreign, unposted, hits, misses } = tally;
-    if (unposted !== undefined)
+    // One memo may well be "Deposit", or a payee "Bob".
+    if (column.role !== undefined && (tally.words < this.payments || filled < 2)) return undefined;
+    if (unposted !== undefined && column.role !== "status")
       return ["status", `has the status ${shown(unposted)}`, "all rows moved money"];
     if (foreign !== undefined && 2 * tally.currencies > filled)
       return [
@@ -120,7 +137,7 @@ export class UnusedColumns {
       return ["side", "tells debits from credits", "the signs of the amounts are right"];
     const isNamed = balanceName.test(nameKey(column.name)) && 2 * tally.figures > filled;
     if (this.lacksBalance && (isNamed || (hits > 0 && 2 * hits >= misses)))
-      return ["balance", "seems to hold balances", "they are not those after each row"];
+      return ["balance", "seems to hold balances", "they are not the account's"];
     const amount = this.file.column("amount");
     const lacksFee = this.lacksBalance && !this.file.column("fee") && !(amount && isNet(amount));
     if (lacksFee && tally.hasMoney && feeName.test(column.name.replaceAll("_", " ")))
@@ -146,8 +163,9 @@ export class UnusedColumns {
 
   private noteWord(tally: Tally, text: string, row: RawRow, isPositive: boolean): void {
     const status = this.statuses.ofWord(text, tally.column.name);
+    if (status !== undefined) tally.statuses += 1;
     if (status !== undefined && status !== "posted") tally.unposted ??= text;
-    const side = bankSideIn(text);
+    const side = tally.column.role === undefined ? bankSideIn(text) : bankSideOf(text);
     if (side !== undefined && (text !== "-" || tally.hasPlus)) {
       tally.sides[side][isPositive ? 1 : 0]! += 1;
       tally.hasSideWord ||= text.length > 3;
