@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { mainScript } from "../../src/cli/paths.ts";
-import { fileLimits } from "../../src/tools/journal-import/journal-file.ts";
+import { fileLimits, JournalFile } from "../../src/tools/journal-import/journal-file.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterAll(cleanUp);
@@ -49,3 +49,11 @@ test("the largest journal is booked, and a larger one is refused", async () => {
   appendFileSync(csv, voucher(fileLimits.vouchers));
   expect(imported(120_000)).toEqual([1, expect.stringContaining("divide it between two dates")]);
 }, 1_200_000);
+
+test("too many rows are refused before the first is read", async () => {
+  const rows = "2020-01-01,a,b,1\n".repeat(fileLimits.vouchers);
+  writeFileSync(csv, `date,debit,credit,amount\n${rows}`);
+  await JournalFile.open(csv, {});
+  appendFileSync(csv, "2020-01-01,a,b,1\n");
+  await expect(JournalFile.open(csv, {})).rejects.toThrow("divide it between two dates");
+}, 120_000);

@@ -119,7 +119,7 @@ test("a voucher without a number whose date was corrected names its earlier entr
   const row = (date: string, amount: number, memo: string) =>
     ` / ${date},bank,sales,${amount},${memo}`;
   const header = "date,debit,credit,amount,memo";
-  const kept = row("2025-03-10", 1, "Kept");
+  const kept = row("2025-03-10", 1, "Kept") + row("2025-03-20", 2, "Last");
   await load(header + row("2025-01-05", 5, "Rent") + row("2025-01-06", 6, "Sale") + kept);
   const [rent, sale] = await all(books.entries());
   const naming = (key: string) => ({
@@ -131,6 +131,28 @@ test("a voucher without a number whose date was corrected names its earlier entr
   expect(await noticesOf(row("2025-05-01", 5, "Rent"))).toEqual([
     expect.objectContaining(naming(rent!.key)),
   ]);
-  expect(await noticesOf(kept + row("2025-06-01", 7, "Sale"))).toMatchObject([naming(sale!.key)]);
+  expect(await noticesOf(kept + row("2025-04-05", 5, "Rent"))).toMatchObject([naming(rent!.key)]);
   expect(await noticesOf(row("2025-06-01", 7, "Sale"))).toEqual([]);
+  const sales = row("2025-03-11", 7, "Sale") + row("2025-03-12", 8, "Sale");
+  expect(await load(header + kept + sales, "", { dryRun: true })).toMatchObject({ problems: [] });
+
+  for (const [corrected, { key }] of [
+    [row("2025-03-15", 5, "Rent"), rent!],
+    [row("2025-03-15", 5, "Office"), rent!],
+    [row("2025-06-01", 7, "Sale"), sale!],
+  ] as const) {
+    expect(await load(header + kept + corrected), corrected).toMatchObject({
+      booked: 0,
+      problems: [{ ...naming(key), code: "changed" }],
+    });
+  }
+  await books.post("back", { reverses: rent!.key, date: rent!.date });
+  expect(await load(header + kept + row("2025-03-15", 5, "Rent"))).toMatchObject({ booked: 1 });
+  expect(await bank()).toBe("14.00 EUR");
+});
+
+test("a row that begins like a comment is not dropped", async () => {
+  const text =
+    "Voucher,Date,Amount,Account / #41,2025-01-05,5.00 / #42,2025-01-05,5,bank / #42,2025-01-05,-5,sales";
+  expect(await load(text)).toMatchObject({ booked: 0, problems: [{ line: 2 }] });
 });

@@ -118,7 +118,7 @@ export class EarlierImports {
     if (this.bookSimilar) return absent;
     this.refuseSimilar();
     await this.refuseMovedEnds();
-    await this.noteMoved();
+    await this.findLookalikes();
     return absent;
   }
 
@@ -394,24 +394,37 @@ export class EarlierImports {
   }
 
   /**
-   * Without a number, a voucher with a corrected date looks like a payment that recurs. So it is booked, but the notice
-   * names the nearest entry outside the file's dates that it resembles.
+   * Without a number, a voucher with a corrected date looks like a payment that recurs. A file that repeats an earlier
+   * one has better evidence. It is refused unless the payment recurs within it, or is added after the booked vouchers
+   * while other entries lie between its lookalike and the file. The rest is booked, with a notice that names the entry.
    */
-  private async noteMoved(): Promise<void> {
-    const unnumbered = this.fresh.filter(({ details }) => !isNumber(details.number));
-    const lookalikes = new Lookalikes(unnumbered, this.existing > 0);
+  private async findLookalikes(): Promise<void> {
+    const unnumbered = this.journal.vouchers.filter(({ details }) => !isNumber(details.number));
+    const isFresh = (voucher: Voucher): boolean => !this.settled.has(voucher);
+    if (!unnumbered.some(isFresh)) return;
+    const isRepeat = this.existing > 0;
+    const lookalikes = new Lookalikes(unnumbered, isFresh, isRepeat);
     const periods = [
       [shifted(this.from, -searchDays), shifted(this.from, -1), "newest"],
       [shifted(this.through, 1), shifted(this.through, searchDays), undefined],
     ] as const;
     for (const [from, through, order] of periods) {
-      if (unnumbered.length === 0 || (from ?? through) === undefined) continue;
+      if ((from ?? through) === undefined) continue;
+      let passed = 0;
       for await (const entry of this.imported(from, through, order)) {
         if (!isImported(entry) || entry.state === "reversed") continue;
-        const voucher = lookalikes.take(entry);
-        if (voucher === undefined) continue;
-        const what = differences(factsOf(entry), factsOf(this.maker.entryOf(voucher)));
-        const message = `it resembles ${entry.key}, which has ${what}; if it corrects that entry, take the entry back with '${reverseCommand(entry)}'.`;
+        passed += 1;
+        const found = lookalikes.take(entry);
+        if (found === undefined) continue;
+        const { voucher, recurs } = found;
+        const old = { ...factsOf(entry), key: entry.key, toReverse: entry.toReverse };
+        const written = factsOf(this.maker.entryOf(voucher));
+        const isAdded = voucher.date >= this.bookedThrough && entry.date < this.from;
+        if (isRepeat && !recurs && (!isAdded || passed === 1)) {
+          this.refuse(voucher, resemblance(old, written));
+          continue;
+        }
+        const message = `it resembles ${entry.key}, which has ${differences(old, written)}; if it corrects that entry, take the entry back with '${reverseCommand(entry)}'.`;
         this.journal.notices.push({ line: voucher.line, code: "similar", message });
       }
     }

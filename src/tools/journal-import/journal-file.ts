@@ -18,6 +18,23 @@ export const tooLarge = (path: string): UserError =>
     `'${path}' has more than two million rows, a million entries or 128 MiB of text to store; divide it between two dates.`,
   );
 
+/** Counting rows is much faster than reading them. It ends as soon as the file's size suggests that they fit. */
+async function refuseManyRows(
+  path: string,
+  file: ColumnFile<Role>,
+  isPaired: boolean,
+): Promise<void> {
+  const debitAt = isPaired && !file.column("status") ? file.column("debit")!.at : -1;
+  let [count, entries] = [0, 0];
+  for await (const { rows, share } of file.pages()) {
+    count += rows.length;
+    if (debitAt >= 0) entries += rows.filter(({ cells }) => cells[debitAt]).length;
+    const used = Math.max(count / fileLimits.rows, entries / fileLimits.vouchers);
+    if (used > 1) throw tooLarge(path);
+    if (used < 0.9 * share) return;
+  }
+}
+
 type TextRole = Exclude<Role, "line-memo" | "account-type" | "reference" | "party" | "tag">;
 
 export interface WrittenRow
@@ -60,6 +77,7 @@ export class JournalFile {
       throw file.error(
         "--statuses needs a column of statuses; name it with --columns=status=NAME.",
       );
+    await refuseManyRows(path, file, isPaired);
     return new JournalFile(path, file, isPaired, new Statuses(rules.statuses));
   }
 

@@ -8,7 +8,10 @@ import type { Entry } from "../../protocol/books/values.ts";
 import { postingsOf, type Voucher } from "./voucher.ts";
 
 export class Lookalikes {
-  private index: Map<number, Voucher> | undefined;
+  /** Null for an id that only booked vouchers have. */
+  private index: Map<number, Voucher | null> | undefined;
+  /** The ids that several vouchers have. */
+  private readonly shared = new Set<number>();
   private readonly taken = new Set<Voucher>();
 
   /**
@@ -17,34 +20,43 @@ export class Lookalikes {
    */
   constructor(
     private readonly vouchers: readonly Voucher[],
+    private readonly isFresh: (voucher: Voucher) => boolean,
     private readonly isRepeat: boolean,
   ) {}
 
-  /** Gives each voucher only once. */
-  take({ memo = "", lines }: Entry): Voucher | undefined {
+  /** Gives each fresh voucher only once. It `recurs` if the entry resembles another voucher of the file too. */
+  take({ memo = "", lines }: Entry): { voucher: Voucher; recurs: boolean } | undefined {
     this.index ??= this.build();
     const moves = lines.flatMap(({ debit, credit, amount }): [string, bigint][] => [
       [debit, unitsOf(amount)],
       [credit, -unitsOf(amount)],
     ]);
-    const found = this.idsOf(memo, moves).map((id) => this.index!.get(id));
-    const voucher = found.find((each) => each !== undefined && !this.taken.has(each));
-    if (voucher !== undefined) this.taken.add(voucher);
-    return voucher;
+    for (const [at, id] of this.idsOf(memo, moves).entries()) {
+      const [voucher, recurs] = [this.index.get(id), this.shared.has(id)];
+      // A memo that recurs says nothing about an entry with other amounts.
+      if (!voucher || this.taken.has(voucher) || (recurs && at > 0)) continue;
+      this.taken.add(voucher);
+      return { voucher, recurs };
+    }
+    return undefined;
   }
 
-  private build(): Map<number, Voucher> {
-    const index = new Map<number, Voucher>();
+  private build(): Map<number, Voucher | null> {
+    const index = new Map<number, Voucher | null>();
     for (const voucher of this.vouchers) {
       const moves = postingsOf(voucher).map(({ account, units }): [string, bigint] => [
         account.name,
         units,
       ]);
-      for (const id of this.idsOf(voucher.memo, moves)) if (!index.has(id)) index.set(id, voucher);
+      for (const id of this.idsOf(voucher.memo, moves)) {
+        if (index.has(id)) this.shared.add(id);
+        if (!index.get(id)) index.set(id, this.isFresh(voucher) ? voucher : null);
+      }
     }
     return index;
   }
 
+  /** The first includes the amounts. */
   private idsOf(memo: string, moves: readonly [string, bigint][]): number[] {
     const sums = new Map<string, bigint>();
     for (const [name, units] of moves) sums.set(name, (sums.get(name) ?? 0n) + units);
