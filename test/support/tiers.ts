@@ -73,7 +73,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
   nightly: [
     "test/soak/large/",
     ...files("src/tools/reconcile", "limits"),
-    ...files("test/cli", "closing-a-month"),
+    ...files("test/cli", "books-reconcile-limits closing-a-month"),
     ...files("test/export", "import-limits parquet-limits"),
     ...files("test/feeds", "postgres-urls"),
     ...files("test/file-systems", "tight-growth"),
