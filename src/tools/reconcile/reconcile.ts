@@ -134,7 +134,7 @@ function closingOf(
     if (ofFile === undefined || units === ofFile) return units;
     const money = moneyText(ofFile, { code, decimals: chart.currencies[code]! });
     throw new UserError(
-      `--closing-balance differs from the file's own, ${money}; check that the file is complete.`,
+      `--closing-balance differs from the file's own, ${money}; check that the file is complete, and write Pending as the balance of any row that the bank has not booked yet.`,
     );
   } catch (error) {
     throw error instanceof CellError ? new UserError(`--closing-balance: ${error.message}`) : error;
