@@ -66,7 +66,9 @@ describe.each([4, 5])("at level %i", (level) => {
     const openAt = async (knownAt: string) => {
       const filter = { state: "held", knownAt } as const;
       const listed = await all(books.entries(filter));
-      expect(await all(books.findEntries({ ...filter, amount: "20" }))).toEqual(listed.slice(0, -1));
+      expect(await all(books.findEntries({ ...filter, amount: "20" }))).toEqual(
+        listed.slice(0, -1),
+      );
       return listed.map(({ key }) => key);
     };
     expect(await openAt(before)).toEqual(["day", "week"]);
