@@ -4,7 +4,7 @@ import { createLoad } from "./clients/load.ts";
 import { runSeed } from "./seed-run.ts";
 import { Simulation } from "./simulation.ts";
 
-const seed = 26n;
+const seed = 16n;
 
 test("stops complete, run out of time and are cut short, also with requests in flight", () => {
   let log = "";
