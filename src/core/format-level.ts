@@ -51,6 +51,8 @@ export interface FormatLevel {
   readonly marksCopiedAccounts: boolean;
   /** A pulse that has nothing else to do moves the indexes towards covering all rows of books. */
   readonly padsIndexes: boolean;
+  /** Entries may have marks: they form lists that are booked whole, and are limited by the sums of branches. */
+  readonly marksEntries: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -77,6 +79,7 @@ const level1: FormatLevel = Object.freeze({
   keepsTotals: false,
   marksCopiedAccounts: false,
   padsIndexes: false,
+  marksEntries: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -103,6 +106,7 @@ const level2: FormatLevel = Object.freeze({
   keepsTotals: false,
   marksCopiedAccounts: false,
   padsIndexes: false,
+  marksEntries: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -135,14 +139,30 @@ const level5: FormatLevel = Object.freeze({
   padsIndexes: true,
 });
 
+const level6: FormatLevel = Object.freeze({
+  ...level5,
+  number: 6,
+  fileVersion: 6,
+  marksEntries: true,
+});
+
 /** The levels that this release can run, lowest first. */
-export const formatLevels: readonly FormatLevel[] = [level1, level2, level3, level4, level5];
+export const formatLevels: readonly FormatLevel[] = [
+  level1,
+  level2,
+  level3,
+  level4,
+  level5,
+  level6,
+];
 export const levelFirst = level1;
-export const levelLatest = level5;
+export const levelLatest = level6;
 /** The first that `keepsBooks`. */
 export const levelOfBooks = level4;
 /** The first that `extendsEntries`. */
 export const levelOfExtensions = level5;
+/** The first that `marksEntries`. */
+export const levelOfMarks = level6;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

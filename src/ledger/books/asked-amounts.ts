@@ -3,6 +3,7 @@
  * the lines before it have left them, and with the hold that the entry ends already released.
  *
  * Invariant: a line never gets more than it asked for, and never takes an account's available balance below its floor.
+ * With a branch, the floor is that of the branch. The account then stops at zero, or at the floor if that is lower.
  */
 import { assert } from "../../core/assert.ts";
 import { u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
@@ -10,7 +11,8 @@ import type { EntryView } from "../../protocol/books/entry.ts";
 import { Ask, askLayout, upToFlags } from "../../protocol/books/extensions.ts";
 import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
 import { balanceWords } from "../../protocol/records.ts";
-import { Figure, writeFigures } from "./amounts.ts";
+import { Figure, signedCompare, writeFigures } from "./amounts.ts";
+import type { Branch } from "./branch.ts";
 
 const largest = Uint32Array.of(-1, -1, -1, 2 ** (bookLimits.amountBits - 96) - 1);
 
@@ -25,7 +27,7 @@ export class AskedAmounts {
   private readonly figures = new Uint32Array(16);
 
   /** Writes the amount into the entry's line. @param totals - Of the entry's accounts. */
-  workOut(entry: EntryView, line: number, totals: Uint32Array): void {
+  workOut(entry: EntryView, line: number, totals: Uint32Array, branch: Branch | null): void {
     const { rest, spare } = this;
     const { extensions, moves } = entry;
     const { words } = entry.memory;
@@ -36,7 +38,7 @@ export class AskedAmounts {
     else if ((flags & Ask.rest) === 0) u128Copy(rest, 0, words, at + askLayout.amount);
     u128Copy(words, amountAt, rest, 0);
     if ((flags & upToFlags) !== 0) {
-      if (!this.findSpare(entry, line, totals)) spare.fill(0);
+      if (!this.findSpare(entry, line, totals, branch)) spare.fill(0);
       if (u128Compare(spare, 0, rest, 0) < 0) u128Copy(words, amountAt, spare, 0);
     }
     const borrow = u128Subtract(rest, 0, rest, 0, words, amountAt);
@@ -44,10 +46,10 @@ export class AskedAmounts {
   }
 
   /** After the line was applied to the totals. */
-  assertFloor(entry: EntryView, line: number, totals: Uint32Array): void {
+  assertFloor(entry: EntryView, line: number, totals: Uint32Array, branch: Branch | null): void {
     if ((entry.extensions.askOf(line) & upToFlags) === 0) return;
     if (u128IsZero(entry.memory.words, entry.moves.amountAt(line))) return;
-    assert(this.findSpare(entry, line, totals), "a line takes no account below its floor");
+    assert(this.findSpare(entry, line, totals, branch), "a line takes no account below its floor");
   }
 
   /** What the account of a line with `upTo` has available above its floor. Returns false if that is negative. */
@@ -55,13 +57,22 @@ export class AskedAmounts {
     { extensions, moves, memory }: EntryView,
     line: number,
     totals: Uint32Array,
+    branch: Branch | null,
   ): boolean {
     const { spare, figures } = this;
     const debits = (extensions.askOf(line) & Ask.upToDebit) !== 0;
     const place = debits ? moves.debit(line) : moves.credit(line);
     writeFigures(figures, debits ? loweredByDebit : loweredByCredit, totals, place * balanceWords);
     const floorAt = extensions.askAt(line) + askLayout.floor;
-    u128Subtract(spare, 0, figures, Figure.available, memory.words, floorAt);
+    const { available } = Figure;
+    if (branch !== null && memory.words[floorAt + 3]! >>> 31 === 0)
+      u128Copy(spare, 0, figures, available);
+    else u128Subtract(spare, 0, figures, available, memory.words, floorAt);
+    if (branch !== null) {
+      branch.writeAvailable(figures, available, !debits, totals);
+      u128Subtract(figures, available, figures, available, memory.words, floorAt);
+      if (signedCompare(figures, available, spare, 0) < 0) u128Copy(spare, 0, figures, available);
+    }
     return spare[3]! >>> 31 === 0;
   }
 }

@@ -19,6 +19,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { listBits } from "../../protocol/books/marks.ts";
 import { settingsAt } from "../../protocol/books/records.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
@@ -68,8 +69,8 @@ export class Booking {
     }
   }
 
-  /** Whether the request has room for all that the draft may append. */
-  fits(posterWords: number): boolean {
+  /** Whether the request has room for all that the draft may append. With `reserves`, it then keeps that room. */
+  fits(posterWords: number, reserves = false): boolean {
     const { draft } = this;
     const { entry, link, moves } = draft;
     const left = link.leftWords + (link.renewed > 0 ? 1 : 0);
@@ -80,7 +81,11 @@ export class Booking {
       cells +=
         2 * cellsFor(recordHeadWords + textWords(moves.memory.words, moves.nameAt(place)) + 3);
     }
-    return this.parts.room.fits(cells + draft.late * nodeCellsMax, draft.transfers, draft.count);
+    cells += draft.late * nodeCellsMax;
+    const { room } = this.parts;
+    const fits = room.fits(cells, draft.transfers, draft.count);
+    if (fits && reserves) room.reserve(cells, draft.transfers, draft.count);
+    return fits;
   }
 
   /** Whether no plain client has taken an id that the draft needs. */
@@ -122,7 +127,7 @@ export class Booking {
     if (
       (yield* index.find(index.hash.of(book.number, Domain.name, moves.memory, nameAt))) === none
     ) {
-      record.begin(RecordKind.settings, book.number, time);
+      this.beginRecord(RecordKind.settings, book);
       record.copyText(moves.memory.words, nameAt);
       record.text("{}");
       record.endContent();
@@ -139,13 +144,20 @@ export class Booking {
     );
     u64WriteNumber(draft.accounts, at + field.plainRow, plainRow);
     draft.rows[place] = accounts.append(draft.accounts, at);
-    record.begin(RecordKind.account, book.number, time);
+    this.beginRecord(RecordKind.account, book);
     record.set(head.detail, currency);
     record.setRow(head.row, draft.rows[place]!);
     record.copyText(moves.memory.words, nameAt);
     record.endContent();
     record.text("");
     record.append();
+  }
+
+  private beginRecord(kind: number, book: Book, postings = 0): void {
+    const { record } = this.parts;
+    const { time, entry } = this.draft;
+    record.begin(kind, book.number, time);
+    record.set(head.postings, postings | (entry.marks & listBits));
   }
 
   /** The second part. The poster's text is at poster[posterAt]. */
@@ -158,12 +170,12 @@ export class Booking {
     this.invariants.assertBalanced();
     let postings = 0;
     for (let place = 0; place < draft.count; place += 1) if (draft.uses[place] !== 0) postings += 1;
-    record.begin(kind, book.number, draft.time);
+    this.beginRecord(kind, book, postings);
     record.set(head.day, draft.day);
-    record.set(head.postings, postings);
     const skipped = link.released + (link.renewed > 0 ? draft.bookedLines : 0);
     record.setRow(head.row, disk.state.transfers.count + skipped);
     record.copy(entry.memory.words, entry.at, entry.end - entry.at);
+    if (entry.isMarked) entry.unmark(record.memory.words, recordHeadWords);
     record.endContent();
     record.copyText(poster, posterAt);
     if (entry.has(linkFlags)) {

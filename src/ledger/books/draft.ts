@@ -12,7 +12,7 @@
 
 import { assert } from "../../core/assert.ts";
 import { copy16, copyWords } from "../../core/copy-words.ts";
-import { u128Copy, u128Equal } from "../../core/u128.ts";
+import { u128Copy } from "../../core/u128.ts";
 import { EntryView, Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
 import { Action, absent } from "../../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag, linkFlags, Outcome } from "../../protocol/books/format.ts";
@@ -23,10 +23,12 @@ import { recordConstants } from "../record-constants.ts";
 import { Total } from "./amounts.ts";
 import { AskedAmounts } from "./asked-amounts.ts";
 import { type BookAccounts, bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import { Branch } from "./branch.ts";
 import { none } from "./disk.ts";
 import { keyWords } from "./keys.ts";
-import { Places } from "./places.ts";
+import { KeyPlaces } from "./places.ts";
 import { moveSide } from "./plain-rows.ts";
+import { PlannedAccounts, plannedRow } from "./planned-accounts.ts";
 
 const field = bookAccountLayout.word;
 
@@ -70,8 +72,12 @@ export class Draft {
   readonly time = new Uint32Array(2);
   day = 0;
 
+  /** While a list is judged, these take the place of the tables. */
+  readonly planned = new PlannedAccounts();
+
+  private readonly places = new KeyPlaces(movedAccountsMax);
   count = 0;
-  readonly accountKeys = new Uint32Array(movedAccountsMax * keyWords);
+  readonly accountKeys = this.places.keys;
   /** `none` for an account that is not open yet. */
   readonly rows = new Float64Array(movedAccountsMax);
   readonly uses = new Uint8Array(movedAccountsMax);
@@ -88,7 +94,12 @@ export class Draft {
   refusedLine = none;
   readonly refusedAmounts = new Uint32Array(8);
 
-  private readonly places = new Places(movedAccountsMax);
+  /** The branches that limit it. Only the expectations and lines that the entry marks have a valid number here. */
+  private readonly branches = Array.from({ length: bookLimits.branches }, () => new Branch());
+  private branchCount = 0;
+  private readonly guardBranches = new Uint8Array(bookLimits.expectations);
+  private readonly lineBranches = new Uint8Array(bookLimits.lines);
+
   private readonly asked = new AskedAmounts();
   private readonly content = allocateWords(bookLimits.entryBytes / 4);
 
@@ -100,6 +111,7 @@ export class Draft {
     if (this.entry.extensions.asksAt !== absent) this.copyContent();
     this.moves = this.entry.moves;
     this.count = 0;
+    this.branchCount = 0;
     this.refusedPlace = none;
     this.refusedLine = none;
     this.places.clear(accountsMax);
@@ -120,15 +132,32 @@ export class Draft {
   /** The place of the account with this key. It is `count` as it was, if the account is new to the draft. */
   place(key: Uint32Array, at: number): number {
     assert(this.stage === Stage.placing, "a draft has all its accounts before it is applied");
-    // Keys that share these 52 bits try the next number.
-    for (let short = (key[at + 2]! >>> 12) * 2 ** 32 + key[at]!; ; short += 1) {
-      const place = this.places.claim(short, this.count);
-      if (place === none) break;
-      if (u128Equal(this.accountKeys, place * keyWords, key, at)) return place;
-    }
-    u128Copy(this.accountKeys, this.count * keyWords, key, at);
-    this.count += 1;
-    return this.count - 1;
+    const place = this.places.place(key, at);
+    this.count = this.places.count;
+    return place;
+  }
+
+  addGuardBranch(expectation: number): Branch {
+    this.guardBranches[expectation] = this.branchCount;
+    this.branchCount += 1;
+    return this.guardBranch(expectation)!;
+  }
+
+  addLineBranch(line: number): Branch {
+    this.lineBranches[line] = this.branchCount;
+    this.branchCount += 1;
+    return this.lineBranch(line)!;
+  }
+
+  /** Null if the expectation is about one account. */
+  guardBranch(expectation: number): Branch | null {
+    const isMarked = this.entry.guardsBranch(expectation);
+    return isMarked ? this.branches[this.guardBranches[expectation]!]! : null;
+  }
+
+  /** Null if no branch limits the line. */
+  lineBranch(line: number): Branch | null {
+    return this.entry.takesFromBranch(line) > 0 ? this.branches[this.lineBranches[line]!]! : null;
   }
 
   /** A field of an account's copy. */
@@ -194,12 +223,17 @@ export class Draft {
   }
 
   private copyAccount(place: number, accounts: BookAccounts, state: LedgerState): void {
+    const { planned } = this;
+    const slot = planned.find(this.accountKeys, place * keyWords);
     const row = accounts.find(this.accountKeys, place * keyWords);
     const at = place * bookAccountWords;
     const totalsAt = place * balanceWords;
-    this.rows[place] = row;
+    this.rows[place] = row === none && slot !== none ? plannedRow : row;
     this.uses[place] = 0;
-    if (row === none) {
+    if (slot !== none) {
+      copyWords(this.accounts, at, planned.accounts, slot * bookAccountWords, bookAccountWords);
+      copy16(this.before, totalsAt, planned.totals, slot * balanceWords);
+    } else if (row === none) {
       this.unopened += 1;
       this.accounts.fill(0, at, at + bookAccountWords);
       u128Copy(this.accounts, at, this.accountKeys, place * keyWords);
@@ -234,11 +268,11 @@ export class Draft {
       const credit = moves.credit(line);
       const asks = worksOut && entry.extensions.askOf(line) !== 0;
       if (asks) {
-        this.asked.workOut(entry, line, this.after);
+        this.asked.workOut(entry, line, this.after, this.lineBranch(line));
         u128Copy(words, moves.amountAt(line), entry.memory.words, entry.moves.amountAt(line));
       }
       if (line < bookedLines) this.move(debit, credit, lineFlags, words, moves.amountAt(line));
-      if (asks) this.asked.assertFloor(entry, line, this.after);
+      if (asks) this.asked.assertFloor(entry, line, this.after, this.lineBranch(line));
       this.use(debit, credit, Use.line);
     }
   }

@@ -18,6 +18,7 @@ import {
   recordLayout,
 } from "../../protocol/books/format.ts";
 import { movedAccount, statementRow } from "../../protocol/books/items.ts";
+import { listBits } from "../../protocol/books/marks.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
@@ -167,7 +168,11 @@ export class ListRecords {
     yield* this.writeFollowers(row);
     let next = loaded.row(head.postingsBefore);
     const chunkRows = disk.chunkRows(chunkRecords);
-    for (const end = next + loaded.word(head.postings); next < end; next += chunkRows) {
+    for (
+      const end = next + (loaded.word(head.postings) & ~listBits);
+      next < end;
+      next += chunkRows
+    ) {
       const wanted = Math.min(chunkRows, end - next);
       const count = yield* disk.fetchRun(disk.books.postings, next, wanted, postings);
       for (let at = 0; at < count * postingWords; at += postingWords) {

@@ -4,28 +4,22 @@
  * large branch instead (totals/list-sums.ts).
  */
 
-import {
-  bookLimits,
-  QueryFlag,
-  RecordKind,
-  recordHeadWords,
-  recordLayout,
-} from "../../protocol/books/format.ts";
+import { QueryFlag, recordHeadWords, recordLayout } from "../../protocol/books/format.ts";
 import { accountTotals, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
 import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
 import { recordConstants } from "../record-constants.ts";
-import { type IndexCursor, noRow, unread } from "../store.ts";
 import { incomingTotal } from "./amounts.ts";
 import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
+import { BranchAccounts } from "./branch-accounts.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
-import { bookTerm, Domain, keyHigh, keyLow, keyWords, List, termOf } from "./keys.ts";
+import { Domain, keyWords } from "./keys.ts";
 import type { Page } from "./page.ts";
 import type { BookParts } from "./parts.ts";
 import { PastTotals } from "./past-totals.ts";
 import { postingLayout } from "./postings.ts";
-import { cellsFor, chunkRecords } from "./records.ts";
+import { chunkRecords } from "./records.ts";
 import { ListSums } from "./totals/list-sums.ts";
 import { borderStep } from "./totals/upkeep.ts";
 
@@ -39,15 +33,12 @@ const searchWork = 32;
 /** Listing an account takes about as long as adding up so many postings. */
 const postingsPerAccount = 128;
 const sumsPattern = new RegExp(`^${sumsTag}([1-9]\\d{0,3})$`);
-const accountCells = cellsFor(recordHeadWords + 1 + bookLimits.nameBytes / 4);
 
 export class ListTotals {
   private readonly totals: PastTotals;
   private readonly sums: ListSums;
-  /** It reads less than a `TermWalk`, which matters for the balance of a single account. */
-  private readonly cursor: IndexCursor;
+  private readonly walk: BranchAccounts;
   private readonly key = new Uint32Array(keyWords);
-  private readonly rows = new Float64Array(chunkRecords);
   /** What the query's tags ask for. The depth is 0 if it needs single accounts. */
   private asksIncoming = false;
   private depth = 0;
@@ -58,7 +49,7 @@ export class ListTotals {
   ) {
     this.sums = new ListSums(parts, page);
     this.totals = new PastTotals(parts);
-    this.cursor = parts.disk.state.indexes.createCursor();
+    this.walk = new BranchAccounts(parts);
   }
 
   /** The account with the query's name and currency, or `none`. */
@@ -71,7 +62,8 @@ export class ListTotals {
   }
 
   *run(book: Book): Work {
-    const { page, rows } = this;
+    const { page, walk } = this;
+    const { rows } = walk;
     const { loaded, envelope, disk } = this.parts;
     this.readTags();
     if ((page.flags & QueryFlag.exact) !== 0) {
@@ -79,21 +71,22 @@ export class ListTotals {
       if (account !== none) yield* this.write(account, envelope.memory, page.textAt);
       return;
     }
-    this.openCursor(book);
+    const { memory } = envelope;
+    walk.open(book, page.currency, memory, page.textAt, memory.words[page.textAt]!, page.row);
     // A branch that does not even fill a short chunk is listed faster than summed.
     const shortRows = Math.max(2, borderStep(page.postings) / postingsPerAccount);
     let maySum = this.depth > 0 && page.row === 0;
     for (let next = page.row, first = true; ; maySum = false) {
       const chunkRows = disk.chunkRows(maySum ? shortRows : chunkRecords);
-      const count = yield* this.loadChunk(next, chunkRows);
-      if (maySum && count === chunkRows && this.isAccount(0)) {
+      const count = yield* walk.load(next, page.cells, chunkRows);
+      if (maySum && count === chunkRows && walk.isAccount(0)) {
         const oldest = loaded.row(head.row);
         if (yield* this.sums.run(book, oldest, this.depth, this.asksIncoming)) return;
       }
       for (let item = 0; item < count; item += 1, first = false) {
         if (!first && (page.count === page.limit || page.isTired))
           return page.pause(page.from, rows[item]!);
-        if (!this.isWanted(book, item)) continue;
+        if (!walk.isWanted(item)) continue;
         const nameAt = loaded.at[item]! + recordHeadWords;
         const kept = yield* this.write(loaded.row(head.row, item), loaded.memory, nameAt);
         if (!kept) return page.pause(page.from, rows[item]!);
@@ -115,59 +108,6 @@ export class ListTotals {
       else this.depth = Number(depth);
       at += textWords(memory.words, at);
     }
-  }
-
-  private openCursor(book: Book): void {
-    const { page, key } = this;
-    const { envelope, index, disk } = this.parts;
-    const { memory } = envelope;
-    const list = List.accounts + page.currency;
-    const term =
-      memory.words[page.textAt] === 0
-        ? bookTerm(list, book.number)
-        : termOf(list, index.hash.of(book.number, Domain.name, memory, page.textAt), 0);
-    key[0] = keyLow(term, 0);
-    key[1] = keyHigh(term);
-    this.cursor.open(disk.books.terms, key, 0, true, page.row);
-  }
-
-  private isWanted(book: Book, item: number): boolean {
-    const { loaded } = this.parts;
-    const isOurs = this.isAccount(item) && loaded.word(head.book, item) === book.number;
-    return isOurs && loaded.word(head.detail, item) === this.page.currency;
-  }
-
-  private isAccount(item: number): boolean {
-    return this.parts.loaded.word(head.kind, item) === RecordKind.account;
-  }
-
-  /** Loads the term's next records from this row on, and their accounts. */
-  private *loadChunk(from: number, countMax: number): Work<number> {
-    const { cursor, rows } = this;
-    const { loaded, accounts, disk } = this.parts;
-    let count = 0;
-    for (let next = from; count < countMax; ) {
-      const row = cursor.seek(next);
-      if (row === unread) {
-        if (!cursor.read(disk.onRead)) yield;
-        continue;
-      }
-      if (row === noRow || row >= this.page.cells) break;
-      rows[count] = row;
-      count += 1;
-      next = row + 1;
-    }
-    yield* loaded.loadAll(rows, count, accountCells);
-    for (let item = 0; item < count; item += 1) {
-      if (this.isAccount(item)) accounts.table.want(loaded.row(head.row, item));
-    }
-    yield* disk.bring();
-    for (let item = 0; item < count; item += 1) {
-      if (!this.isAccount(item)) continue;
-      disk.state.accounts.want(accounts.wide(loaded.row(head.row, item), field.plainRow));
-    }
-    yield* disk.bring();
-    return count;
   }
 
   /** Returns false if the page has no room for the account. */

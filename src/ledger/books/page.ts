@@ -3,7 +3,8 @@
  *
  * A read runs between two ops, so each page is kept short: by its limit, by the entries that it examines, and by the
  * reads that it waits for. Records and postings never change, and a moment stands for a number of each. So the pages of
- * one list show one state, whatever was written between them.
+ * one list show one state, whatever was written between them. A moment between entries that were booked all or none
+ * stands for their end.
  */
 
 import { copyWords } from "../../core/copy-words.ts";
@@ -19,6 +20,7 @@ import {
   queryRowMax,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { listPosition } from "../../protocol/books/marks.ts";
 import { WordReader } from "../../protocol/books/words.ts";
 import type { Work } from "./disk.ts";
 import type { BookParts } from "./parts.ts";
@@ -46,6 +48,7 @@ export class Page {
   more = false;
 
   readonly knownAt = new Uint32Array(2);
+  private readonly moment = new Uint32Array(2);
   private readonly reader = new WordReader();
   private readonly times: TermWalk;
   private headAt = 0;
@@ -84,7 +87,7 @@ export class Page {
 
   *begin(): Work {
     const { disk, loaded, reply } = this.parts;
-    const { knownAt, times } = this;
+    const { knownAt, moment, times } = this;
     const { lastRecord } = disk.state.bookTimes;
     this.count = 0;
     this.more = false;
@@ -92,16 +95,22 @@ export class Page {
     reply.zeros(pageLayout.size / 4);
     this.itemAt = reply.at;
     // A later moment could still gain records, so the answer names one that cannot.
-    if ((knownAt[0]! | knownAt[1]!) === 0 || u64CompareAt(knownAt, 0, lastRecord, 0) >= 0) {
+    if ((knownAt[0]! | knownAt[1]!) === 0 || u64CompareAt(knownAt, 0, lastRecord, 0) >= 0)
       knownAt.set(lastRecord);
-      this.cells = disk.books.cells.count;
-      this.postings = disk.books.postings.count;
+    this.cells = disk.books.cells.count;
+    this.postings = disk.books.postings.count;
+    for (
+      moment.set(knownAt);
+      u64CompareAt(moment, 0, lastRecord, 0) < 0;
+      times.copyTime(moment, 0)
+    ) {
+      yield* times.seekTime(moment, queryRowMax);
+      yield* loaded.load(times.row, 1);
+      if (listPosition(loaded.word(recordLayout.word.postings)) > 0) continue;
+      this.cells = times.row;
+      this.postings = loaded.row(recordLayout.word.postingsBefore);
       return;
     }
-    yield* times.seekTime(knownAt, queryRowMax);
-    yield* loaded.load(times.row, 1);
-    this.cells = times.row;
-    this.postings = loaded.row(recordLayout.word.postingsBefore);
   }
 
   /** Whether the request has done enough. A list asks after it has made some progress. */

@@ -57,6 +57,10 @@ export class BookParts {
     return this.disk.store.settings.level.extendsEntries;
   }
 
+  get marksEntries(): boolean {
+    return this.disk.store.settings.level.marksEntries;
+  }
+
   /** The book that the request names. */
   findBook(): Book | null {
     return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));

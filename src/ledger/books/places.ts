@@ -3,21 +3,24 @@
  * account or a term that occurs twice.
  */
 import { assert } from "../../core/assert.ts";
+import { u128Copy, u128Equal } from "../../core/u128.ts";
 import { none } from "./disk.ts";
+import { keyWords } from "./keys.ts";
 
 export class Places {
   private readonly keys: Float64Array;
   private readonly places: Int32Array;
   /** A slot is in use if it has the current round. */
   private readonly rounds: Float64Array;
-  private round = 0;
-  private mask = 0;
+  private round = 1;
+  private mask: number;
 
   constructor(countMax: number) {
     const slots = slotsFor(countMax);
     this.keys = new Float64Array(slots);
     this.places = new Int32Array(slots);
     this.rounds = new Float64Array(slots);
+    this.mask = slots - 1;
   }
 
   /** Few keys use few slots, which stay in the processor's cache. */
@@ -25,6 +28,18 @@ export class Places {
     this.round += 1;
     this.mask = slotsFor(countMax) - 1;
     assert(this.mask < this.keys.length, "the keys fit");
+  }
+
+  /** The place of the key, or `none`. */
+  find(key: number): number {
+    for (
+      let slot = key & this.mask;
+      this.rounds[slot] === this.round;
+      slot = (slot + 1) & this.mask
+    ) {
+      if (this.keys[slot] === key) return this.places[slot]!;
+    }
+    return none;
   }
 
   /**
@@ -40,6 +55,48 @@ export class Places {
     this.keys[slot] = key;
     this.places[slot] = place;
     return none;
+  }
+}
+
+/** 52 bits of a unique key. Keys that share them try the next number. */
+const shortOf = (key: Uint32Array, at: number): number =>
+  (key[at + 2]! >>> 12) * 2 ** 32 + key[at]!;
+
+/** The same for unique keys (keys.ts), which get their places in order. */
+export class KeyPlaces {
+  count = 0;
+  /** By place. */
+  readonly keys: Uint32Array;
+  private readonly places: Places;
+
+  constructor(countMax: number) {
+    this.keys = new Uint32Array(countMax * keyWords);
+    this.places = new Places(countMax);
+  }
+
+  clear(countMax: number): void {
+    this.count = 0;
+    this.places.clear(countMax);
+  }
+
+  /** The place of the key, or `none`. */
+  find(key: Uint32Array, at: number): number {
+    for (let short = shortOf(key, at); ; short += 1) {
+      const place = this.places.find(short);
+      if (place === none || u128Equal(this.keys, place * keyWords, key, at)) return place;
+    }
+  }
+
+  /** The place of the key. It is `count` as it was, if the key is new. */
+  place(key: Uint32Array, at: number): number {
+    for (let short = shortOf(key, at); ; short += 1) {
+      const place = this.places.claim(short, this.count);
+      if (place === none) break;
+      if (u128Equal(this.keys, place * keyWords, key, at)) return place;
+    }
+    u128Copy(this.keys, this.count * keyWords, key, at);
+    this.count += 1;
+    return this.count - 1;
   }
 }
 

@@ -5,6 +5,8 @@
  *
  * With the addon, a kernel takes the common entries through both passes (entry-kernel.ts). This code is its twin.
  *
+ * The entries of a list pass through the same steps twice: see entry-list.ts.
+ *
  * Key and content are compared before any rule, so a retry succeeds whatever has changed since.
  */
 
@@ -30,22 +32,17 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import {
-  bookedHead,
-  movedAccount,
-  placeShift,
-  refusalHead,
-  refusedAccount,
-} from "../../protocol/books/items.ts";
+import { listBits } from "../../protocol/books/marks.ts";
 import { textWords } from "../../protocol/books/words.ts";
-import { balanceWords } from "../../protocol/records.ts";
-import { heldTotal, Total } from "./amounts.ts";
 import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
 import type { Booking } from "./booking.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
 import { EntryKernel } from "./entry-kernel.ts";
+import { EntryList, ItemPosition } from "./entry-list.ts";
+import { answerEntry } from "./entry-results.ts";
+import { FindBranches } from "./find-branches.ts";
 import { followFreezes, hasMissedFreezes } from "./frozen-branches.ts";
 import { Domain, keyWords } from "./keys.ts";
 import { LatePaths } from "./late-paths.ts";
@@ -63,15 +60,18 @@ const { ok } = BookStatus;
 
 export class PostEntries {
   private readonly rules: EntryRules;
+  private readonly list: EntryList;
+  private readonly branches: FindBranches;
   private readonly kernel: EntryKernel | null;
   /** Of the well-formed entries in order: its own key, then the one that it links to. With their rows before the request. */
   private readonly keys: Uint32Array;
   private readonly keyRows: Float64Array;
   private readonly accountKeys: Uint32Array;
   private readonly accountDays: Uint32Array;
-  /** The next of each to write, and later to read. */
-  private nextKey = 0;
-  private nextAccount = 0;
+  /** The next item to execute. Before that, its `key` and `account` are the next of each to write. */
+  private readonly next = new ItemPosition();
+  /** The first items, whose own lines and accounts fit the room. */
+  private gathered = 0;
   /** By item: the lines of all entries up to it. */
   private readonly linesThrough = new Uint32Array(itemsMax);
   private readonly likelyRows = new Float64Array(lookupsMax);
@@ -88,6 +88,8 @@ export class PostEntries {
     kernels: EntryKernels | null,
   ) {
     this.rules = new EntryRules(draft);
+    this.list = new EntryList(parts, draft, this.next);
+    this.branches = new FindBranches(parts, draft);
     this.latePaths = new LatePaths(parts.loaded);
     this.kernel = kernels === null ? null : new EntryKernel(parts, kernels);
     const shared = this.kernel?.memory;
@@ -98,63 +100,73 @@ export class PostEntries {
   }
 
   *run(book: Book, end: Uint32Array): Work {
-    const { draft, booking, kernel } = this;
-    const { envelope, room, reply, accounts, disk } = this.parts;
+    const { draft, booking, kernel, list, next, parts } = this;
+    const { envelope, room, reply, accounts, disk, marksEntries } = parts;
     const { words } = envelope.memory;
     const items = yield* this.prefetch(book, end);
-    let back = envelope.span;
-    for (
-      let item = 0, at = envelope.itemsAt;
-      reply.results < items && !room.isSpent;
-      item += 1, at = itemEnd(words, at)
-    ) {
-      back -= itemSpan(words, at);
+    while (next.item < items && (list.isOpen || !room.isSpent)) {
+      const { item, at } = next;
       if (item === reply.results && kernel?.takes(item)) yield* kernel.book(items);
       if (item < reply.results) {
         // The kernel has booked it.
-        this.nextKey += kernel!.memory.itemKeys[item]!;
-        this.nextAccount += kernel!.memory.itemAccounts[item]!;
+        next.key += kernel!.memory.itemKeys[item]!;
+        next.account += kernel!.memory.itemAccounts[item]!;
+        next.pass(words);
         continue;
       }
-      writeTime(draft.time, 0, end, back);
+      if (marksEntries && !list.isOpen && list.open() && list.end > items)
+        return list.stop(this.gathered, list.end > this.gathered ? this.noRoom : again);
+      next.pass(words);
+      writeTime(draft.time, 0, end, next.back);
       let status = this.begin(book, at);
       if (status === ok)
-        status = this.existing === none ? this.checkDay(book, words[at]!) : yield* this.compare();
+        status = this.existing === none ? this.admit(book, words[at]!) : yield* this.compare();
       const linked = draft.entry.has(linkFlags);
       if (status === ok && linked) status = yield* this.links.resolve(this.target);
+      if (status === ok && draft.entry.branches > 0) status = yield* this.branches.run(book);
       if (status === ok) {
         assert(this.existing === none, "a key is booked once");
         draft.apply(accounts, disk.state);
         if (draft.unopened > 0) yield* booking.loadUnopened(book);
-        if (hasMissedFreezes(draft, book)) yield* followFreezes(this.parts, draft, book);
+        if (hasMissedFreezes(draft, book)) yield* followFreezes(parts, draft, book);
         status = this.rules.check(book);
       }
-      if (status === ok && !booking.fits(textWords(words, envelope.posterOf(at)))) {
-        status = room.isWhole && reply.results === 0 ? BookStatus.tooLarge : again;
+      if (status === ok && !booking.fits(textWords(words, envelope.posterOf(at)), list.isJudging))
+        status = this.noRoom;
+      if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree()))
+        status = again;
+      if (status === again) return list.stop(item, again);
+      if (list.isOpen) status = list.verdict(status);
+      if (!answerEntry(parts, draft, book, status)) return list.stop(item, this.noRoom);
+      if (status === ok && words[at] !== ItemKind.dryRun && !list.isJudging) {
+        if (draft.mustPrepare) yield* booking.prepare(book);
+        booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
       }
-      if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree())) return;
-      if (!this.answer(book, status)) return;
-      if (status !== ok || words[at] === ItemKind.dryRun) continue;
-      if (draft.mustPrepare) yield* booking.prepare(book);
-      booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
+      if (list.isOpen) list.pass();
     }
+    assert(!list.isOpen, "a request ends between two lists");
+  }
+
+  /** The status of an entry that does not fit. */
+  private get noRoom(): typeof again | typeof BookStatus.tooLarge {
+    return this.list.hasWholeRoom ? BookStatus.tooLarge : again;
   }
 
   /** Returns how many items can be executed at most. */
   private *prefetch(book: Book, end: Uint32Array): Work<number> {
     const { kernel } = this;
     const { index, accounts, plain } = this.parts;
-    let items = this.gather(book, end);
+    this.gathered = this.gather(book, end);
+    let items = this.gathered;
     const free = yield* plain.freeIds();
     while (items > 0 && this.linesThrough[items - 1]! > free) items -= 1;
-    yield* index.findAll(this.keys, this.nextKey, this.keyRows);
-    const own = this.nextAccount;
+    yield* index.findAll(this.keys, this.next.key, this.keyRows);
+    const own = this.next.account;
     const all = kernel === null ? own : yield* kernel.settlements.plan(items, own);
     yield* accounts.load(this.accountKeys, 0, all);
     kernel?.findAccounts(all);
     if (items > 1) yield* this.readAhead(all);
-    this.nextKey = 0;
-    this.nextAccount = 0;
+    this.next.begin(this.parts.envelope);
     return items;
   }
 
@@ -164,8 +176,7 @@ export class PostEntries {
     const { entry, time } = this.draft;
     const { memory, rows } = envelope;
     kernel?.begin(book, end);
-    this.nextKey = 0;
-    this.nextAccount = 0;
+    this.next.begin(envelope);
     let back = envelope.span;
     let lines = 0;
     // The first item that the kernel has not planned.
@@ -174,20 +185,20 @@ export class PostEntries {
       back -= itemSpan(memory.words, at);
       writeTime(time, 0, end, back);
       if (kernel !== null && item > planned)
-        planned = kernel.plan(item, at, this.nextKey, this.nextAccount);
+        planned = kernel.plan(item, at, this.next.key, this.next.account);
       const plan = item < planned ? kernel!.memory : null;
       if (plan !== null || this.open(book, at)) {
         const ownLines = plan?.itemLines[item] ?? entry.moves.lines;
         const accounts = plan?.itemAccounts[item] ?? entry.moves.accounts;
         lines += ownLines;
-        if (lines > rows || this.nextAccount + accounts > rows) return item;
+        if (lines > rows || this.next.account + accounts > rows) return item;
         plain.planTransfers(time, ownLines);
         if (plan === null) {
           this.gatherEntry(book);
         } else {
           writeTime(plan.itemTime, 2 * item, time, 0);
-          this.nextKey += plan.itemKeys[item]!;
-          this.nextAccount += accounts;
+          this.next.key += plan.itemKeys[item]!;
+          this.next.account += accounts;
         }
       }
       this.linesThrough[item] = lines;
@@ -201,25 +212,25 @@ export class PostEntries {
     const { moves, memory } = entry;
     this.gatherKey(book, entry.keyAt);
     if (entry.has(linkFlags)) this.gatherKey(book, entry.linkAt);
-    for (let account = 0; account < moves.accounts; account += 1, this.nextAccount += 1) {
+    for (let account = 0; account < moves.accounts; account += 1, this.next.account += 1) {
       const key = this.parts.index.hash.of(book.number, Domain.name, memory, moves.nameAt(account));
-      writeAccountKey(this.accountKeys, this.nextAccount * keyWords, key, moves.currency(account));
-      this.accountDays[this.nextAccount] = entry.date;
+      writeAccountKey(this.accountKeys, this.next.account * keyWords, key, moves.currency(account));
+      this.accountDays[this.next.account] = entry.date;
     }
   }
 
   private gatherKey(book: Book, at: number): void {
     const { index, envelope } = this.parts;
     const key = index.hash.of(book.number, Domain.entry, envelope.memory, at);
-    u128Copy(this.keys, this.nextKey * keyWords, key, 0);
-    this.nextKey += 1;
+    u128Copy(this.keys, this.next.key * keyWords, key, 0);
+    this.next.key += 1;
   }
 
   /** Reads what entries will probably load: repeated ones, targets, and the sums of late postings. */
   private *readAhead(accounts: number): Work {
     const { likelyRows, keyRows, latePaths } = this;
     let count = 0;
-    for (let key = 0; key < this.nextKey; key += 1) {
+    for (let key = 0; key < this.next.key; key += 1) {
       likelyRows[count] = keyRows[key]!;
       if (keyRows[key] !== none) count += 1;
     }
@@ -243,13 +254,14 @@ export class PostEntries {
 
   /** Reads the item at `at` into the draft's entry. Returns false if it is malformed. */
   private open(book: Book, at: number): boolean {
-    const { envelope, extendsEntries } = this.parts;
+    const { envelope, extendsEntries, marksEntries } = this.parts;
     const { memory } = envelope;
     const { words } = memory;
     const { entry } = this.draft;
     if (words[at]! < ItemKind.entry || words[at]! > ItemKind.entryBy) return false;
     if (!entry.open(memory, entryAt(words, at), itemEnd(words, at))) return false;
     if (entry.has(EntryFlag.extended) && !extendsEntries) return false;
+    if (entry.isMarked && !marksEntries) return false;
     if (words[at] === ItemKind.entryBy && !(extendsEntries && envelope.hasSoundPoster(at)))
       return false;
     // Padding must not hide a link, for which the item's span is longer.
@@ -261,24 +273,32 @@ export class PostEntries {
   }
 
   private begin(book: Book, at: number): number {
-    const { draft } = this;
+    const { draft, list } = this;
     const { entry } = draft;
     if (!this.open(book, at)) return BookStatus.malformed;
     const linked = entry.has(linkFlags);
     draft.begin(linked ? movedAccountsMax : entry.moves.accounts);
     draft.day = entry.date || this.parts.envelope.today;
-    u128Copy(draft.key, 0, this.keys, this.nextKey * keyWords);
+    u128Copy(draft.key, 0, this.keys, this.next.key * keyWords);
+    const fitsList = list.isOpen ? this.claimKeys(linked) : (entry.marks & listBits) === 0;
     this.existing = this.takeKey();
     this.target = linked ? this.takeKey() : none;
-    for (let account = 0; account < entry.moves.accounts; account += 1, this.nextAccount += 1) {
-      draft.place(this.accountKeys, this.nextAccount * keyWords);
+    for (let account = 0; account < entry.moves.accounts; account += 1, this.next.account += 1) {
+      draft.place(this.accountKeys, this.next.account * keyWords);
     }
-    return draft.count === entry.moves.accounts ? ok : BookStatus.malformed;
+    return fitsList && draft.count === entry.moves.accounts ? ok : BookStatus.malformed;
+  }
+
+  /** Returns false if an earlier entry of the list has the same key or target. */
+  private claimKeys(linked: boolean): boolean {
+    const { list, keys } = this;
+    const at = this.next.key * keyWords;
+    return list.claim(keys, at, false) && (!linked || list.claim(keys, at + keyWords, true));
   }
 
   private takeKey(): number {
-    const key = this.nextKey;
-    this.nextKey += 1;
+    const key = this.next.key;
+    this.next.key += 1;
     const row = this.keyRows[key]!;
     return row === none ? this.parts.index.findRecent(this.keys, key * keyWords) : row;
   }
@@ -295,6 +315,13 @@ export class PostEntries {
     return same ? BookStatus.exists : BookStatus.keyReused;
   }
 
+  /** For an entry whose key is free. */
+  private admit(book: Book, kind: number): number {
+    if (this.list.isRefused) return BookStatus.otherRefused;
+    if (this.list.isJudging && this.parts.room.isSpent) return this.noRoom;
+    return this.checkDay(book, kind);
+  }
+
   private checkDay(book: Book, kind: number): number {
     const { envelope } = this.parts;
     const { entry, time, day } = this.draft;
@@ -308,54 +335,5 @@ export class PostEntries {
     if (entry.releases && !entry.has(EntryFlag.copied))
       this.draft.day = firstOpenDay(book.lockedThrough, envelope.today, time);
     return ok;
-  }
-
-  /** Returns false if the request ends before this entry. */
-  private answer(book: Book, status: number): boolean {
-    const { reply, room } = this.parts;
-    reply.beginResult();
-    if (status === ok) this.writeBooked();
-    else if (status > BookStatus.keyReused) this.writeRefusal(book);
-    // An entry that settles a huge hold may fit no reply. The client then reads it.
-    if (reply.full && reply.results === 0 && room.isWhole) reply.beginResult();
-    return reply.endResult(status);
-  }
-
-  private writeBooked(): void {
-    const { reply } = this.parts;
-    const { draft } = this;
-    const { moves, after } = draft;
-    const headAt = reply.reserve(bookedHead.words);
-    reply.put(headAt + bookedHead.time, draft.time, 0, 2);
-    reply.set(headAt + bookedHead.day, draft.day);
-    if (draft.entry.derivesLines) reply.copy(moves.memory.words, moves.at, moves.end - moves.at);
-    for (let place = 0; place < draft.count; place += 1) {
-      if (draft.uses[place] === 0) continue;
-      const type = draft.field(place, field.type);
-      const from = place * balanceWords;
-      const at = reply.reserve(movedAccount.words);
-      reply.set(at + movedAccount.kind, type | (place << placeShift));
-      reply.put(at + movedAccount.held, after, from + heldTotal(type), 4);
-      reply.put(at + movedAccount.debits, after, from + Total.debits, 4);
-      reply.put(at + movedAccount.credits, after, from + Total.credits, 4);
-    }
-  }
-
-  private writeRefusal(book: Book): void {
-    const { reply } = this.parts;
-    const { entry, moves, refusedLine, refusedPlace, refusedAmounts } = this.draft;
-    const day = entry.date || this.parts.envelope.today;
-    const headAt = reply.reserve(refusalHead.words);
-    reply.set(headAt + refusalHead.day, day);
-    reply.set(headAt + refusalHead.lockedThrough, book.lockedThrough);
-    reply.set(headAt + refusalHead.line, refusedLine + 1);
-    if (refusedPlace === none) return;
-    const at = reply.reserve(refusedAccount.words);
-    reply.put(at + refusedAccount.amount, refusedAmounts, 0, 4);
-    reply.put(at + refusedAccount.bound, refusedAmounts, 4, 4);
-    reply.set(at + refusedAccount.currency, moves.currency(refusedPlace));
-    // A refusal without amounts must not show an earlier one's, which a restarted replica would lack.
-    refusedAmounts.fill(0);
-    reply.copyText(moves.memory.words, moves.nameAt(refusedPlace));
   }
 }

@@ -21,6 +21,7 @@ export class Room {
   private transfersEnd = 0;
   private postingsEnd = 0;
   private work = 0;
+  private readonly reserved = { cells: 0, transfers: 0, postings: 0 };
 
   constructor(private readonly disk: Disk) {}
 
@@ -40,12 +41,25 @@ export class Room {
 
   /** A new account always has a posting, so this bounds accounts too. */
   fits(cells: number, transfers = 0, postings = 0): boolean {
-    const { books, state } = this.disk;
+    const { reserved } = this;
     return (
-      books.cells.count + cells <= this.cellsEnd &&
-      state.transfers.count + transfers <= this.transfersEnd &&
-      books.postings.count + postings <= this.postingsEnd
+      reserved.cells + cells <= this.cellsLeft &&
+      reserved.transfers + transfers <= this.transfersLeft &&
+      reserved.postings + postings <= this.postingsLeft
     );
+  }
+
+  /** For an entry of a list, which is booked only after the later ones were judged. Until `release`. */
+  reserve(cells: number, transfers: number, postings: number): void {
+    this.reserved.cells += cells;
+    this.reserved.transfers += transfers;
+    this.reserved.postings += postings;
+  }
+
+  release(): void {
+    this.reserved.cells = 0;
+    this.reserved.transfers = 0;
+    this.reserved.postings = 0;
   }
 
   get cellsLeft(): number {
@@ -104,6 +118,13 @@ export class Reply extends WordWriter {
     this.results += 1;
     this.resultAt = this.at;
     return true;
+  }
+
+  /** Keeps only the first results, which end at this word. */
+  rewind(results: number, at: number): void {
+    this.backTo(at);
+    this.results = results;
+    this.resultAt = at;
   }
 
   /** Between two results: a kernel has written so many more from `at` on. */

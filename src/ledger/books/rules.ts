@@ -29,6 +29,7 @@ import {
   bookAccountLayout,
   bookAccountWords,
 } from "./book-accounts.ts";
+import type { Branch } from "./branch.ts";
 import type { Book } from "./directory.ts";
 import { none } from "./disk.ts";
 import { type Draft, Stage, Use } from "./draft.ts";
@@ -65,6 +66,7 @@ export function firstOpenDay(lockedThrough: number, today: number, time: Uint32A
 export class EntryRules {
   private readonly before = new Uint32Array(16);
   private readonly after = new Uint32Array(16);
+  private readonly version = new Uint32Array(2);
 
   constructor(private readonly draft: Draft) {}
 
@@ -73,7 +75,7 @@ export class EntryRules {
     const { draft } = this;
     const { count, entry, link } = draft;
     assert(draft.stage === Stage.applied, "the rules judge a draft that was applied");
-    const { expectationsAt, expectationsEnd: end } = entry;
+    const { expectationsAt, judgedEnd: end } = entry;
     const earlier = link.isForced && link.renewed === 0 ? beforeDiverting(draft) : draft.before;
     let status: number = ok;
     for (let place = 0; place < count && status === ok; place += 1)
@@ -96,7 +98,9 @@ export class EntryRules {
     // The keys of two names differ by exactly the distance of two currencies.
     if (accounts[at + field.currency] !== moves.currency(place)) return BookStatus.malformed;
     if (accounts[at + field.chartVersion] !== book.chartVersion) {
-      const rule = book.rules.of(textAt(moves.memory, moves.nameAt(place)));
+      const name = textAt(moves.memory, moves.nameAt(place));
+      const rule = book.rules.of(name);
+      if (rule === null && this.mayBeGroup(place) && book.rules.hasBranch(name)) return ok;
       if (rule === null) return this.refuse(BookStatus.unknownAccount, place, true);
       accounts[at + field.type] = accountTypes.indexOf(rule.type) + 1;
       applyRule(accounts, at, book, rule);
@@ -107,6 +111,23 @@ export class EntryRules {
     if (!frozen || !hasLine || this.isForced(place, Past.frozen)) return ok;
     draft.refusedAmounts[0] = frozenBytes;
     return this.refuse(BookStatus.accountFrozen, place, true);
+  }
+
+  /** Whether the entry needs the name only as that of a branch, which may have no account of its own. */
+  private mayBeGroup(place: number): boolean {
+    const { entry, uses } = this.draft;
+    let isNamed = false;
+    for (let at = entry.expectationsAt; at < entry.expectationsEnd; at += expectWords) {
+      if (entry.memory.words[at + expect.account] !== place) continue;
+      if (at < entry.judgedEnd && this.branchAt(at) === null) return false;
+      isNamed = true;
+    }
+    return isNamed && uses[place] === 0;
+  }
+
+  /** Of the expectation at this word. */
+  private branchAt(at: number): Branch | null {
+    return this.draft.guardBranch((at - this.draft.entry.expectationsAt) / expectWords);
   }
 
   private isForced(place: number, past: number): boolean {
@@ -126,8 +147,7 @@ export class EntryRules {
     for (let line = 0; line < moves.lines; line += 1) {
       const upTo = entry.extensions.askOf(line) & upToFlags;
       const place = upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line);
-      const lowered = growsByDebit(draft.field(place, field.type)) ? Ask.upToCredit : Ask.upToDebit;
-      if (upTo === 0 || upTo === lowered) continue;
+      if (upTo === 0 || this.lowers(line, place)) continue;
       draft.refusedPlace = place;
       draft.refusedLine = line;
       return BookStatus.notLowered;
@@ -135,15 +155,30 @@ export class EntryRules {
     return ok;
   }
 
+  /** Whether the line lowers this one of its accounts, and its branch if it has one. */
+  private lowers(line: number, place: number): boolean {
+    const { draft } = this;
+    const { moves } = draft;
+    const credits = moves.credit(line) === place;
+    if (growsByDebit(draft.field(place, field.type)) !== credits) return false;
+    const branch = draft.lineBranch(line);
+    if (branch === null) return true;
+    const other = credits ? moves.debit(line) : moves.credit(line);
+    return branch.growsByDebit(draft.uses) === credits && !branch.hasPlace(other);
+  }
+
   private checkVersion(at: number): number {
+    const { version } = this;
     const { entry, accounts, refusedAmounts } = this.draft;
     const { words } = entry.memory;
     if ((words[at + expect.flags]! & ExpectFlag.version) === 0 || entry.has(EntryFlag.copied))
       return ok;
     const place = words[at + expect.account]!;
-    const versionAt = place * bookAccountWords + field.version;
-    if (u64CompareAt(accounts, versionAt, words, at + expect.version) === 0) return ok;
-    copyWords(refusedAmounts, 0, accounts, versionAt, 2);
+    const branch = this.branchAt(at);
+    if (branch !== null) branch.writeVersion(version, accounts);
+    else copyWords(version, 0, accounts, place * bookAccountWords + field.version, 2);
+    if (u64CompareAt(version, 0, words, at + expect.version) === 0) return ok;
+    copyWords(refusedAmounts, 0, version, 0, 2);
     copyWords(refusedAmounts, 4, words, at + expect.version, 2);
     return this.refuse(BookStatus.versionChanged, place, true);
   }
@@ -178,7 +213,10 @@ export class EntryRules {
     const { available } = Figure;
     const place = words[at + expect.account]!;
     const flags = words[at + expect.flags]!;
-    writeFigures(after, draft.field(place, field.type), draft.after, place * balanceWords);
+    const branch = this.branchAt(at);
+    if (branch !== null)
+      branch.writeAvailable(after, available, branch.growsByDebit(draft.uses), draft.after);
+    else writeFigures(after, draft.field(place, field.type), draft.after, place * balanceWords);
     const below =
       (flags & ExpectFlag.min) !== 0 && signedCompare(after, available, words, at + expect.min) < 0;
     const above =

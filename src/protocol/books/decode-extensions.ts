@@ -46,7 +46,10 @@ export function linesAsAsked(
     const line: NewLine = { ...plain, amount: moneyText(unitsOf(askLayout.amount), currency) };
     if ((flags & Ask.rest) !== 0) line.amount = "rest";
     if ((flags & Ask.all) !== 0) line.amount = `all ${currency.code}`;
-    if ((flags & upToFlags) !== 0) line.upTo = flags & Ask.upToDebit ? plain.debit : plain.credit;
+    if ((flags & upToFlags) !== 0) {
+      const account = flags & Ask.upToDebit ? plain.debit : plain.credit;
+      line.upTo = account.split(":", extensions.branchOf(index) || undefined).join(":");
+    }
     const floor = unitsOf(askLayout.floor);
     if (floor !== 0n) line.floor = moneyText(floor, currency);
     return line;

@@ -83,7 +83,7 @@ function linesOf(moves: Movements, names: readonly string[], chart: Currencies):
 function expectationAt(at: number, names: readonly string[], chart: Currencies): Expectation {
   const { words } = view.memory;
   const field = expectLayout.word;
-  const flags = words[at + field.flags]!;
+  const flags = words[at + field.flags]! & ~ExpectFlag.branch;
   const place = words[at + field.account]!;
   const currency = chart.numbered(view.moves.currency(place));
   const expectation: Expectation = { account: names[place]! };

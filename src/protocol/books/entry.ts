@@ -7,16 +7,18 @@
  * Each list begins with its length. A tag is one text: name, a zero byte, value. The content has no defaults filled in,
  * and one spelling only, so a repeated entry is recognised by its bytes.
  */
-import { Action, Ask, absent, Extensions } from "./extensions.ts";
+import { Action, Ask, absent, Extensions, upToFlags } from "./extensions.ts";
 import {
   bookLimits,
   dayMax,
   EntryFlag,
+  ExpectFlag,
   expectLayout,
   linkFlags,
   recordHeadWords,
   recordLayout,
 } from "./format.ts";
+import { listBits, Mark } from "./marks.ts";
 import { noWords, textWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 /** One word with the positions of both accounts, then the amount. */
@@ -30,6 +32,8 @@ export const entryKeyWord = 3;
 export const movedAccountsMax = 2 * bookLimits.accounts;
 
 export const colon = 0x3a;
+const flagBits = 2 * EntryFlag.forces - 1;
+const markBits = listBits | Mark.onBranches | Mark.unguarded;
 const asterisk = 0x2a;
 const space = 0x20;
 
@@ -45,6 +49,13 @@ export function isName({ words, bytes }: Words, at: number): boolean {
     before = byte;
   }
   return before !== colon && before !== space && depth <= bookLimits.nameDepth;
+}
+
+function depthOf({ words, bytes }: Words, at: number): number {
+  let depth = 1;
+  for (let next = 4 * at + 4, end = next + words[at]!; next < end; next += 1)
+    if (bytes[next] === colon) depth += 1;
+  return depth;
 }
 
 /** Writes an entry without lines, which has only a date, and a key or a link. Texts are at source[at], or absent at -1. */
@@ -133,6 +144,10 @@ export class EntryView {
   at = 0;
   end = 0;
   flags = 0;
+  /** The other bits of that word (marks.ts). A record has none. */
+  marks = 0;
+  /** Its expectations and lines that are limited by a branch. A record has none. */
+  branches = 0;
   /** 0: the day on which it is posted. */
   date = 0;
   /** Their word is 0 if the hold has no deadline. */
@@ -159,7 +174,10 @@ export class EntryView {
     this.at = at;
     this.end = end;
     reader.require(4 * (end - at) <= bookLimits.entryBytes);
-    this.flags = reader.word(2 * EntryFlag.forces - 1);
+    const first = reader.word();
+    this.flags = first & flagBits;
+    this.marks = first & ~flagBits;
+    this.branches = 0;
     this.date = reader.word(dayMax);
     this.secondsAt = reader.skip(1);
     this.keyAt = reader.text(bookLimits.keyBytes);
@@ -174,13 +192,13 @@ export class EntryView {
     this.expectationsAt = reader.at;
     for (let index = 0; index < this.expectations; index += 1) {
       reader.require(reader.word() < this.moves.accounts);
-      reader.word(7);
+      if (reader.word(2 * ExpectFlag.branch - 1) >= ExpectFlag.branch) this.branches += 1;
       reader.skip(expectWords - 2);
     }
     this.expectationsEnd = reader.at;
     this.extensions.clear();
     if (this.has(EntryFlag.extended)) this.extensions.read(reader, this.moves.lines);
-    return reader.finished && this.flagsFit() && this.extensionsFit();
+    return reader.finished && this.flagsFit() && this.extensionsFit() && this.marksFit();
   }
 
   /** Reads the stored entry or expiry at memory.words[at]. Its poster is then at `end`. */
@@ -197,7 +215,7 @@ export class EntryView {
   /**
    * Whether the content of the same length at other[at] is the same entry. A copy states the date that its original
    * got by default, and omits the seconds of a hold that has ended. So with a copy, these count only if both have them.
-   * An amount that the ledger works out never counts.
+   * An amount that the ledger works out never counts, and neither do this entry's marks.
    */
   repeats(other: Uint32Array, at: number): boolean {
     const { words } = this.memory;
@@ -206,6 +224,7 @@ export class EntryView {
       const ours = words[this.at + word];
       const theirs = other[at + word];
       if (ours === theirs || this.isWorkedOut(this.at + word)) continue;
+      if (this.isExpectFlags(this.at + word) && (ours! & ~ExpectFlag.branch) === theirs) continue;
       if (copied === 0 || word >= entryKeyWord || (ours !== 0 && theirs !== 0)) return false;
     }
     return (this.flags | copied) === (other[at]! | copied);
@@ -213,6 +232,33 @@ export class EntryView {
 
   has(flags: number): boolean {
     return (this.flags & flags) !== 0;
+  }
+
+  get isMarked(): boolean {
+    return this.marks !== 0 || this.branches > 0;
+  }
+
+  /** Clears the marks in the copy of its content at copy[at]. */
+  unmark(copy: Uint32Array, at: number): void {
+    copy[at] = this.flags;
+    for (let from = this.expectationsAt; from < this.expectationsEnd; from += expectWords)
+      copy[at + from - this.at + expectLayout.word.flags]! &= ~ExpectFlag.branch;
+  }
+
+  /** Where the expectations end that the ledger judges. */
+  get judgedEnd(): number {
+    return (this.marks & Mark.unguarded) === 0 ? this.expectationsEnd : this.expectationsAt;
+  }
+
+  guardsBranch(expectation: number): boolean {
+    const at = this.expectationsAt + expectation * expectWords + expectLayout.word.flags;
+    return (this.memory.words[at]! & ExpectFlag.branch) !== 0;
+  }
+
+  /** The parts that name the branch at whose floor the ledger stops this line, or 0. A copy books its amounts as they are. */
+  takesFromBranch(line: number): number {
+    const heeds = (this.marks & Mark.onBranches) !== 0 && !this.has(EntryFlag.copied);
+    return heeds ? this.extensions.branchOf(line) : 0;
   }
 
   /** The lines that it books may differ from those that it was sent with. */
@@ -235,6 +281,29 @@ export class EntryView {
     const { linesAt, end } = this.moves;
     if (at < linesAt || at >= end || (at - linesAt) % lineWords === 0) return false;
     return this.extensions.askOf(Math.floor((at - linesAt) / lineWords)) !== 0;
+  }
+
+  private isExpectFlags(at: number): boolean {
+    const isInside = at >= this.expectationsAt && at < this.expectationsEnd;
+    return isInside && (at - this.expectationsAt) % expectWords === expectLayout.word.flags;
+  }
+
+  private marksFit(): boolean {
+    const { marks, extensions, moves } = this;
+    if ((marks & ~markBits) !== 0) return false;
+    if ((marks & Mark.unguarded) !== 0 && (!this.has(EntryFlag.copied) || this.branches > 0))
+      return false;
+    if ((marks & Mark.onBranches) === 0) return true;
+    const guards = this.branches;
+    for (let line = 0; line < moves.lines; line += 1) {
+      const parts = extensions.branchOf(line);
+      if (parts === 0) continue;
+      const upTo = extensions.askOf(line) & upToFlags;
+      const account = upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line);
+      if (upTo === 0 || parts >= depthOf(this.memory, moves.nameAt(account))) return false;
+      this.branches += 1;
+    }
+    return this.branches > guards && this.branches <= bookLimits.branches;
   }
 
   private extensionsFit(): boolean {

@@ -22,6 +22,11 @@ export const ExtensionKind = {
   force: 3,
   /** A text for each line. */
   lineMemos: freeKindsFirst,
+  /**
+   * For each line: how many parts of its `upTo` account name the branch that limits it, or 0. It is a free kind so that
+   * earlier releases read such entries. The ledger heeds it only under `Mark.onBranches`.
+   */
+  lineBranches: freeKindsFirst + 1,
 } as const;
 
 /** What an entry does to the hold that it settles. From `capturePart` on, it is a *part*, and the hold stays open. */
@@ -75,6 +80,7 @@ export class Extensions {
   forceEnd = absent;
   lineMemosAt = absent;
   lineMemosEnd = absent;
+  lineBranchesAt = absent;
   private memory: Words = noWords;
   private readonly inner = new WordReader();
 
@@ -84,6 +90,7 @@ export class Extensions {
     this.forceAt = absent;
     this.forceEnd = absent;
     this.lineMemosAt = absent;
+    this.lineBranchesAt = absent;
   }
 
   /** After `clear`: reads at least one, and on to the reader's end. */
@@ -110,6 +117,11 @@ export class Extensions {
     return this.asksAt === absent ? 0 : this.memory.words[this.askAt(line) + askLayout.flags]!;
   }
 
+  /** The parts that name the branch of a line, or 0. */
+  branchOf(line: number): number {
+    return this.lineBranchesAt === absent ? 0 : this.memory.words[this.lineBranchesAt + line]!;
+  }
+
   private readOne(kind: number, at: number, end: number, lines: number): boolean {
     const reader = this.inner.open(this.memory, at, end);
     if (kind === ExtensionKind.action) {
@@ -134,6 +146,7 @@ export class Extensions {
       this.lineMemosAt = at;
       this.lineMemosEnd = end;
     }
+    if (kind === ExtensionKind.lineBranches && end - at === lines) this.lineBranchesAt = at;
     return kind >= freeKindsFirst;
   }
 

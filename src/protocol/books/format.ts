@@ -38,6 +38,12 @@ export const bookLimits = {
   parts: 1000,
   /** Accounts in an entry's `force`. */
   forces: 48,
+  /** Entries that are booked all or none. */
+  listEntries: 250,
+  /** Expectations and lines of one entry that are limited by a branch. */
+  branches: 48,
+  /** The accounts of such a branch, in one currency. */
+  branchAccounts: 48,
   /** An amount is below two to this power, so that no sum within an entry overflows. */
   amountBits: 112,
 } as const;
@@ -122,6 +128,10 @@ export const BookStatus = {
   tooManyParts: 29,
   /** A line is to stop at the floor of an account that it raises. */
   notLowered: 30,
+  /** Another entry of its list was not booked. */
+  otherRefused: 31,
+  /** A branch has too many accounts to limit an entry. */
+  accountsBelow: 32,
 } as const;
 
 export const EntryFlag = {
@@ -138,7 +148,8 @@ export const EntryFlag = {
 } as const;
 export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
 
-export const ExpectFlag = { min: 1, max: 2, version: 4 } as const;
+/** `branch` is a mark (marks.ts): the expectation is about the name and all below it. */
+export const ExpectFlag = { min: 1, max: 2, version: 4, branch: 8 } as const;
 
 /** `account` is a position among the entry's accounts. Bounds are signed. */
 export const expectLayout = defineLayout("Expectation", 48, [
@@ -193,7 +204,7 @@ export const recordLayout = defineLayout("Record", 64, [
   ["detail", 4],
   /** The row of an entry's first line among the transfers, or of a part's first pending one. An account's own row. */
   ["row", 8],
-  /** The postings before this record, and its own. */
+  /** The postings before this record, and its own. The upper half of `postings` has its place in a list (marks.ts). */
   ["postingsBefore", 8],
   ["postings", 4],
   ["contentWords", 4],

@@ -135,7 +135,7 @@ export class ReferenceBooks {
   /** How often each thing has happened, so that tests can tell what a workload reaches. */
   readonly seen = new Map<string, number>();
   /** The format level. Set it when the ledger's is raised, or is not the latest. */
-  level = 5;
+  level = 6;
   /** The time of the newest record. */
   moment = 0n;
   cells = 0;

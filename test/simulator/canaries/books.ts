@@ -134,13 +134,14 @@ export const bookCanaries: readonly Canary[] = [
     const asked = books["posts"]["draft"]["asked"];
     const workOut = asked.workOut.bind(asked);
     // Of each side's eight words, the first four are what it holds.
-    asked.workOut = (entry, line, totals) =>
+    asked.workOut = (entry, line, totals, branch) =>
       workOut(
         entry,
         line,
         totals
           .subarray(0, 16 * books["posts"]["draft"].count)
           .map((word, at) => (at % 8 < 4 ? 0 : word)),
+        branch,
       );
   }),
   bookCanary(

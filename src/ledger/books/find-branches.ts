@@ -1,0 +1,164 @@
+/**
+ * Finds the accounts of each branch (branch.ts) by which a draft is limited, before the draft is applied. The ledger does
+ * this within the op, so no account can open between the search and the judgement.
+ *
+ * Invariant: each account of a branch counts exactly once, with its newest totals: those of the draft, or else those
+ * that a list has planned, or else those of its row.
+ */
+import { u128Equal } from "../../core/u128.ts";
+import { colon, expectWords } from "../../protocol/books/entry.ts";
+import { Ask } from "../../protocol/books/extensions.ts";
+import {
+  accountTypes,
+  BookStatus,
+  bookLimits,
+  expectLayout,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { textAt, type Words } from "../../protocol/books/words.ts";
+import { balanceWords } from "../../protocol/records.ts";
+import { recordConstants } from "../record-constants.ts";
+import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import type { Branch } from "./branch.ts";
+import { BranchAccounts } from "./branch-accounts.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import type { Draft } from "./draft.ts";
+import { keyWords } from "./keys.ts";
+import type { BookParts } from "./parts.ts";
+
+const field = bookAccountLayout.word;
+const { branchAccounts: accountsMax, nameDepth } = bookLimits;
+/** A term may collide with that of another branch, whose accounts must not make the search endless. */
+const recordsMax = 2 * accountsMax + 1;
+
+/** The length in bytes of a name's first parts. */
+function lengthOf({ words, bytes }: Words, at: number, parts: number): number {
+  let length = 0;
+  for (let left = parts; length < words[at]!; length += 1) {
+    if (bytes[4 * at + 4 + length] === colon) left -= 1;
+    if (left === 0) break;
+  }
+  return length;
+}
+
+const typeOf = (book: Book, name: string): number => {
+  const rule = book.rules.of(name);
+  return rule === null ? 0 : accountTypes.indexOf(rule.type) + 1;
+};
+
+export class FindBranches {
+  private readonly walk: BranchAccounts;
+  /** The branch in progress is so many bytes of this name of the draft. */
+  private nameAt = 0;
+  private length = 0;
+  /** Its accounts so far. */
+  private accounts = 0;
+
+  constructor(
+    private readonly parts: BookParts,
+    private readonly draft: Draft,
+  ) {
+    this.walk = new BranchAccounts(parts);
+  }
+
+  /** Returns a `BookStatus`. The draft has its final movements. */
+  *run(book: Book): Work<number> {
+    const { draft } = this;
+    const { entry, moves } = draft;
+    for (let index = 0; index < entry.expectations; index += 1) {
+      if (!entry.guardsBranch(index)) continue;
+      const at = entry.expectationsAt + index * expectWords;
+      const place = entry.memory.words[at + expectLayout.word.account]!;
+      if (!(yield* this.find(book, draft.addGuardBranch(index), place, nameDepth)))
+        return this.refuse(place, none);
+    }
+    for (let line = 0; line < entry.moves.lines; line += 1) {
+      const parts = entry.takesFromBranch(line);
+      if (parts === 0) continue;
+      const debits = (entry.extensions.askOf(line) & Ask.upToDebit) !== 0;
+      const place = debits ? moves.debit(line) : moves.credit(line);
+      if (!(yield* this.find(book, draft.addLineBranch(line), place, parts)))
+        return this.refuse(place, line);
+    }
+    return BookStatus.ok;
+  }
+
+  private refuse(place: number, line: number): number {
+    this.draft.refusedPlace = place;
+    this.draft.refusedLine = line;
+    return BookStatus.accountsBelow;
+  }
+
+  /** The branch is named by the first parts of the account in this place. Returns false if it has too many accounts. */
+  private *find(book: Book, branch: Branch, place: number, parts: number): Work<boolean> {
+    const { draft, walk } = this;
+    const { moves, planned } = draft;
+    const currency = moves.currency(place);
+    this.nameAt = moves.nameAt(place);
+    this.length = lengthOf(moves.memory, this.nameAt, parts);
+    this.accounts = 0;
+    const name = textAt(moves.memory, this.nameAt).split(":", parts).join(":");
+    branch.begin(typeOf(book, name));
+    this.addOwn(book, branch, currency);
+    walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
+    const records = yield* walk.load(0, Number.POSITIVE_INFINITY, recordsMax);
+    for (let item = 0; item < records; item += 1) this.addOpen(branch, item);
+    for (const slot of planned.openedIn(name, currency)) {
+      if (this.accounts > accountsMax) break;
+      this.add(branch, planned.accounts, slot * bookAccountWords);
+    }
+    const fits = this.accounts <= accountsMax && records < recordsMax;
+    this.parts.room.spend(fits ? 1 + this.accounts : recordsMax);
+    return fits;
+  }
+
+  private isInBranch(text: Words, at: number): boolean {
+    const { length } = this;
+    const own = text.words[at]!;
+    if (own < length || (own > length && text.bytes[4 * at + 4 + length] !== colon)) return false;
+    const { bytes } = this.draft.moves.memory;
+    for (let byte = 4; byte < 4 + length; byte += 1)
+      if (text.bytes[4 * at + byte] !== bytes[4 * this.nameAt + byte]) return false;
+    return true;
+  }
+
+  private addOwn(book: Book, branch: Branch, currency: number): void {
+    const { moves } = this.draft;
+    for (let place = 0; place < moves.accounts && this.accounts <= accountsMax; place += 1) {
+      const at = moves.nameAt(place);
+      if (moves.currency(place) !== currency || !this.isInBranch(moves.memory, at)) continue;
+      const type = typeOf(book, textAt(moves.memory, at));
+      if (type === 0) continue;
+      this.accounts += 1;
+      if (this.accounts <= accountsMax) branch.addPlace(place, type);
+    }
+  }
+
+  private addOpen(branch: Branch, item: number): void {
+    const { loaded, accounts } = this.parts;
+    if (!this.walk.isWanted(item)) return;
+    if (!this.isInBranch(loaded.memory, loaded.at[item]! + recordHeadWords)) return;
+    const row = loaded.row(recordLayout.word.row, item);
+    this.add(branch, accounts.words(row), accounts.at(row), accounts.wide(row, field.plainRow));
+  }
+
+  /** Accounts come oldest first. @param plainRow - Not needed for a planned account. */
+  private add(branch: Branch, account: Uint32Array, at: number, plainRow = none): void {
+    const { accountKeys, planned } = this.draft;
+    const { state } = this.parts.disk;
+    branch.type ||= account[at + field.type]!;
+    for (let index = 0; index < branch.count; index += 1)
+      if (u128Equal(accountKeys, branch.places[index]! * keyWords, account, at)) return;
+    this.accounts += 1;
+    const slot = planned.find(account, at);
+    if (slot === none) {
+      const totalsAt = state.accountAt(plainRow) + recordConstants.accountBalancesWord;
+      branch.addOther(account, at, state.accountWords(plainRow), totalsAt);
+    } else {
+      const { accounts, totals } = planned;
+      branch.addOther(accounts, slot * bookAccountWords, totals, slot * balanceWords);
+    }
+  }
+}
