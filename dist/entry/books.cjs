@@ -9,6 +9,11 @@ try {
   HistoryChanged,
   Refused,
   RequestError,
+  add,
+  compare,
+  fromUnits,
   openBooks,
   split,
+  subtract,
+  toUnits,
 });

@@ -17,7 +17,7 @@ export type { AccountType } from "../protocol/books/account-types.ts";
 export type { Chart, Limit, LimitPart, Rule, Settings } from "../protocol/books/chart.ts";
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";
-export { split } from "./money.ts";
+export * from "./arithmetic.ts";
 export * from "./types.ts";
 
 /** The options of `openLedger` apply where `openBooks` opens the ledger itself. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
 import { moneyText } from "../protocol/books/texts.ts";
-import { amountOf, smallUnitsOf, split } from "./money.ts";
+import { amountOf, smallUnitsOf } from "./money.ts";
 
 test.each([
   [0n, 2, "0.00 X"],
@@ -28,41 +28,4 @@ test("the short way to read an amount takes only what the long way reads alike",
     expect(amountOf("it", money, { currency: () => currency }).units, money).toBe(BigInt(units));
   }
   expect(taken).toBeGreaterThan(500);
-});
-
-test.each([
-  ["10.00 USD", [1, 1, 1], "3.34 USD,3.33 USD,3.33 USD"],
-  ["-0.05 USD", [1, 2], "-0.02 USD,-0.03 USD"],
-  ["1 JPY", [0, 1, 1], "0 JPY,1 JPY,0 JPY"],
-  ["4.000000000000000000 ETH", [0.1, 0.3], "1.000000000000000000 ETH,3.000000000000000000 ETH"],
-  ["7 JPY", [Number.MIN_VALUE, Number.MAX_VALUE, -0], "0 JPY,7 JPY,0 JPY"],
-])("%s is split by %j", (amount, weights, parts) => {
-  expect(split(amount, weights).join()).toBe(parts);
-});
-
-test("the parts add up, and each is less than a unit from its share", () => {
-  const random = new Prng(1);
-  const sum = (values: number[]) => values.reduce((a, b) => a + b);
-  for (let units = -100; units < 100; units += 1) {
-    const weights = [1, ...Array.from({ length: random.below(6) }, () => random.below(120))];
-    const parts = split(`${units} X`, weights).map(Number.parseFloat);
-    expect(sum(parts)).toBe(units);
-    expect(
-      parts.filter((part, at) => Math.abs(part - (units * weights[at]!) / sum(weights)) >= 1),
-    ).toEqual([]);
-  }
-});
-
-test("weights that give no proportion are refused", () => {
-  for (const weights of [
-    [],
-    [0],
-    [2, -1],
-    [1, Number.NaN],
-    [Number.POSITIVE_INFINITY],
-    ["1"],
-    null,
-  ]) {
-    expect(() => split("1 X", weights as number[])).toThrow("the weights must be");
-  }
 });

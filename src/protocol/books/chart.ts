@@ -62,7 +62,7 @@ export interface Settings {
 type Fault = string | null;
 
 export const bookNamePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
-const currencyPattern = /^[A-Za-z][A-Za-z0-9_.-]{0,23}$/;
+export const currencyPattern = /^[A-Za-z][A-Za-z0-9_.-]{0,23}$/;
 export const limitPattern = /^(-?)(\d{1,19})(?:\.(\d{1,18}))?$/;
 
 export const nameRules = `up to ${bookLimits.nameDepth} parts between colons and ${bookLimits.nameBytes} bytes, without "*", control characters or extra spaces`;
