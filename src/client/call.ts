@@ -10,7 +10,6 @@ import { Deadline } from "./deadline.ts";
 import { type Memory, shown } from "./fields.ts";
 import type { Request } from "./forms.ts";
 import { warnOfUnknown } from "./options.ts";
-import type { ClientPlatform } from "./platform.ts";
 import type { Queue } from "./queue.ts";
 
 /** Options that can end a call early. */
@@ -101,15 +100,16 @@ class Call<Result> implements BatchCall {
     private readonly onSettled: () => void,
   ) {}
 
-  /** @param giveUp - Withdraws the call, and returns whether its events may still be executed. */
-  limit({ timeoutMs, signal }: Limits, platform: ClientPlatform, giveUp: () => Outcome): void {
+  limit({ timeoutMs, signal }: Limits, queue: Queue): void {
+    const { platform } = queue;
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
-      const onPassed = (): void => this.fail(ErrorCodes.ERR_TIMEOUT, giveUp());
+      const onPassed = (): void =>
+        this.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(this), queue.trouble);
       this.deadline = new Deadline(timeoutMs, onPassed, platform);
     }
     if (signal === null) return;
     const end = (): void => {
-      if (!this.settled) this.end(aborted(signal, giveUp()));
+      if (!this.settled) this.end(aborted(signal, queue.remove(this)));
     };
     this.stopListening = onAbort(signal, () => {
       // `AbortSignal.timeout` is a timer like ours, so waiting replies are read first. Other aborts apply at once.
@@ -155,6 +155,6 @@ export function begin<Result>(
 ): BatchCall {
   const call = new Call(events, results, read, resolve, reject, () => queue.settled());
   queue.add(call, operation, write);
-  call.limit(limits, queue.platform, () => queue.remove(call));
+  call.limit(limits, queue);
   return call;
 }

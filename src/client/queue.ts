@@ -122,6 +122,11 @@ export class Queue implements SessionOwner {
     return this.closedBy !== null;
   }
 
+  /** The detail of `ERR_TIMEOUT`. A ledger in this process has no addresses to name. */
+  get trouble(): string {
+    return this.options.embedded ? "" : this.session.trouble;
+  }
+
   hasSent(call: BatchCall): boolean {
     return this.sent?.calls.includes(call) === true;
   }

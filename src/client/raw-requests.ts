@@ -28,6 +28,8 @@ export interface SendRequest {
   <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
   /** The client's default for calls. */
   readonly timeoutMs?: number;
+  /** The `detail` for an `ERR_TIMEOUT` at this moment: each address with its last cause. Empty for an embedded ledger. */
+  readonly trouble?: () => string;
   /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
   readonly nowMs?: (() => number) | undefined;
   readonly lastReply?: (() => LastReply) | undefined;
@@ -44,7 +46,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
       const call = begin(queue, request, limits, resolve, reject);
       onQueued?.({
         isSent: () => queue.hasSent(call),
-        abandon: () => call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call)),
+        abandon: () => call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call), queue.trouble),
       });
     });
   const readOlderServers = (): void => {
@@ -58,6 +60,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     lastReply,
     levelSeen: () => queue.levelSeen,
     timeoutMs,
+    trouble: () => queue.trouble,
     readOlderServers,
     nowMs: clock && (() => clock.nowMs()),
   });

@@ -39,6 +39,7 @@ import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { ReadRoute } from "./read-route.ts";
 import { refusalOfAll } from "./refusals.ts";
+import { whyNoReply, whyNoSession } from "./trouble.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
 const tickMs = 50;
@@ -195,20 +196,16 @@ export class Session implements LinkOwner {
 
   /** Why there is no reply, as far as is known; for messages. */
   get trouble(): string {
-    const known = this.links.map((link) => link.trouble || this.silence(link));
-    const answering = this.links.filter((link) => known[link.index] === "");
-    const parts = known.filter((text) => text !== "");
-    if (answering.length > 0) {
-      const names = answering.map(({ addressText }) => addressText).join(" and ");
-      const verbs = answering.length === 1 ? "answers, but knows" : "answer, but know";
-      parts.push(`${names} ${verbs} no primary: are most replicas of the cluster running?`);
-    }
-    return parts.join("; ");
+    const { links, replicas } = this;
+    const answers = ({ index, owesAnswer }: Link): boolean =>
+      (this.heard & (1 << index)) !== 0 && !(owesAnswer && this.silentTicks[index]! > 0);
+    if (!this.established) return whyNoSession(links, answers);
+    const primary = this.likelyPrimary;
+    return whyNoReply(links, answers, ({ index }) => ![-1, primary].includes(replicas[index]!));
   }
 
-  /** The status text of a link without an error: "" if its replica has answered. */
-  private silence({ index, addressText }: Link): string {
-    return (this.heard & (1 << index)) !== 0 ? "" : `${addressText} does not answer`;
+  private get likelyPrimary(): number {
+    return this.primary === -1 ? this.view % this.links.length : this.primary;
   }
 
   /** Whether an open link leads to the primary, so that replies arrive without a retry. */
@@ -275,8 +272,7 @@ export class Session implements LinkOwner {
     fields.bodyChecksum = request.bodyChecksum;
     this.sentAtMs = this.platform.nowMs();
     const reads = isRead(operation);
-    const primary = this.primary === -1 ? this.view % this.links.length : this.primary;
-    this.reader = reads ? (this.route?.choose(primary, this.sentAtMs) ?? null) : null;
+    this.reader = reads ? (this.route?.choose(this.likelyPrimary, this.sentAtMs) ?? null) : null;
     const marked = this.reader !== null || (reads && !this.reachesPrimary);
     const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
     // Requests that share a number differ in their checksums, so a rejection can never match a later one.

@@ -2,6 +2,7 @@
  * Reads the feed by pages, and follows it. The server keeps nothing for a reader: every request carries its position, so
  * any replica can answer it. A follower holds one page, and asks for the next only when that is consumed.
  */
+import { ErrorCodes, type RequestError } from "../../core/request-error.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
 import { feedEventsMax } from "../../protocol/feed.ts";
 import { onAbort } from "../abort.ts";
@@ -71,11 +72,33 @@ export async function* followPages(
   }
 }
 
+/** Reads without the client's time limits, so that a follower outlasts any outage. */
+function patiently(read: ReadEvents): ReadEvents {
+  let hasWarned = false;
+  return async (options) => {
+    for (;;) {
+      try {
+        return await read({ ...options, timeoutMs: Number.POSITIVE_INFINITY });
+      } catch (error) {
+        // No `instanceof`: the client may come from another copy of this package.
+        const failed = error as RequestError | undefined;
+        if (failed?.code !== ErrorCodes.ERR_UNREACHABLE) throw error;
+        // The addresses may be wrong, and nothing else would say so.
+        if (!hasWarned) process.emitWarning(`events() waits. ${failed.message}`, "PacioliWarning");
+        hasWarned = true;
+        await pause(pauseMsMax, options?.signal);
+      }
+    }
+  };
+}
+
+/** Only a `timeoutMs` among these options makes an outage end it. */
 export async function* followEvents(
   read: ReadEvents,
   options?: FeedOptions,
 ): AsyncGenerator<FeedEvent, void> {
-  for await (const { events } of followPages(read, options)) {
+  const hasLimit = (options?.timeoutMs ?? null) !== null;
+  for await (const { events } of followPages(hasLimit ? read : patiently(read), options)) {
     for (const event of events) {
       if (options?.signal?.aborted) return;
       yield event;

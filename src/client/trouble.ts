@@ -1,0 +1,35 @@
+/** Says why a session has no reply, for the messages of failed calls. Each text names the address of every replica. */
+import type { Link } from "./link.ts";
+
+/** @param answers - Whether the replica behind a link without an error is known to be alive. */
+function causeOf(link: Link, answers: boolean): string {
+  return link.trouble || (answers ? "" : `${link.addressText} does not answer`);
+}
+
+/** Without a session. */
+export function whyNoSession(links: readonly Link[], answers: (link: Link) => boolean): string {
+  const causes = links.map((link) => causeOf(link, answers(link)));
+  const answering = links.filter((link) => causes[link.index] === "");
+  const parts = causes.filter((text) => text !== "");
+  if (answering.length > 0) {
+    const names = answering.map(({ addressText }) => addressText).join(" and ");
+    const verbs = answering.length === 1 ? "answers, but knows" : "answer, but know";
+    parts.push(`${names} ${verbs} no primary: are most replicas of the cluster running?`);
+  }
+  return parts.join("; ");
+}
+
+/** With a session. */
+export function whyNoReply(
+  links: readonly Link[],
+  answers: (link: Link) => boolean,
+  isFollower: (link: Link) => boolean,
+): string {
+  const stateOf = (link: Link): string =>
+    isFollower(link)
+      ? "answers, but is not the primary"
+      : "is connected, but may be busy, full or without a quorum";
+  return links
+    .map((link) => causeOf(link, answers(link)) || `${link.addressText} ${stateOf(link)}`)
+    .join("; ");
+}
