@@ -4,12 +4,13 @@ import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 
 test.each([
   { level: 1, max: 1, asked: undefined, alone: true, said: ["info"] },
-  { level: 1, max: 5, asked: 5, alone: true, said: [] },
-  { level: 5, max: 1, asked: undefined, alone: true, said: [] },
+  { level: 1, max: 6, asked: 6, alone: true, said: [] },
+  { level: 6, max: 1, asked: undefined, alone: true, said: [] },
   { level: 1, max: 1, asked: 1, alone: false, said: ["info"] },
-  { level: 5, max: 1, asked: 1, alone: false, said: ["warn"] },
+  { level: 6, max: 1, asked: 1, alone: false, said: ["warn"] },
   { level: 2, max: 2, asked: undefined, alone: true, said: ["info"] },
   { level: 4, max: 4, asked: undefined, alone: true, said: ["info"] },
+  { level: 5, max: 5, asked: undefined, alone: true, said: ["info"] },
 ])("a start with %j", ({ said, ...levels }) => {
   const severities: string[] = [];
   levelAdvice(levels, (severity) => severities.push(severity));

@@ -144,8 +144,8 @@ describe("versions", () => {
     expect((await pacioli("--version")).out).toBe(out);
     const json = JSON.parse((await pacioli("version", "--json")).out) as Record<string, unknown>;
     expect(json["version"]).toBe(version);
-    expect(out).toMatch(/^format levels +1 to 5$/m);
-    expect(json["levels"]).toEqual({ min: 1, max: 5 });
+    expect(out).toMatch(/^format levels +1 to 6$/m);
+    expect(json["levels"]).toEqual({ min: 1, max: 6 });
     expect(json["clients"]).toEqual({ min: "0.16.4", max: "0.17.9" });
   });
 
@@ -241,8 +241,8 @@ describe("mistakes", () => {
       "--cache-grid must be a size such as 256MiB or 1GiB (a whole number of KiB, MiB, GiB or TiB), not 'lots'.",
     ],
     [
-      ["start", "--addresses=3001", "--level-max=6", "x.pacioli"],
-      "--level-max must be a whole number from 1 to 5, not '6'.",
+      ["start", "--addresses=3001", "--level-max=7", "x.pacioli"],
+      "--level-max must be a whole number from 1 to 6, not '7'.",
     ],
     [
       ["start", "--addresses=3001", "--changed-accounts=4096", "x.pacioli"],

@@ -12,7 +12,7 @@ import { allow, asksReady, expectRaised, journalsLaterLevel, pass, postponed } f
 afterAll(cleanUp);
 
 const first = loadRelease("feb387d");
-const refusal = "The data file has format version 5, this program reads 1.";
+const refusal = "The data file has format version 6, this program reads 1.";
 
 function upgrade(node: Node): void {
   node.release = thisRelease;
@@ -80,7 +80,7 @@ describe("on a version 1 file in a raised cluster", () => {
     old.stop();
     const earlier = old.io.afterKill(1);
     allow(old);
-    expect(cluster.until(() => old.replica.levels.level === 5)).toBe(true);
+    expect(cluster.until(() => old.replica.levels.level === 6)).toBe(true);
     cluster.askTimes(ops);
     old.stop();
     if (file === "a replacement") old.makeFile(true);
@@ -111,7 +111,7 @@ describe("on a version 1 file in a raised cluster", () => {
     expect(old.replica.superblock.checkpointOp).toBe(0);
     expect(journalsLaterLevel(old)).toBe(false);
     expect(cluster.primary!.notes).toContain(
-      "replica 2 runs a release that cannot follow format level 5: start a newer release there",
+      "replica 2 runs a release that cannot follow format level 6: start a newer release there",
     );
     upgrade(old);
     expectRaised(cluster);
@@ -119,7 +119,7 @@ describe("on a version 1 file in a raised cluster", () => {
 });
 
 describe("a power cut at every write around the raise", () => {
-  /** Each returns a cluster whose victim has just started, and is about to reach level 5. */
+  /** Each returns a cluster whose victim has just started, and is about to reach level 6. */
   const scenes: Record<string, () => [Cluster, Node]> = {
     "a single server": () => {
       const cluster = postponed(1);
@@ -153,7 +153,7 @@ describe("a power cut at every write around the raise", () => {
     return [cluster, victim];
   }
 
-  /** @returns Whether the victim holds anything of level 5, or the cluster counts on its file. */
+  /** @returns Whether the victim holds anything of level 6, or the cluster counts on its file. */
   function dependsOnLevel(cluster: Cluster, victim: Node, isNewFile: boolean): boolean {
     if (!isNewFile && cluster.nodes.some(journalsLaterLevel)) return true;
     const superblock = openSuperblock(victim.io.afterKill(1));
@@ -163,7 +163,7 @@ describe("a power cut at every write around the raise", () => {
   }
 
   test.each(Object.keys(scenes))(
-    "of %s: feb387d cannot open what depends on level 5",
+    "of %s: feb387d cannot open what depends on level 6",
     sweep,
     (name) => {
       const isNewFile = name.includes("replacement");

@@ -40,7 +40,7 @@ test("every member of a working cluster is ready, and stays so under requests", 
   const roles = cluster.nodes.map((node) => health(node).role);
   expect(roles.sort()).toEqual(["follower", "follower", "primary", "standby"]);
   const { op, view, commitMin } = primary.replica;
-  expect(health(primary)).toMatchObject({ op, view, commit: commitMin, lag: 0, level: 5 });
+  expect(health(primary)).toMatchObject({ op, view, commit: commitMin, lag: 0, level: 6 });
   expect(health(primary, { diskFull: true }).condition).toBe("disk_full");
 });
 

@@ -345,7 +345,7 @@ test("one of two does not go through views on a late pong from the cluster's fir
 });
 
 test("two replicas restart while one with release 0.3.0 is being rebuilt", () => {
-  const [cluster, primary, lost] = begin(2);
+  const [cluster, primary, lost] = begin(2, { levels: { max: 5 } });
   const op = acknowledged(cluster);
   lost.release = loadRelease("0514db22");
   cluster.lost.add(Command.getPrepare);
@@ -379,7 +379,7 @@ test("a replacement regains its vote although a peer told it alone of a new view
 });
 
 test("one of two does not go through views unseen by a peer with release 0.3.0", () => {
-  const [cluster, lost, other] = begin(2);
+  const [cluster, lost, other] = begin(2, { levels: { max: 5 } });
   other.release = loadRelease("0514db22");
   const ping = pingWithoutVote(cluster, other);
   const stranded = otherClient(cluster);

@@ -38,14 +38,14 @@ describe("a cluster", () => {
       // The other op is the first pulse of every log.
       expect(node.replica.op).toBe(2);
       expect(notesWith(node, "format")).toEqual([
-        "data file raised to format version 5: earlier releases cannot open it any more",
-        "running at format level 5 from op 1",
+        "data file raised to format version 6: earlier releases cannot open it any more",
+        "running at format level 6 from op 1",
       ]);
     }
     expectRaised(cluster);
     const { replica } = cluster.nodes[0]!;
     expect(rootSettings(replica.superblock.storageRoot)?.changedPagesMax).toBe(changedPagesDefault);
-    const report = { levelMin: 1, supported: 5, max: 5, level: 5, fileVersion: 5 };
+    const report = { levelMin: 1, supported: 6, max: 6, level: 6, fileVersion: 6 };
     expect(replica.levels.reportOf(3)).toEqual(report);
   });
 
@@ -65,7 +65,7 @@ describe("a cluster", () => {
     pass(cluster, 12);
     expect(levelsOf(cluster)).toMatch(/^(1\/1 ?)+$/);
     expect(notesWith(cluster.primary!, "waits")).toEqual([
-      `format level 5 waits for replica ${index} (${reason})`,
+      `format level 6 waits for replica ${index} (${reason})`,
     ]);
     allow(odd);
     expectRaised(cluster);
@@ -79,7 +79,7 @@ describe("a cluster", () => {
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
     allow(...cluster.nodes);
     expect(
-      cluster.until(() => levelsOf(cluster) === "1/5 1/5 1/5" && cluster.primary !== null),
+      cluster.until(() => levelsOf(cluster) === "1/6 1/6 1/6" && cluster.primary !== null),
     ).toBe(true);
     cluster.primary!.receive(request, fromReplica);
     cluster.loses = () => false;
@@ -101,7 +101,7 @@ describe("a cluster", () => {
     cautious.mayEnd = true;
     cautious.start();
     pass(cluster, 1);
-    expect(cautious.ended).toBe("The data file has format version 5, this program reads 1 to 2.");
+    expect(cautious.ended).toBe("The data file has format version 6, this program reads 1 to 2.");
   });
 
   test("whose files were formatted for level 1 rises only on request", () => {
@@ -120,7 +120,7 @@ describe("a cluster", () => {
     const [leaving, primary, other] = cluster.nodes as [Node, Node, Node];
     pass(cluster, 2);
     expect(cluster.primary).toBe(primary);
-    expect(primary.replica.levels.reportOf(leaving.index)?.max).toBe(5);
+    expect(primary.replica.levels.reportOf(leaving.index)?.max).toBe(6);
     leaving.levels = { supported: 1 };
     leaving.restart();
     allow(other);
@@ -161,7 +161,7 @@ describe("a cluster", () => {
     cluster.loses = (_from, to, bytes) => to === 3 && asksReady(bytes);
     cluster.askTimes(2);
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe("1/5 1/5 1/5 1/1");
+    expect(levelsOf(cluster)).toBe("1/6 1/6 1/6 1/1");
     cluster.loses = () => false;
     expectRaised(cluster);
   });
@@ -169,7 +169,7 @@ describe("a cluster", () => {
   test("stays at its level when a view change truncates the upgrade, and tries again", () => {
     const cluster = new Cluster(3);
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
-    expect(cluster.until(() => cluster.primary?.replica.headLevel === 5)).toBe(true);
+    expect(cluster.until(() => cluster.primary?.replica.headLevel === 6)).toBe(true);
     const former = cluster.primary!;
     former.stop();
     expect(journalsLaterLevel(former)).toBe(true);
@@ -178,7 +178,7 @@ describe("a cluster", () => {
     former.levels = { max: 1 };
     former.start();
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
-    expect(levelsOf(cluster)).toBe("1/5 1/5 1/5");
+    expect(levelsOf(cluster)).toBe("1/6 1/6 1/6");
     expect(former.replica.headLevel).toBe(1);
     allow(former);
     expectRaised(cluster);
@@ -187,13 +187,13 @@ describe("a cluster", () => {
   test("commits an upgrade that a new primary inherits, and logs no second one", () => {
     const cluster = new Cluster(3);
     cluster.lost.add(Command.prepareOk);
-    expect(cluster.until(() => cluster.primary?.replica.headLevel === 5)).toBe(true);
+    expect(cluster.until(() => cluster.primary?.replica.headLevel === 6)).toBe(true);
     cluster.primary!.restart();
     expect(cluster.until(() => cluster.primary?.replica.view === 2)).toBe(true);
     pass(cluster, 2);
     cluster.lost.clear();
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe("5/5 5/5 5/5");
+    expect(levelsOf(cluster)).toBe("6/6 6/6 6/6");
     expect(cluster.primary!.replica.op).toBe(2);
   });
 
@@ -284,14 +284,14 @@ describe("a version 1 file in a raised cluster", () => {
     next.stop();
     const earlier = next.io.afterKill(1);
     allow(next);
-    expect(cluster.until(() => levelsOf(cluster) === "5/5 5/5 5/5")).toBe(true);
+    expect(cluster.until(() => levelsOf(cluster) === "6/6 6/6 6/6")).toBe(true);
     primary.stop();
     next.stop();
     next.io = earlier;
     cluster.lost.add(Command.levels).add(Command.view);
     next.start();
     expect(cluster.until(() => cluster.primary === next)).toBe(true);
-    expect(levelsOf(cluster)).toBe("5/5 5/5");
+    expect(levelsOf(cluster)).toBe("6/6 6/6");
   });
 
   test.each([3, 14])("is restored from a copy with %i ops", (ops) => {
@@ -304,7 +304,7 @@ describe("a version 1 file in a raised cluster", () => {
       expect(restore(node, source).op).toBe(ops);
       node.levels = { max: 1 };
       node.start();
-      expect(node.replica.superblock.fileVersion).toBe(5);
+      expect(node.replica.superblock.fileVersion).toBe(6);
     }
     newClient(cluster);
     expectRaised(cluster);
@@ -315,14 +315,14 @@ describe("a level that the release does not support", () => {
   const rootLevelAt = 64 + checkpointLayout.word.storageRoot + 24;
   const forgeries: Record<string, (cluster: Cluster, from: number) => Uint8Array> = {
     levels: ({ nodes }, from) => {
-      const range = { supported: 6, max: 6, level: 6, fileVersion: 6 };
+      const range = { supported: 7, max: 7, level: 7, fileVersion: 7 };
       return make.levels(range, from, nodes[0]!.format.cluster).bytes;
     },
     prepare: ({ nodes }, from) =>
       make.upgrade(9, ({ bytes, words }) => {
         words.set(nodes[0]!.format.cluster, frame.word.cluster);
         bytes[frame.at.replica] = from;
-        writePrepareLevel(bytes, 6);
+        writePrepareLevel(bytes, 7);
       }).bytes,
     checkpoint: (cluster, from) => {
       let view = frameFrom(new Uint8Array(4));
@@ -331,7 +331,7 @@ describe("a level that the release does not support", () => {
         return true;
       };
       cluster.nodes[from]!.replica.answers.sendView(-1, null);
-      view.words[rootLevelAt] = 6;
+      view.words[rootLevelAt] = 7;
       sealHeader(view.bytes, view.words, 0);
       return view.bytes;
     },
@@ -345,7 +345,7 @@ describe("a level that the release does not support", () => {
     node.receive(forgeries[name]!(cluster, cluster.primary!.index), fromReplica);
     node.io.run();
     expect(node.ended).toBe(
-      "the cluster runs at format level 6, but this release supports only levels 1 to 5: start a newer release.",
+      "the cluster runs at format level 7, but this release supports only levels 1 to 6: start a newer release.",
     );
     expect(node.io.writes).toBe(writes);
   });
@@ -376,8 +376,8 @@ describe("a level that the release does not support", () => {
     const cluster = new Cluster(3);
     cluster.loses = (_from, _to, bytes) => {
       if (bytes[frame.at.command] !== Command.levels) return false;
-      bytes[levelsHeader.at.supported] = 6;
-      bytes[levelsHeader.at.max] = 6;
+      bytes[levelsHeader.at.supported] = 7;
+      bytes[levelsHeader.at.max] = 7;
       return false;
     };
     expectRaised(cluster);
@@ -393,21 +393,21 @@ describe("a level that the release does not support", () => {
     node.mayEnd = true;
     node.start();
     pass(cluster, 1);
-    expect(node.ended).toBe("The data file has format version 5, this program reads 1.");
+    expect(node.ended).toBe("The data file has format version 6, this program reads 1.");
     expect(node.io.writes).toBe(writes);
   });
 });
 
 describe("a single server", () => {
   test.each([
-    ["formatted by this release", undefined, undefined, "5/5"],
+    ["formatted by this release", undefined, undefined, "6/6"],
     ["formatted by this release and postponed", undefined, 1, "1/1"],
     ["formatted for level 1", 1, undefined, "1/1"],
     ["formatted by the first release", 0, undefined, "1/1"],
     ["asked for level 2", 0, 2, "2/2"],
     ["formatted for level 2", 2, undefined, "2/2"],
     ["asked for level 3", 2, 3, "3/3"],
-    ["asked for a level beyond the release", 1, 9, "5/5"],
+    ["asked for a level beyond the release", 1, 9, "6/6"],
   ])("%s", (_, levelMax, max, expected) => {
     const cluster = new Cluster(1, { format: { levelMax }, levels: { max } });
     cluster.ask();
@@ -430,12 +430,12 @@ describe("a single server", () => {
       },
     };
     const current = inspectSuperblock(reader).current!;
-    expect(current).toMatchObject({ fileVersion: 5, levelMax: 0, checkpointLevel: 1 });
-    expect(inspectJournal(reader, new DataFileLayout(node.format), current).level).toBe(5);
+    expect(current).toMatchObject({ fileVersion: 6, levelMax: 0, checkpointLevel: 1 });
+    expect(inspectJournal(reader, new DataFileLayout(node.format), current).level).toBe(6);
     node.levels = {};
     node.start();
     expectRaised(cluster);
-    expect(inspectSuperblock(reader).current!.checkpointLevel).toBe(5);
+    expect(inspectSuperblock(reader).current!.checkpointLevel).toBe(6);
   });
 
   test("is unharmed by a second upgrade to its level", () => {
@@ -457,7 +457,7 @@ describe("a single server", () => {
     node.replica["position"].headLevel = 1;
     expect(() => cluster.ask()).toThrow("the client is answered");
     expect(node.ended).toContain(
-      "op 5 was prepared at format level 1, but this replica is at level 5",
+      "op 5 was prepared at format level 1, but this replica is at level 6",
     );
   });
 
@@ -474,7 +474,7 @@ describe("a single server", () => {
       if (restores) {
         restore(node, node.io);
         const versionAt = superblockLayout.at.formatVersion;
-        expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(5);
+        expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(6);
         newClient(cluster);
       }
       node.levels = { max: 1 };

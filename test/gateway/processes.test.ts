@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { digestOf, SecurityFolder } from "../access/secured.ts";
 import { ada, chart, line } from "../books/shop.ts";
 import { scrape } from "../monitoring/scrape.ts";
@@ -121,7 +122,7 @@ test("two gateways and the primary are killed under retrying callers: each entry
   // Only the callers retry. The test's own calls go through a gateway with a long timeout.
   const addresses = cluster.ports.map((port) => ({ host: "127.0.0.1", port }));
   const { api: patient } = await startGateway(cluster.ports[0]!, { addresses });
-  await untilLevel(cluster.ports, 5);
+  await untilLevel(cluster.ports, levelLatest.number);
   await patient.put(`${book}/chart`, chart);
   const recorded = new Map<string, string>();
   let [keys, retries, running] = [0, 0, true];

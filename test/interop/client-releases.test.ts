@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, chart, line } from "../books/shop.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { releasedMain } from "../releases/released.ts";
@@ -93,7 +94,7 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   };
   const operate = async (): Promise<void> => {
     for (const member of ports.keys()) await replace(member);
-    await untilLevel(ports, 5);
+    await untilLevel(ports, levelLatest.number);
     const own = createClient({ cluster_id: 0n, replica_addresses: ports });
     onTestFinished(() => own.destroy());
     const books = await openBooks(own);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
@@ -83,7 +84,7 @@ describe("three replicas", () => {
     };
     await transfers(1);
     // So that the new file below has to follow a raise that it never saw.
-    await untilLevel(cluster.ports, 5);
+    await untilLevel(cluster.ports, levelLatest.number);
 
     // A few ops, which the journals of the others have.
     await without(0, 2);

@@ -5,6 +5,7 @@
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks, Refused } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
 import { ClusterSession } from "../support/processes/cluster-session.ts";
@@ -236,7 +237,7 @@ async function release(flow: Flow): Promise<void> {
 test("six payment flows stay exact with 50 callers, double delivery and a killed primary", async () => {
   const cluster = await ClusterProcesses.start(3);
   const { ports } = cluster;
-  await untilLevel(ports, 5);
+  await untilLevel(ports, levelLatest.number);
   const clients = Array.from({ length: clientCount }, () => {
     const client = createClient({ cluster_id: 0n, replica_addresses: ports });
     onTestFinished(() => client.destroy());

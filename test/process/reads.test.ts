@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Follower, filesOf, now } from "../backup/backups.ts";
 import { scrape, untilReady, untilScraped } from "../monitoring/scrape.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
@@ -29,7 +30,7 @@ beforeAll(async () => {
     return ServerProcess.start(file, { addresses: cluster.addresses, args });
   });
   standby = (await Promise.all(servers))[3]!;
-  await untilLevel(cluster.ports, 5);
+  await untilLevel(cluster.ports, levelLatest.number);
   await Promise.all(metrics.map(untilReady));
 });
 afterAll(cleanUp);

@@ -19,6 +19,7 @@ import {
 import { dirname, join } from "node:path";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { closeDataFile, openDataFile } from "../../src/io/files.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
@@ -174,7 +175,7 @@ nightlyTest("a standby's copy will do", async () => {
   const servers = await Promise.all(files.map((file) => start(file, `--standbys=${ports[2]}`)));
   connect(ports.slice(0, 2));
   await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  await untilLevel(ports.slice(0, 2), 5);
+  await untilLevel(ports.slice(0, 2), levelLatest.number);
   await transfer(30);
   await until(
     () => wholeLogEndOf(files[2]!) === wholeLogEndOf(files[0]!) && checkpointOf(files[2]!).whole,
@@ -184,7 +185,8 @@ nightlyTest("a standby's copy will do", async () => {
   await restoreAll(files.slice(0, 2), files[2]!);
   const restored = await Promise.all(files.slice(0, 2).map((file) => start(file)));
   expect(await debits()).toBe(30);
-  for (const file of files.slice(0, 2)) expect(checkpointOf(file).fileVersion).toBe(5);
+  for (const file of files.slice(0, 2))
+    expect(checkpointOf(file).fileVersion).toBe(levelLatest.fileVersion);
   await transfer(5);
   await Promise.all(restored.map((server) => server.stop()));
 });

@@ -230,7 +230,7 @@ class UpgradeRun {
     );
     ok(!(await opened), "the release does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    match(refusing.log, /The data file has format version 5, this program reads 1( to [34])?\./);
+    match(refusing.log, /The data file has format version 6, this program reads 1( to [345])?\./);
     execFileSync("cmp", [file, `${file}.before`]);
   }
 

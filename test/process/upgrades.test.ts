@@ -1,6 +1,6 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and, from a lower level, a raise. CI runs one from the latest release. The whole sweep adds one each from
+ * a return and a raise. CI runs one from the latest release. The whole sweep adds one each from
  * c05a9a5 and 29dae8f3, and two from the first release, one with a standby. In CI, first-release.test.ts and
  * levels.test.ts in test/consensus/ cover those cases without processes. test/interop/client-releases.test.ts raises a
  * cluster of c05a9a5, and each night test/releases/book-upgrade.test.ts one of 29dae8f3.
@@ -59,7 +59,7 @@ releaseTest(
   () => upgradeOnce("29dae8f3"),
 );
 
-test("a cluster of 0514db22 upgrades, returns and upgrades again without losing anything", () =>
+test("a cluster of 0514db22 upgrades, returns and raises its level without losing anything", () =>
   upgradeOnce("0514db22"));
 
 async function upgradeOnce(release: Release): Promise<void> {

@@ -1,10 +1,11 @@
 /**
  * A cluster of 29dae8f3 (0.2.0) is upgraded member by member while that release's library posts entries and holds. After
- * the raise to level 5, the holds from before it take parts.
+ * the raise, the holds from before it take parts.
  */
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { pause } from "../support/processes/fault-load.ts";
@@ -77,7 +78,7 @@ test("holds of 0.2.0 survive an upgrade under load, and are then captured in par
       await cluster.end(member, member === 1 ? "kill" : "stop");
       await cluster.startReplica(member, cluster.addresses, { main: mainScript });
     }
-    await untilLevel(ports, 5);
+    await untilLevel(ports, levelLatest.number);
     await untilMoreHolds();
     stop = true;
   }

@@ -1,11 +1,12 @@
 /**
- * The library, gateway and feed of 29dae8f3 (0.2.0) against a server at level 5. Each feature of that level has a book of
+ * The library, gateway and feed of 29dae8f3 (0.2.0) against a current server. Each feature of level 5 has a book of
  * its own. An old program must show what today's library shows, or fail with `ERR_INVALID_REPLY`.
  */
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
 import { newPath } from "../feeds/harness.ts";
 import { Child } from "../feeds/services.ts";
@@ -29,7 +30,7 @@ let oldClient: ExtendedClient;
 
 beforeAll(async () => {
   const { port } = (await startFresh()).server;
-  await untilLevel([port], 5);
+  await untilLevel([port], levelLatest.number);
   address = `--addresses=${port}`;
   client = createClient({ cluster_id: 0n, replica_addresses: [port] });
   oldClient = library.createClient({ cluster_id: 0n, replica_addresses: [port] });

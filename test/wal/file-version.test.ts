@@ -77,7 +77,7 @@ test("feb387d undoes an interrupted raise, and this release continues from its s
   openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
   io.run();
   const { fileVersion, view, levelMax } = openSuperblock(io);
-  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 5 });
+  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 6 });
 });
 
 test("a raise that two copies lose is not acknowledged", () => {
@@ -102,7 +102,7 @@ describe("a later version", () => {
     for (const copy of copies) {
       const memory = scratchMemory(superblockCopySize);
       memory.bytes.set(io.peek(copy * superblockCopySpacing, superblockCopySize));
-      memory.words[superblockLayout.word.formatVersion] = 6;
+      memory.words[superblockLayout.word.formatVersion] = 7;
       if (sealed) sealSuperblock(memory, copy);
       io.poke(copy * superblockCopySpacing, memory.bytes);
     }
@@ -111,7 +111,7 @@ describe("a later version", () => {
 
   test.each([[[0]], [[0, 1]], [[0, 1, 2, 3]]])("in copies %j refuses the file", (copies) => {
     const io = withLaterVersion(copies, true);
-    expect(() => openSuperblock(io)).toThrow("format version 6, this program reads 1 to 5.");
+    expect(() => openSuperblock(io)).toThrow("format version 7, this program reads 1 to 6.");
     expect(io.writes).toBe(0);
   });
 
@@ -123,7 +123,7 @@ describe("a later version", () => {
 });
 
 test.each([
-  [1, undefined, 5],
+  [1, undefined, 6],
   [1, 1, 1],
   [1, 0, 0],
   [3, undefined, 0],

@@ -403,7 +403,7 @@ describe("opening", () => {
     }
     const error = openError(io);
     expect(error.code).toBe("ERR_FORMAT_VERSION");
-    expect(error.message).toBe("The data file has format version 9, this program reads 1 to 5.");
+    expect(error.message).toBe("The data file has format version 9, this program reads 1 to 6.");
   });
 
   test("options that this program cannot run are refused", () => {

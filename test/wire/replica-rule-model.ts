@@ -78,7 +78,7 @@ function tableHolds(b: Uint8Array): boolean {
 }
 
 function upgradeHolds(b: Uint8Array): boolean {
-  if (b[254]! > 5) return true;
+  if (b[254]! > 6) return true;
   return (
     b[254]! >= 2 &&
     u32(b, 256) === b[254] &&
