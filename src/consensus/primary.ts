@@ -419,7 +419,7 @@ export class Primary {
     const from = message.bytes[frame.at.replica]!;
     const op = u64ReadNumber(words, prepareOkHeader.word.op);
     const executed = u64ReadNumber(words, prepareOkHeader.word.commitMin);
-    this.parts.followers.onAnswer(from);
+    this.parts.followers.onAcknowledgement(from);
     // No delay helps a follower that waits for disk space.
     if ((this.parts.followers.reporting(FitnessFlag.lacksRoom) & (1 << from)) === 0) {
       this.pace.heard(from, executed);

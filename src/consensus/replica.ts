@@ -425,6 +425,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
         this.readIndex.onMessage(message);
         return;
       case Command.exitView:
+        this.followers.onVote(message);
         if (!this.watch.isVoteless(from)) this.viewChange.onExitView(message);
         return;
       case Command.joinView:

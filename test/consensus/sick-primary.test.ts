@@ -114,6 +114,32 @@ test("a primary stays if all replicas are starved alike", () => {
   expect([viewsOf(cluster), primary.replica.fitness.ailment]).toEqual([views, "starved"]);
 });
 
+test("a starved primary does not trust reports from before its trouble began", () => {
+  const [cluster, primary] = begin();
+  const views = viewsOf(cluster);
+  // Starved followers may take seconds for their next report.
+  cluster.lost.add(Command.fitness);
+  for (const node of cluster.nodes) starve(cluster, node, 10);
+  writeFor(cluster, 2);
+  expect([viewsOf(cluster), primary.replica.fitness.ailment]).toEqual([views, "starved"]);
+});
+
+test("a primary gives up if its followers acknowledge only what a peer has relayed", () => {
+  const [cluster, primary] = begin(4);
+  const [first, second, relay] = cluster.nodes.filter((node) => node !== primary);
+  for (const node of [first!, second!]) cluster.cut.add(`${primary.index} ${node.index}`);
+  cluster.cut.add(`${relay!.index} ${primary.index}`);
+  wait(cluster, 0.65);
+  // Each write that a follower gets from the relay is acknowledged as this one is.
+  const { followers } = primary.replica;
+  for (let step = 0; step < 15; step += 1) {
+    followers.onAcknowledgement(first!.index);
+    wait(cluster, 0.1);
+  }
+  expect(codesOf(primary)).toContain("primary_cut_off");
+  expect(primary.replica.isNormalPrimary).toBe(false);
+});
+
 test("a slow primary stays if its followers are only a little faster", () => {
   const [cluster, primary, next, last] = begin();
   const views = viewsOf(cluster);

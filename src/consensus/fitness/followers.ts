@@ -2,7 +2,8 @@
  * What a primary knows about its followers: which of them answer, what they last reported, and which would lead best.
  *
  * Invariants:
- * - Only a message that answers one of the primary's counts as contact, because a link may work in one direction.
+ * - Only a message that answers one of the primary's counts as contact, because a link may work in one direction. A
+ *   follower that has voted against the primary may acknowledge what it got from a peer, so that is no answer.
  * - A report counts for half a second, and only in the view in which it was sent. Earlier releases send none.
  */
 import type { Message } from "../../bus/message-pool.ts";
@@ -24,6 +25,8 @@ export class Followers {
   private readonly reportedAt: Float64Array;
   private readonly lagMax: number;
   private ticks = 0;
+  /** A bit for each follower that has voted to leave the view since its last answer. */
+  private dissenters = 0;
 
   constructor(
     private readonly state: ReplicaState,
@@ -39,6 +42,7 @@ export class Followers {
   /** A view begins. Its election was contact enough. */
   reset(): void {
     this.answeredAt.fill(this.ticks);
+    this.dissenters = 0;
     this.reportedAt.fill(Number.NEGATIVE_INFINITY);
   }
 
@@ -48,7 +52,18 @@ export class Followers {
   }
 
   onAnswer(replica: number): void {
-    if (replica < this.state.replicaCount) this.answeredAt[replica] = this.ticks;
+    if (replica >= this.state.replicaCount) return;
+    this.answeredAt[replica] = this.ticks;
+    this.dissenters &= ~(1 << replica);
+  }
+
+  onAcknowledgement(replica: number): void {
+    if ((this.dissenters & (1 << replica)) === 0) this.onAnswer(replica);
+  }
+
+  onVote({ bytes, words }: Message): void {
+    if (words[frame.word.view] === this.state.view)
+      this.dissenters |= 1 << bytes[frame.at.replica]!;
   }
 
   onReport({ bytes, words }: Message): void {
@@ -83,6 +98,15 @@ export class Followers {
       const { flags, diskMs, lostMs } = this.reports[replica]!;
       if (!this.isFresh(replica) || (flags & (all | none)) !== all) continue;
       if (diskMs <= diskMsMax && lostMs <= lostMsMax) bits |= 1 << replica;
+    }
+    return bits;
+  }
+
+  /** A bit for each follower whose last report is less than so many ticks old. */
+  reportedWithin(ticks: number): number {
+    let bits = 0;
+    for (let replica = 0; replica < this.state.replicaCount; replica += 1) {
+      if (this.ticks - this.reportedAt[replica]! < ticks) bits |= 1 << replica;
     }
     return bits;
   }

@@ -45,6 +45,7 @@ export class Handover {
   private drainTicks = 0;
   /** For how long this primary has lacked room while a quorum of followers had some. */
   private fullTicks = 0;
+  private starvedTicks = 0;
 
   constructor(
     private readonly parts: Parts,
@@ -89,6 +90,7 @@ export class Handover {
   stop(): void {
     this.candidates = 0;
     this.fullTicks = 0;
+    this.starvedTicks = 0;
   }
 
   /** Once per loop turn while this replica is the primary. */
@@ -107,9 +109,10 @@ export class Handover {
 
   /** Every 10 ms while this replica is the primary. */
   tick(): void {
-    const { fitness, primary } = this.parts;
+    const { fitness, followers, primary } = this.parts;
     const { disk, processor, symptom } = fitness;
     this.drainTicks += 1;
+    this.starvedTicks = symptom === "starved" ? this.starvedTicks + 1 : 0;
     // Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all.
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
     if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
@@ -122,10 +125,16 @@ export class Handover {
       // In an emergency any faster follower is better. Even a full one answers reads.
       const shunned = disk.waitMs >= fitness.hungMs ? 0 : unfit;
       const why = "its disk is much slower than those of the followers";
-      this.giveWayToFaster(why, shunned, betterShare * disk.peakMs, Infinity);
+      this.giveWayTo(
+        followers.reporting(FitnessFlag.votes, shunned, betterShare * disk.peakMs),
+        why,
+      );
     } else if (symptom === "starved") {
       const why = "it gets much less processor time than the followers";
-      this.giveWayToFaster(why, unfit, Infinity, betterShare * processor.peakMs);
+      const lostMsMax = betterShare * processor.peakMs;
+      const faster = followers.reporting(FitnessFlag.votes, unfit, Infinity, lostMsMax);
+      // Ticks are slow now, so a report that counts as fresh may be from before the followers were starved too.
+      this.giveWayTo(faster & followers.reportedWithin(this.starvedTicks), why);
     }
   }
 
@@ -144,15 +153,9 @@ export class Handover {
     return successor === -1 ? 31 - Math.clz32(earlier) : successor;
   }
 
-  /** Does nothing unless a quorum of followers is within these limits and without the `shunned` flags. */
-  private giveWayToFaster(
-    why: string,
-    shunned: number,
-    diskMsMax: number,
-    lostMsMax: number,
-  ): void {
+  /** Does nothing unless these followers are a quorum. @param faster - A bit for each. */
+  private giveWayTo(faster: number, why: string): void {
     const { fitness, followers } = this.parts;
-    const faster = followers.reporting(FitnessFlag.votes, shunned, diskMsMax, lostMsMax);
     const successor = followers.successor(faster, faster);
     if (successor === -1) return;
     fitness.gaveWay();
