@@ -1,35 +1,21 @@
-/** The balance of a name: the sum of its branch, or with `exact` of the one account. */
+/** The balance of a name or pattern: the sum of the accounts that it selects (selection.ts). */
 
 import { type AccountType, dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
-import {
-  accountTotals,
-  incomingTag,
-  type Query,
-  sumsTag,
-  TotalsFlag,
-} from "../protocol/books/items.ts";
-import { momentText, moneyText } from "../protocol/books/texts.ts";
+import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../protocol/books/items.ts";
+import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Balance } from "../protocol/books/values.ts";
 import type { ReadChannel } from "./channel.ts";
-import { checkFields, flagOf, isUnder, nameOf } from "./input.ts";
+import { checkFields, flagOf } from "./input.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
-import {
-  checkBranch,
-  forEachAccount,
-  leadingType,
-  netAt,
-  periodOf,
-  ruleOf,
-  sideOf,
-  signOf,
-} from "./totals.ts";
+import { type Selection, selectionOf } from "./selection.ts";
+import { forEachAccount, netAt, periodOf, sideOf, signOf } from "./totals.ts";
 import type { BalanceOptions } from "./types.ts";
 
 export const balanceFields = ["through", "knownAt", "exact"];
 
-class Branch {
-  knownAt = 0n;
+/** Of one or more accounts, as the ledger lists them. */
+export class Totals {
   net = 0n;
   version = 0n;
   /** Undefined if it has no account. */
@@ -40,27 +26,126 @@ class Branch {
   /** The `TotalsFlag`s of any account. */
   flags = 0;
 
-  static async read(channel: ReadChannel, query: Omit<Query, "kind">): Promise<Branch> {
-    const branch = new Branch();
-    const tags = [`${sumsTag}1`, ...(query.tags ?? [])];
-    branch.knownAt = await forEachAccount(channel, { ...query, tags }, (_, type, words, at) => {
-      const sign = signOf(type);
-      branch.firstType ??= type;
-      const version = wideAt(words, at + accountTotals.version);
-      branch.net += netAt(words, at + accountTotals.through);
-      branch.held.set(
-        sign,
-        (branch.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held),
-      );
-      const flags = words[at + accountTotals.type]!;
-      branch.flags |= flags & (TotalsFlag.hasIncoming | TotalsFlag.lacksIncoming);
-      if ((flags & TotalsFlag.hasIncoming) !== 0) {
-        const incoming = unitsAt(words, at + accountTotals.words);
-        branch.incoming.set(sign, (branch.incoming.get(sign) ?? 0n) + incoming);
-      }
-      if (version > branch.version) branch.version = version;
-    });
-    return branch;
+  /** Adds the `accountTotals` at words[at]. */
+  add(type: AccountType, words: Uint32Array, at: number): this {
+    const sign = signOf(type);
+    this.firstType ??= type;
+    const version = wideAt(words, at + accountTotals.version);
+    this.net += netAt(words, at + accountTotals.through);
+    this.held.set(sign, (this.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held));
+    const flags = words[at + accountTotals.type]!;
+    this.flags |= flags & (TotalsFlag.hasIncoming | TotalsFlag.lacksIncoming);
+    if ((flags & TotalsFlag.hasIncoming) !== 0) {
+      const incoming = unitsAt(words, at + accountTotals.words);
+      this.incoming.set(sign, (this.incoming.get(sign) ?? 0n) + incoming);
+    }
+    if (version > this.version) this.version = version;
+    return this;
+  }
+}
+
+/** The totals of a selection at the moment `knownAt`. */
+export interface Listed {
+  readonly selection: Selection;
+  readonly totals: Totals;
+  readonly knownAt: bigint;
+}
+
+/** Reads balances in one currency, at the times that a caller has asked for. */
+export class BalanceReader {
+  readonly period: ReturnType<typeof periodOf>;
+  private readonly isPresent: boolean;
+
+  constructor(
+    private readonly channel: ReadChannel,
+    private readonly currency: Currency,
+    at: Omit<BalanceOptions, "exact">,
+  ) {
+    this.period = periodOf(at);
+    this.isPresent = at.through === undefined && at.knownAt === undefined;
+  }
+
+  /** What a query of totals needs besides its name and moment. */
+  get query(): { currency: number; through: number; tags: string[] } {
+    const tags = this.isPresent ? [incomingTag] : [];
+    return { currency: this.currency.number, through: this.period.through, tags };
+  }
+
+  async list(selection: Selection, moment = this.period.knownAt, query = this.query): Promise<Listed> {
+    const totals = new Totals();
+    const knownAt = await forEachAccount(
+      this.channel,
+      {
+        ...query,
+        knownAt: moment,
+        text: selection.prefix,
+        flags: selection.isSingle ? QueryFlag.exact : 0,
+        tags: [`${sumsTag}${selection.depth}`, ...query.tags],
+      },
+      (name, type, words, at) => {
+        if (selection.has(name)) totals.add(type, words, at);
+      },
+    );
+    return { selection, totals, knownAt };
+  }
+
+  /** Null if `wants` declines the available amount. */
+  async balanceOf(listed: Listed, wants = (_: bigint) => true): Promise<Balance | null> {
+    const { channel, currency } = this;
+    const { selection, totals, knownAt } = listed;
+    const type = selection.type(channel, totals.firstType);
+    const sign = signOf(type ?? "asset");
+    const held = await this.heldOf(listed, sign);
+    const available = sign * totals.net - held;
+    if (!wants(available)) return null;
+    let incoming = totals.incoming.get(sign) ?? 0n;
+    // An account has changed between two pages.
+    if ((totals.flags & TotalsFlag.lacksIncoming) !== 0) {
+      const reserved = reservedAt(channel, selection.prefix, currency.code, knownAt);
+      incoming = await this.sumOf(reserved, selection, sign, sign > 0n ? "debit" : "credit");
+    }
+    // Level 4 does not tell, but nothing is on its way to a name without accounts.
+    const knowsIncoming = this.isPresent && (totals.flags !== 0 || totals.firstType === undefined);
+    return {
+      posted: moneyText(sign * totals.net, currency),
+      held: moneyText(held, currency),
+      available: moneyText(available, currency),
+      ...(knowsIncoming && { incoming: moneyText(incoming, currency) }),
+      version: momentText(totals.version),
+      ...(type && { side: sideOf(type) }),
+    };
+  }
+
+  private async heldOf({ selection, totals, knownAt }: Listed, sign: bigint): Promise<bigint> {
+    const { channel, currency, period } = this;
+    const listed = totals.held.get(sign) ?? 0n;
+    const end = period.through < dayMax ? channel.chart!.zone.endOf(period.through) : knownAt;
+    // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
+    if (end >= totals.version && (listed === 0n || knownAt !== period.knownAt)) return listed;
+    const then = end > knownAt ? knownAt : end > 0n ? end : 1n;
+    // The answer to the tag shows the level of this history, which a restore may have lowered.
+    const query = { currency: currency.number, through: dayMax, tags: [incomingTag] };
+    const past = (await this.list(selection, then, query)).totals;
+    const held = past.held.get(sign) ?? 0n;
+    if (held === 0n) return held;
+    const times = { then, day: period.through, knownAt };
+    const ended = endedSince(channel, selection.prefix, currency.code, times, past.flags !== 0);
+    return held - (await this.sumOf(ended, selection, sign, sign > 0n ? "credit" : "debit"));
+  }
+
+  /** @param side - The one on which a selected account counts. */
+  private async sumOf(
+    all: AsyncIterable<Reserved>,
+    selection: Selection,
+    sign: bigint,
+    side: "debit" | "credit",
+  ): Promise<bigint> {
+    let sum = 0n;
+    for await (const { [side]: account, units } of all) {
+      if (selection.has(account) && signOf(this.channel.chart!.rules.of(account)!.type) === sign)
+        sum += units;
+    }
+    return sum;
   }
 }
 
@@ -71,57 +156,11 @@ export async function balance(
   at: BalanceOptions = {},
 ): Promise<Balance> {
   checkFields("the options", at, balanceFields);
-  const name = nameOf("the account", account);
-  const period = periodOf(at);
-  const exact = flagOf("exact", at.exact);
-  const currency = await channel.withChart((chart) => chart.currency(code));
-  const query = { text: name, currency: currency.number, flags: exact ? QueryFlag.exact : 0 };
-  const isPresent = at.through === undefined && at.knownAt === undefined;
-  const tags = isPresent ? [incomingTag] : [];
-  const branch = await Branch.read(channel, { ...query, ...period, tags });
-  const isEmpty = branch.firstType === undefined;
-  if (isEmpty) await (exact ? ruleOf(channel, name) : checkBranch(channel, name));
-  const chart = channel.chart!;
-  const type = leadingType(channel, name, branch.firstType);
-  const sign = signOf(type ?? "asset");
-
-  /** @param side - The one on which an account of the name counts. */
-  const sumOf = async (all: AsyncIterable<Reserved>, side: "debit" | "credit"): Promise<bigint> => {
-    let sum = 0n;
-    for await (const { [side]: account, units } of all) {
-      const counts = exact ? account === name : isUnder(account, name);
-      if (counts && signOf(channel.chart!.rules.of(account)!.type) === sign) sum += units;
-    }
-    return sum;
-  };
-  const [raising, lowering] =
-    sign > 0n ? (["debit", "credit"] as const) : (["credit", "debit"] as const);
-  const { knownAt } = branch;
-
-  let held = branch.held.get(sign) ?? 0n;
-  const end = period.through < dayMax ? chart.zone.endOf(period.through) : knownAt;
-  // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
-  if (end < branch.version || (held !== 0n && knownAt === period.knownAt)) {
-    const then = end > knownAt ? knownAt : end > 0n ? end : 1n;
-    // The answer to the tag shows the level of this history, which a restore may have lowered.
-    const past = await Branch.read(channel, { ...query, knownAt: then, tags: [incomingTag] });
-    held = past.held.get(sign) ?? 0n;
-    const times = { then, day: period.through, knownAt };
-    if (held !== 0n)
-      held -= await sumOf(endedSince(channel, name, code, times, past.flags !== 0), lowering);
-  }
-  let incoming = branch.incoming.get(sign) ?? 0n;
-  // An account has changed between two pages.
-  if ((branch.flags & TotalsFlag.lacksIncoming) !== 0)
-    incoming = await sumOf(reservedAt(channel, name, code, knownAt), raising);
-  // Level 4 does not tell, but nothing is on its way to a name without accounts.
-  const knowsIncoming = isPresent && (branch.flags !== 0 || isEmpty);
-  return {
-    posted: moneyText(sign * branch.net, currency),
-    held: moneyText(held, currency),
-    available: moneyText(sign * branch.net - held, currency),
-    ...(knowsIncoming && { incoming: moneyText(incoming, currency) }),
-    version: momentText(branch.version),
-    ...(type && { side: sideOf(type) }),
-  };
+  const selection = selectionOf("the account", account, flagOf("exact", at.exact));
+  const reader = new BalanceReader(channel, await channel.withChart((chart) => chart.currency(code)), at);
+  // A misspelt pattern is refused before it costs a scan.
+  if (account.includes("*")) await selection.check(channel);
+  const listed = await reader.list(selection);
+  if (listed.totals.firstType === undefined) await selection.check(channel);
+  return (await reader.balanceOf(listed))!;
 }

@@ -3,12 +3,14 @@
 import type { ExtendedClient } from "../client/client.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { bookNamePattern } from "../protocol/books/chart.ts";
+import { placedRecordAt } from "../protocol/books/decode.ts";
 import { bookLimits, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
+import { balances } from "./balances.ts";
 import { Channel, type ReadChannel, readSettings } from "./channel.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
@@ -150,6 +152,7 @@ function readsOver(channel: ReadChannel): Reads {
     accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
     balance: (account, currency, at) =>
       read(at, balanceFields, (copy) => balance(channel, account, currency, copy)),
+    balances: (currency, filter) => balances(channel, currency, filter),
     statement(account, currency, options) {
       const copy = copyOf(options, statementFields);
       return listOf((page) => call(() => statementPage(channel, account, currency, copy, page)));
@@ -158,7 +161,7 @@ function readsOver(channel: ReadChannel): Reads {
     streamReport: (...given) => ask(given, (question) => streamReport(channel, question, call)),
     generalLedger: (filter) =>
       list(filter, generalLedgerFields, (copy) => generalLedgerSource(channel, copy)),
-    records: (at) => list(at, ["knownAt"], recordSource),
+    records: (at) => list(at, ["knownAt"], (copy) => recordSource(copy, placedRecordAt)),
     locate: (account, currency) => read(account, [], () => locate(channel, account, currency)),
   };
 }

@@ -1,8 +1,9 @@
 /** Reads single entries, and gives all entries their true state. */
 import type { Content } from "../protocol/books/content.ts";
-import { readEntry, skipRecord } from "../protocol/books/decode.ts";
+import { leftBy, readEntry, skipRecord } from "../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../protocol/books/entry.ts";
 import { EntryFlag, ItemKind, linkFlags } from "../protocol/books/format.ts";
+import { moneyText } from "../protocol/books/texts.ts";
 import { isBare, isUndone } from "../protocol/books/undone.ts";
 import type { Entry } from "../protocol/books/values.ts";
 import { momentOf } from "./calendar.ts";
@@ -80,19 +81,26 @@ export async function repeatsCopy(
   return retry.repeats(copy, 0);
 }
 
-type Stated = Pick<Entry, "state" | "followers">;
+type Stated = Pick<Entry, "state" | "followers" | "reversible">;
 
-/** The ledger calls an entry partly reversed even if its reversals took back nothing. Such an entry is still posted. */
+/**
+ * Completes the partly reversed entries with what their last reversal has left. The ledger calls an entry so even if its
+ * reversals took back nothing. Such an entry is still posted.
+ */
 export async function correctStates(
   channel: ReadChannel,
   entries: readonly Stated[],
 ): Promise<void> {
-  const takesBack = async (key: string): Promise<boolean> =>
-    (await findEntry(channel, key))?.lines.some(({ amount }) => /^[0.]*[1-9]/.test(amount)) ?? true;
   const correct = async (entry: Stated): Promise<void> => {
-    const [first, ...others] = entry.followers;
-    if (await takesBack(first!)) return;
-    if (!(await Promise.all(others.map(takesBack))).includes(true)) entry.state = "posted";
+    const page = await channel.read({ kind: ItemKind.readEntry, text: entry.followers.at(-1)! });
+    const lines = entry.reversible!;
+    const left = leftBy(page.items(), lines.length);
+    entry.reversible = lines.map((line, index) => {
+      const currency = channel.chart!.currency(line.amount.slice(line.amount.indexOf(" ") + 1));
+      return { ...line, amount: moneyText(left[index]!, currency) };
+    });
+    if (entry.reversible.every(({ amount }, index) => amount === lines[index]!.amount))
+      entry.state = "posted";
   };
   await Promise.all(entries.filter(({ state }) => state === "partly_reversed").map(correct));
 }

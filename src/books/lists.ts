@@ -209,10 +209,10 @@ export function namesSource<T>(
   };
 }
 
-export async function recordSource(at: Period = {}): Promise<Source<BookRecord>> {
+export async function recordSource(at: Period = {}, decode = recordAt): Promise<Source<BookRecord>> {
   checkFields("the options", at, ["knownAt"]);
   return {
     query: { kind: ItemKind.listRecords, ...periodOf(at), through: 0 },
-    read: (reader, chart) => recordAt(reader.memory, skipListed(reader), chart),
+    read: (reader, chart) => decode(reader.memory, skipListed(reader), chart),
   };
 }

@@ -21,14 +21,14 @@ export interface Reserved {
 
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
 
-/** Those that the totals of that moment count, overdue or not. */
+/** Those that the totals of that moment count, overdue or not. The empty name is the whole book. */
 async function* openHolds(
   channel: ReadChannel,
   account: string,
   at: bigint,
   changedThrough = 0,
 ): AsyncGenerator<Entry[]> {
-  const filter = { account, state: "held", knownAt: momentText(at) } as const;
+  const filter = { account: account || undefined, state: "held", knownAt: momentText(at) } as const;
   const flags = QueryFlag.held | (changedThrough === 0 ? 0 : QueryFlag.overdue);
   const holds = pagesOf(channel, async () => {
     const { query } = await entrySource(channel, filter);

@@ -193,6 +193,6 @@ export interface Posting {
 }
 
 /** An entry that posted money, with postings in place of its lines. */
-export interface GeneralLedgerEntry extends Omit<Entry, "lines" | "hold" | "remaining"> {
+export interface GeneralLedgerEntry extends Omit<Entry, "lines" | "hold" | "remaining" | "reversible"> {
   postings: Posting[];
 }

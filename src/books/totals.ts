@@ -14,7 +14,7 @@ import {
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals, type Query, TotalsFlag } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { textAt } from "../protocol/books/words.ts";
+import { textAt, type WordReader } from "../protocol/books/words.ts";
 import type { Branch } from "./branches.ts";
 import { dayOf, momentOf } from "./calendar.ts";
 import type { Page, ReadChannel } from "./channel.ts";
@@ -89,7 +89,7 @@ export function leadingType(
 }
 
 /** words[at] begins an `accountTotals`. */
-export type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
+export type Visit<T = void> = (name: string, type: AccountType, words: Uint32Array, at: number) => T;
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(
@@ -142,16 +142,22 @@ export function momentOfFirst(
 
 export function visitPage(page: Page, under: string, visit: Visit): void {
   const reader = page.items();
+  const visitWanted: Visit = (name, type, words, at) => {
+    if (isUnder(name, under)) visit(name, type, words, at);
+  };
+  for (let index = 0; index < page.count; index += 1) readTotals(reader, visitWanted);
+}
+
+/** Reads one item of a list of totals. */
+export function readTotals<T>(reader: WordReader, visit: Visit<T>): T {
   const { words } = reader.memory;
-  for (let index = 0; index < page.count; index += 1) {
-    const name = textAt(reader.memory, reader.text(bookLimits.nameBytes));
-    const at = reader.skip(accountTotals.words);
-    const flags = words[at + accountTotals.type]!;
-    if ((flags & TotalsFlag.hasIncoming) !== 0) reader.skip(4);
-    const type = accountTypes[(flags & 0xff) - 1];
-    checkReply(reader.sound && type !== undefined);
-    if (isUnder(name, under)) visit(name, type!, words, at);
-  }
+  const name = textAt(reader.memory, reader.text(bookLimits.nameBytes));
+  const at = reader.skip(accountTotals.words);
+  const flags = words[at + accountTotals.type]!;
+  if ((flags & TotalsFlag.hasIncoming) !== 0) reader.skip(4);
+  const type = accountTypes[(flags & 0xff) - 1];
+  checkReply(reader.sound && type !== undefined);
+  return visit(name, type!, words, at);
 }
 
 /** A misspelt name must not pass for an account without a balance. */

@@ -9,6 +9,7 @@ import type {
   Day,
   Entry,
   Moment,
+  Money,
   NewEntry,
   Posted,
   Tags,
@@ -32,6 +33,24 @@ export * from "./report-types.ts";
 export interface BalanceOptions extends Omit<Period, "from"> {
   /** Only this account, without those below it. */
   exact?: boolean | undefined;
+}
+
+export interface BalanceFilter extends Omit<Period, "from"> {
+  /** A name or pattern: the accounts whose sum `balance` gives for it. Default: all. */
+  match?: string | undefined;
+  /** Accounts that had all of these tags at the scan's moment. */
+  tags?: Tags | undefined;
+  /** The least available balance, inclusive. */
+  min?: Money | undefined;
+  /** The greatest available balance, inclusive. */
+  max?: Money | undefined;
+  /** Ends the scan, which then throws the signal's reason. */
+  signal?: AbortSignal | undefined;
+}
+
+/** Of one account, without those below it. */
+export interface AccountBalance extends Balance {
+  account: string;
 }
 
 export interface EntryFilter extends OrderedPeriod {
@@ -132,10 +151,16 @@ export type BookEvent = {
     cursor: string;
     timestamp: Moment;
     data: Extract<BookRecord, { type: Type }>;
+    /** More events of the same atomic list follow. To see lists whole, commit only behind an event without it. */
+    listContinues?: true;
+    /** Of an entry, with the option `balances`: as the result of `post` had them. */
+    balances?: Posted["balances"];
   };
 }[BookRecord["type"]];
 
 export interface EventOptions {
+  /** Gives each entry's event the `balances` that it left. */
+  balances?: boolean | undefined;
   /** The `cursor` of an event, or `"now"` to leave out the past. Default: the book's beginning. */
   after?: string | undefined;
   /** Abort it to stop following. */
@@ -253,8 +278,11 @@ export interface Books {
   /**
    * The balance of the name and all below it. With `through`, `held` is what was held at the end of that day, without
    * the holds whose capture or release was dated back to it.
+   * @param account - A `*` stands for one part: `"customers:*:cash"` is the sum of all such names.
    */
   balance(account: string, currency: string, at?: BalanceOptions): Promise<Balance>;
+  /** Scans the accounts that were used with this currency, and yields those within the bounds with their balances. */
+  balances(currency: string, filter?: BalanceFilter): Scan<AccountBalance>;
   /** One row for each entry that posted to the account or group, by date and then as recorded. */
   statement(account: string, currency: string, options?: StatementOptions): Statement;
   /** A trial balance, balance sheet or income statement in one currency. */

@@ -1,4 +1,5 @@
 /** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
+import type { Entry } from "../../protocol/books/values.ts";
 import type { ReadChannel } from "../channel.ts";
 import { correctStates } from "../entries.ts";
 import { checkFields } from "../input.ts";
@@ -18,6 +19,7 @@ export async function generalLedgerSource(
   const { currency, ...ofEntries } = filter;
   if (currency !== undefined) await channel.withChart((chart) => chart.currency(currency));
   const { query, read } = await entrySource(channel, ofEntries);
+  const partlyReversed = new Map<GeneralLedgerEntry, Entry>();
   return {
     query,
     variant: `general ledger ${currency ?? ""}`,
@@ -27,12 +29,17 @@ export async function generalLedgerSource(
       const postings = postingsOf(entry, query.text!, currency).map((side) =>
         Object.assign(side, { type: chart.rules.of(side.account)!.type }),
       );
-      const { lines: _, ...head } = entry;
-      return postings.length === 0 ? null : Object.assign(head, { postings });
+      if (postings.length === 0) return null;
+      const { lines: _lines, reversible: _reversible, ...head } = entry;
+      const item = Object.assign(head, { postings });
+      if (entry.state === "partly_reversed") partlyReversed.set(item, entry);
+      return item;
     },
     async finish(entries) {
       const postings = entries.flatMap((entry) => entry.postings);
-      await Promise.all([correctStates(channel, entries), addTitles(channel, postings)]);
+      await Promise.all([correctStates(channel, [...partlyReversed.values()]), addTitles(channel, postings)]);
+      for (const [item, { state }] of partlyReversed) item.state = state;
+      partlyReversed.clear();
     },
   };
 }

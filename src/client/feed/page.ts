@@ -4,7 +4,7 @@ import { HistoryChanged } from "../../core/request-error.ts";
 import { u64WriteNumber } from "../../core/u128.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import type { Currencies } from "../../protocol/books/decode.ts";
-import { recordAt } from "../../protocol/books/decode.ts";
+import { placedRecordAt } from "../../protocol/books/decode.ts";
 import { roomMax, writeEnvelopeHead } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
@@ -123,7 +123,7 @@ function decodeEvents(memory: Memory, reader: WordReader, cursor: CursorWriter):
       );
       cursor.advance(kind, markOf(kind, words, from + head.time), Number(wide[at / 2]));
       const timestamp = wide[(from + head.time) / 2]!;
-      const data = recordAt(memory, from, book);
+      const data = placedRecordAt(memory, from, book);
       events.push({
         type: "record",
         id: cursor.id,

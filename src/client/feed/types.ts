@@ -1,5 +1,5 @@
 /** The interface of the feed (docs/feeds.md). */
-import type { BookRecord } from "../../protocol/books/values.ts";
+import type { BookRecord, Posted } from "../../protocol/books/values.ts";
 import type { CallOptions } from "../call.ts";
 import type { Account, Transfer } from "../records.ts";
 
@@ -12,6 +12,8 @@ interface EventOf<Type, Data> {
   /** Nanoseconds since 1970. An imported event has the time that it was given. */
   timestamp: bigint;
   data: Data;
+  /** More events of the same atomic list follow. To see lists whole, commit only behind an event without it. */
+  listContinues?: true;
 }
 
 export type FeedEvent =
@@ -20,8 +22,8 @@ export type FeedEvent =
   | EventOf<"transfer", Transfer>
   /** `data` is the pending transfer that has expired. */
   | EventOf<"expiry", Transfer>
-  /** An entry follows the plain accounts and transfers that it has made. */
-  | (EventOf<"record", BookRecord> & { book: string });
+  /** An entry follows the plain accounts and transfers that it has made. Only feeds that are asked to add `balances`. */
+  | (EventOf<"record", BookRecord> & { book: string; balances?: Posted["balances"] });
 
 export interface FeedOptions extends CallOptions {
   /** A cursor, or `"now"` to leave out the past. Default: the ledger's beginning. */
@@ -33,7 +35,7 @@ export interface FeedOptions extends CallOptions {
 }
 
 export interface FeedPage {
-  /** A page may be short although more events wait. */
+  /** A page may be short although more events wait. It exceeds `limit` only to hold one atomic list whole. */
   events: FeedEvent[];
   /** Where the next page begins. */
   cursor: string;

@@ -19,6 +19,7 @@ import {
 } from "./format.ts";
 import { unitsAt, wideAt } from "./integers.ts";
 import { bookedHead, movedAccount, placeShift } from "./items.ts";
+import { listPosition, listSize } from "./marks.ts";
 import { accountNameAt, posterAt, settingsAt, statedChartAt } from "./records.ts";
 import type { Currency } from "./texts.ts";
 import {
@@ -156,6 +157,7 @@ function entryOf(
   if (entry.state === "held") entry.remaining = entry.lines.map((line) => ({ ...line }));
   if (isUndone(view)) entry.state = "undone";
   else addDetails(entry, names, chart);
+  if (entry.state === "posted") entry.reversible = entry.lines.map((line) => ({ ...line }));
   return entry;
 }
 
@@ -249,7 +251,7 @@ function recordedAt(memory: Words, at: number): Recorded {
   };
 }
 
-/** Reads an entry's record and its followers. */
+/** Reads an entry's record and its followers. Only its last reversal knows what is `reversible`: see `leftBy`. */
 export function readEntry(reader: WordReader, chart: Currencies): Entry {
   const { memory } = reader;
   const at = skipRecord(reader);
@@ -270,6 +272,7 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
     if (outcome === Outcome.adjusted) continue;
     entry.state = states[outcome]!;
     delete entry.remaining;
+    if (outcome === Outcome.reversed) delete entry.reversible;
   }
   checkReply(reader.sound);
   return entry;
@@ -285,12 +288,28 @@ function readRemaining(reader: WordReader, lines: readonly Line[], chart: Curren
   }
 }
 
+/** Reads the record of a reversal, and returns what it has left of each of its target's lines. */
+export function leftBy(reader: WordReader, lines: number): bigint[] {
+  const record = skipRecord(reader);
+  const at = reader.at - 4 * lines;
+  checkReply(at >= record + recordHeadWords);
+  return Array.from({ length: lines }, (_, line) => unitsAt(reader.memory.words, at + 4 * line));
+}
+
 export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
   const entry = readEntry(reader, chart);
   return {
     ...entry,
     balances: balancesOf(reader, entry.recorded, namesOf(view.moves), chart),
   };
+}
+
+/** With its place in a list, which a copy of the record would not have. */
+export function placedRecordAt(memory: Words, at: number, chart: Currencies): BookRecord {
+  const record = recordAt(memory, at, chart);
+  const mark = memory.words[at + head.postings]!;
+  if (listSize(mark) > 0) record.list = { position: listPosition(mark), size: listSize(mark) };
+  return record;
 }
 
 export function recordAt(memory: Words, at: number, chart: Currencies): BookRecord {

@@ -72,6 +72,8 @@ export function decodeEchoed(
   if (holds) {
     const seconds = sent.content.memory.words[sent.content.at + entrySecondsWord];
     posted.hold = seconds === 0 ? {} : { seconds };
+  } else {
+    posted.reversible = posted.lines.map(({ debit, credit, amount }) => ({ debit, credit, amount }));
   }
   posted.replayed = false;
   posted.balances = new Array(moved);

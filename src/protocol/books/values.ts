@@ -133,6 +133,8 @@ export interface Entry extends NewEntry, Recorded {
   state: EntryState;
   /** Of an open hold: what it still holds of each line. */
   remaining?: Line[];
+  /** Of a posted or partly reversed entry: what can still be reversed of each line. Debit and credit are the line's. */
+  reversible?: Line[];
 }
 
 /** Positive on the usual side of the name's type. A group without a type has the side of its first account. */
@@ -143,11 +145,11 @@ export interface Balance {
   held: Money;
   /** `posted` less `held`. */
   available: Money;
-  /** What open holds may still add. No part of `available`. Only in a present `balance()`, from format level 5 on. */
+  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`, from format level 5 on. */
   incoming?: Money;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
-  /** The side that counts as positive. Only from `balance()`, and absent for a group that has no account yet. */
+  /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group that has no account yet. */
   side?: "debit" | "credit";
 }
 
@@ -159,8 +161,15 @@ export interface Posted extends Entry {
   balances: (Balance & { account: string })[];
 }
 
-/** One change of a book. */
-export type BookRecord = Recorded &
+/** The place of an entry among those that `postMany` has booked all or none. */
+export interface ListPlace {
+  /** From 0. */
+  position: number;
+  size: number;
+}
+
+/** One change of a book. `list` is that of an entry, and of the first uses of accounts that precede it. */
+export type BookRecord = Recorded & { list?: ListPlace } &
   (
     | { type: "chart"; chart: Chart }
     | { type: "lock"; through: Day }
