@@ -71,7 +71,11 @@ export class BalanceReader {
     return { currency: this.currency.number, through: this.period.through, tags };
   }
 
-  async list(selection: Selection, moment = this.period.knownAt, query = this.query): Promise<Listed> {
+  async list(
+    selection: Selection,
+    moment = this.period.knownAt,
+    query = this.query,
+  ): Promise<Listed> {
     const totals = new Totals();
     const knownAt = await forEachAccount(
       this.channel,
@@ -157,7 +161,11 @@ export async function balance(
 ): Promise<Balance> {
   checkFields("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
-  const reader = new BalanceReader(channel, await channel.withChart((chart) => chart.currency(code)), at);
+  const reader = new BalanceReader(
+    channel,
+    await channel.withChart((chart) => chart.currency(code)),
+    at,
+  );
   // A misspelt pattern is refused before it costs a scan.
   if (account.includes("*")) await selection.check(channel);
   const listed = await reader.list(selection);

@@ -4,9 +4,10 @@
  *
  * Invariant: a page and its balances are of one history. After a restore or an undo, the same key may have other balances.
  */
+import { onAbort } from "../client/abort.ts";
 import { parseCursor } from "../client/feed/cursor.ts";
 import type { ReadEvents } from "../client/feed/events.ts";
-import type { FeedEvent } from "../client/feed/types.ts";
+import type { FeedEvent, FeedOptions } from "../client/feed/types.ts";
 import { checkReply } from "../protocol/books/content.ts";
 import { readPosted } from "../protocol/books/decode.ts";
 import { ItemKind } from "../protocol/books/format.ts";
@@ -15,10 +16,26 @@ import type { ReadChannel } from "./channel.ts";
 /** Entries that wait for their balances together. */
 const lookupsMax = 256;
 
+const outages = ["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_CLIENT_EVICTED"];
+
 type EntryEvent = Extract<FeedEvent, { type: "record" }> & { data: { type: "entry" } };
 
 const isEntry = (event: FeedEvent): event is EntryEvent =>
   event.type === "record" && event.data.type === "entry";
+
+/** Undefined as soon as the signal is aborted, because the reads of a channel cannot be called back. */
+function settled(
+  work: Promise<void>,
+  signal: FeedOptions["signal"],
+): Promise<PromiseSettledResult<void> | undefined> {
+  return new Promise((resolve) => {
+    const stopListening = signal && onAbort(signal, () => resolve(undefined));
+    void Promise.allSettled([work]).then(([result]) => {
+      stopListening?.();
+      resolve(result);
+    });
+  });
+}
 
 export function withBalances(
   read: ReadEvents,
@@ -30,7 +47,7 @@ export function withBalances(
     checkReply(page.count === 1);
     event.balances = readPosted(page.items(), channel.chart!).balances;
   };
-  const addAll = async (entries: readonly EntryEvent[], signal?: { aborted: boolean }) => {
+  const addAll = async (entries: readonly EntryEvent[], signal: FeedOptions["signal"]) => {
     for (let at = 0; at < entries.length && !signal?.aborted; at += lookupsMax)
       await Promise.all(entries.slice(at, at + lookupsMax).map(addTo));
   };
@@ -40,12 +57,13 @@ export function withBalances(
       const page = await read(options);
       const entries = page.events.filter(isEntry);
       if (entries.length === 0) return page;
-      const [added] = await Promise.allSettled([addAll(entries, options.signal)]);
+      const added = await settled(addAll(entries, options.signal), options.signal);
       // From the page's beginning, so that `HistoryChanged` offers a cursor that skips nothing.
       const again = await read({ ...options, limit: 0 });
       if (historyOf(again.cursor) !== historyOf(page.cursor)) continue;
-      if (added.status === "rejected") throw added.reason;
-      return page;
+      if (added?.status === "fulfilled") return page;
+      // The ledger answers again, so an outage is over.
+      if (!outages.includes(added?.reason?.code)) throw added?.reason;
     }
   };
 }

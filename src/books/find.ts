@@ -34,7 +34,8 @@ export function findAccounts(channel: ReadChannel, given: AccountSearch = {}): S
     return {
       source: await accountSource(channel, filter),
       terms: [text],
-      select: (accounts: NamedAccount[]) => accounts.map((one) => (hasWords([one.name, one.title]) ? one : null)),
+      select: (accounts: NamedAccount[]) =>
+        accounts.map((one) => (hasWords([one.name, one.title]) ? one : null)),
     };
   });
 }

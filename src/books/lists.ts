@@ -209,7 +209,10 @@ export function namesSource<T>(
   };
 }
 
-export async function recordSource(at: Period = {}, decode = recordAt): Promise<Source<BookRecord>> {
+export async function recordSource(
+  at: Period = {},
+  decode = recordAt,
+): Promise<Source<BookRecord>> {
   checkFields("the options", at, ["knownAt"]);
   return {
     query: { kind: ItemKind.listRecords, ...periodOf(at), through: 0 },

@@ -193,6 +193,7 @@ export interface Posting {
 }
 
 /** An entry that posted money, with postings in place of its lines. */
-export interface GeneralLedgerEntry extends Omit<Entry, "lines" | "hold" | "remaining" | "reversible"> {
+export interface GeneralLedgerEntry
+  extends Omit<Entry, "lines" | "hold" | "remaining" | "reversible"> {
   postings: Posting[];
 }

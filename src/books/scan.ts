@@ -90,10 +90,14 @@ async function scanPage<Item, T>(
       const item = source.read(reader, channel.chart!, knownAt);
       if (item !== null) seen.push({ item, index, words: reader.at - start });
     }
-    const results = await select(seen.map(({ item }) => item), knownAt);
+    const results = await select(
+      seen.map(({ item }) => item),
+      knownAt,
+    );
     const surplus = seen.filter((_, at) => results[at] !== null)[room];
     // Only the ledger knows the position of this item, so it is asked for a reply that ends there.
-    if (surplus) page = await channel.read({ ...query, ...position, knownAt, limit: surplus.index });
+    if (surplus)
+      page = await channel.read({ ...query, ...position, knownAt, limit: surplus.index });
     const part = { page, found: [] as T[], scanned: 0, words: 0 };
     for (const [at, { index, words }] of seen.entries()) {
       if (index >= page.count) break;

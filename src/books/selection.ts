@@ -50,7 +50,9 @@ function selectPattern(pattern: string, exact: boolean): Selection {
   const isAllowed = ({ inForce }: Rules): boolean =>
     Object.keys(inForce).some((text) => {
       const rule = text.split(":");
-      return rule.length > parts.length ? !exact && overlap(rule, [...parts, "*"]) : overlap(rule, parts);
+      return rule.length > parts.length
+        ? !exact && overlap(rule, [...parts, "*"])
+        : overlap(rule, parts);
     });
   return {
     prefix: fixedPrefixOf(pattern),

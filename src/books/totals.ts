@@ -89,7 +89,12 @@ export function leadingType(
 }
 
 /** words[at] begins an `accountTotals`. */
-export type Visit<T = void> = (name: string, type: AccountType, words: Uint32Array, at: number) => T;
+export type Visit<T = void> = (
+  name: string,
+  type: AccountType,
+  words: Uint32Array,
+  at: number,
+) => T;
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(

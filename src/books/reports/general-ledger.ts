@@ -37,7 +37,10 @@ export async function generalLedgerSource(
     },
     async finish(entries) {
       const postings = entries.flatMap((entry) => entry.postings);
-      await Promise.all([correctStates(channel, [...partlyReversed.values()]), addTitles(channel, postings)]);
+      await Promise.all([
+        correctStates(channel, [...partlyReversed.values()]),
+        addTitles(channel, postings),
+      ]);
       for (const [item, { state }] of partlyReversed) item.state = state;
       partlyReversed.clear();
     },

@@ -8,8 +8,8 @@
  * only if they all belong to one list.
  */
 import { HistoryChanged } from "../../core/request-error.ts";
-import { feedEventsMax } from "../../protocol/feed.ts";
 import { idMark, ledgerFirst } from "../../protocol/books/plain-ids.ts";
+import { feedEventsMax } from "../../protocol/feed.ts";
 import { parseCursor } from "./cursor.ts";
 import type { FeedQuery } from "./page.ts";
 import type { FeedEvent, FeedPage } from "./types.ts";

@@ -110,7 +110,13 @@ const Posting = object(
   },
   "Posting",
 );
-const { lines: _lines, hold: _hold, remaining: _remaining, reversible: _reversible, ...entryHead } = Entry.properties;
+const {
+  lines: _lines,
+  hold: _hold,
+  remaining: _remaining,
+  reversible: _reversible,
+  ...entryHead
+} = Entry.properties;
 export const GeneralLedgerPage = pageOf(
   object({ ...entryHead, postings: listOf(Posting) }, "GeneralLedgerEntry"),
   "GeneralLedgerPage",

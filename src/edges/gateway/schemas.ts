@@ -311,7 +311,9 @@ const entry = {
   ),
   remaining: optional(listOf(Line, { description: "Of an open hold: what it still holds." })),
   reversible: optional(
-    listOf(Line, { description: "Of a posted or partly reversed entry: what can still be reversed." }),
+    listOf(Line, {
+      description: "Of a posted or partly reversed entry: what can still be reversed.",
+    }),
   ),
   followers: listOf(text("The key of an entry that settles or reverses it.")),
   recorded: moment("When the ledger learned of it."),

@@ -73,7 +73,11 @@ export function decodeEchoed(
     const seconds = sent.content.memory.words[sent.content.at + entrySecondsWord];
     posted.hold = seconds === 0 ? {} : { seconds };
   } else {
-    posted.reversible = posted.lines.map(({ debit, credit, amount }) => ({ debit, credit, amount }));
+    posted.reversible = posted.lines.map(({ debit, credit, amount }) => ({
+      debit,
+      credit,
+      amount,
+    }));
   }
   posted.replayed = false;
   posted.balances = new Array(moved);

@@ -169,8 +169,7 @@ export interface ListPlace {
 }
 
 /** One change of a book. `list` is that of an entry, and of the first uses of accounts that precede it. */
-export type BookRecord = Recorded & { list?: ListPlace } &
-  (
+export type BookRecord = Recorded & { list?: ListPlace } & (
     | { type: "chart"; chart: Chart }
     | { type: "lock"; through: Day }
     | { type: "settings"; account: string; settings: Settings }

@@ -310,7 +310,9 @@ export class Reports {
       followers: [...parts, ...followers].flatMap((follower) => follower.entry.key || []),
       remaining: state === "held" ? heldBy(booked, parts).map(shown) : undefined,
       reversible: ["posted", "partly_reversed"].includes(state)
-        ? lines.map((line, at) => shown({ ...line, amount: followers.at(-1)?.left?.[at] ?? line.amount }, at))
+        ? lines.map((line, at) =>
+            shown({ ...line, amount: followers.at(-1)?.left?.[at] ?? line.amount }, at),
+          )
         : undefined,
       action: entry.action || undefined,
       force:
