@@ -13,7 +13,7 @@ import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
 import { Channel, type ReadChannel, readSettings } from "./channel.ts";
 import { correctStates, findEntry } from "./entries.ts";
-import { bookEvents } from "./events.ts";
+import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
 import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
@@ -99,9 +99,9 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     events: (options) =>
       bookEvents(
         client.readEvents,
-        channel.book,
+        channel,
         closing.signal,
-        copyOf(options, ["after", "signal"]),
+        copyOf(options, eventFields),
       ),
     backup: (path, options) => call(() => backUp(client as object, path, options)),
     close() {

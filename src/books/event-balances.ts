@@ -13,6 +13,8 @@ import { readPosted } from "../protocol/books/decode.ts";
 import { ItemKind } from "../protocol/books/format.ts";
 import type { ReadChannel } from "./channel.ts";
 
+/** A limit for pages with balances, which are many times as large as their records. */
+export const balancesPageEvents = 1000;
 /** Entries that wait for their balances together. */
 const lookupsMax = 256;
 

@@ -4,21 +4,32 @@ import { parseCursor } from "../client/feed/cursor.ts";
 import { followEvents, type ReadEvents } from "../client/feed/events.ts";
 import type { FeedEvent } from "../client/feed/types.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
-import { checkFields, malformed } from "./input.ts";
+import type { ReadChannel } from "./channel.ts";
+import { balancesPageEvents, withBalances } from "./event-balances.ts";
+import { checkFields, flagOf, malformed } from "./input.ts";
 import type { BookEvent, EventOptions } from "./types.ts";
 
-export function bookEventOf({ id, cursor, data }: FeedEvent & { type: "record" }): BookEvent {
-  return { type: data.type, id, cursor, timestamp: data.recorded, data } as BookEvent;
+export const eventFields = ["after", "signal", "balances"];
+
+export function bookEventOf(event: FeedEvent & { type: "record" }): BookEvent {
+  const { id, cursor, data, listContinues, balances } = event;
+  const more = { ...(listContinues && { listContinues }), ...(balances && { balances }) };
+  return { type: data.type, id, cursor, timestamp: data.recorded, data, ...more } as BookEvent;
 }
 
 export async function* bookEvents(
-  read: ReadEvents,
-  book: string,
+  readRecords: ReadEvents,
+  channel: ReadChannel,
   closing: AbortSignal,
   options: EventOptions = {},
 ): AsyncGenerator<BookEvent, void> {
-  checkFields("the options", options, ["after", "signal"]);
+  checkFields("the options", options, eventFields);
+  const { book } = channel;
   const { after, signal = closing } = options;
+  const addsBalances = flagOf("balances", options.balances);
+  const read = addsBalances ? withBalances(readRecords, () => channel) : readRecords;
+  // The first event of a page waits for the balances of all.
+  const limit = addsBalances ? balancesPageEvents : undefined;
   if (typeof signal?.addEventListener !== "function")
     throw malformed("signal", "an AbortSignal", signal);
   try {
@@ -31,7 +42,7 @@ export async function* bookEvents(
   const either = new AbortController();
   const stops = [signal, closing].map((one) => onAbort(one, () => either.abort()));
   try {
-    for await (const event of followEvents(read, { book, after, signal: either.signal }))
+    for await (const event of followEvents(read, { book, after, limit, signal: either.signal }))
       if (event.type === "record") yield bookEventOf(event);
   } finally {
     for (const stop of stops) stop();

@@ -66,7 +66,8 @@ test("a pattern has the sum of its accounts, and a scan lists them, at any time"
     const own: AccountBalance[] = [];
     for (const account of names)
       own.push({ account, ...(await books.balance(account, "USD", { ...at, exact: true })) });
-    expect(own.some(({ held }) => cents(held) > 0)).toBe(true);
+    // No hold was recorded by the end of that day.
+    expect(own.some(({ held }) => cents(held) > 0)).toBe(!("through" in at));
     for (const [match, wanted] of patterns) {
       const parts = own.filter(({ account }) => wanted.test(account));
       const sum = await books.balance(match, "USD", at);
@@ -211,4 +212,29 @@ test("the thousandth reversal leaves the right amount", async () => {
   const entry = { reverses: "pay", lines: [line(bob, ada, 0.01)] };
   await books.postMany(Array.from({ length: 1000 }, (_, at) => ({ key: `r${at}`, entry })));
   expect((await books.entry("pay"))!.reversible).toEqual([line(ada, bob, 15)]);
+});
+
+test("events have the balances that post has returned", async () => {
+  const { books } = await openShop();
+  const results = await Promise.all([
+    books.post("top-up", { date: "2024-01-10", lines: [line("bank", ada, 100)] }),
+    books.post("hold", { hold: {}, lines: [line(ada, bob, 30)] }),
+    ...Array.from({ length: 300 }, (_, at) =>
+      books.post(`e${at}`, { lines: [line("bank", bob, at), line("bank", fees, "3 JPY")] }),
+    ),
+    books.post("part", { settles: "hold", action: "capture-part", lines: [line(ada, bob, 5)] }),
+    books.post("release", { settles: "hold", action: "release" }),
+    books.post("late", { date: "2024-01-11", reverses: "part" }),
+    books.post("empty", { lines: [] }),
+  ]);
+  const seen: unknown[] = [];
+  for await (const event of books.events({ balances: true })) {
+    if (event.type !== "entry") expect(event).not.toHaveProperty("balances");
+    else if (seen.push([event.data.key, event.balances]) === results.length) break;
+  }
+  expect(seen).toEqual(results.map(({ key, balances }) => [key, balances]));
+  for await (const event of books.events()) {
+    expect(event).not.toHaveProperty("balances");
+    if (event.type === "entry") break;
+  }
 });

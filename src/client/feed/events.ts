@@ -14,6 +14,7 @@ import { unknownName } from "../short-records.ts";
 import { parseCursor } from "./cursor.ts";
 import { decodePage, type FeedQuery, feedRequestOf } from "./page.ts";
 import type { FeedEvent, FeedOptions, FeedPage } from "./types.ts";
+import { readWholeLists } from "./whole-lists.ts";
 
 export type ReadEvents = (options?: FeedOptions) => Promise<FeedPage>;
 type Send = (make: () => Request<Memory>, options: CallOptions) => Promise<Memory>;
@@ -49,7 +50,9 @@ function queryOf(options: FeedOptions, limitMin: number): FeedQuery {
 export async function readEvents(send: Send, options: FeedOptions = {}): Promise<FeedPage> {
   const query = queryOf(options, 0);
   const { signal, timeoutMs } = options;
-  return decodePage(await send(() => feedRequestOf(query), { signal, timeoutMs }), query);
+  const read = async (asked: FeedQuery): Promise<FeedPage> =>
+    decodePage(await send(() => feedRequestOf(asked), { signal, timeoutMs }), asked);
+  return readWholeLists(read, query);
 }
 
 /** Yields every page, also the empty ones, until the signal is aborted. */
