@@ -68,7 +68,8 @@ export function balances(
     return {
       source: { ...source, query: { ...source.query, knownAt: reader.period.knownAt } },
       terms: [code, match, min, max, through, reader.period.knownAt].map((term) => `${term ?? ""}`),
-      select: (candidates: Candidate[], moment: bigint) => Promise.all(candidates.map((one) => select(one, moment))),
+      select: (candidates: Candidate[], moment: bigint) =>
+        Promise.all(candidates.map((one) => select(one, moment))),
     };
   });
 }

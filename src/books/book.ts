@@ -97,12 +97,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     update: (account, settings, options) => call(() => update(channel, account, settings, options)),
     lock: (period, options) => call(() => lock(channel, period, options)),
     events: (options) =>
-      bookEvents(
-        client.readEvents,
-        channel,
-        closing.signal,
-        copyOf(options, eventFields),
-      ),
+      bookEvents(client.readEvents, channel, closing.signal, copyOf(options, eventFields)),
     backup: (path, options) => call(() => backUp(client as object, path, options)),
     close() {
       closing.abort();

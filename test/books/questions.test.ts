@@ -91,7 +91,10 @@ test("a pattern has the sum of its accounts, and a scan lists them, at any time"
     const sorted = own.toSorted((a, b) => cents(a.available) - cents(b.available));
     const [min, max] = [sorted[2]!.available, sorted[6]!.available];
     const found = await all(books.balances("USD", { match: "*:*", min, max, ...at }));
-    expect(new Set(found)).toEqual(new Set(sorted.slice(2, 7)));
+    const within = sorted.filter(({ available }) => cents(available) >= cents(min));
+    expect(new Set(found)).toEqual(
+      new Set(within.filter(({ available }) => cents(available) <= cents(max))),
+    );
   }
 });
 
