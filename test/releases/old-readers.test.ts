@@ -78,7 +78,7 @@ const details: typeof figures = {
 const asBefore = (answer: unknown): unknown =>
   JSON.parse(
     JSON.stringify(answer, (name, value) =>
-      ["incoming", "remaining", "side"].includes(name) ? undefined : value,
+      ["incoming", "remaining", "reversible", "side"].includes(name) ? undefined : value,
     ),
   );
 
