@@ -11,12 +11,14 @@ import { dayText } from "../protocol/books/texts.ts";
 import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
-import { Channel, type ReadChannel, readSettings } from "./channel.ts";
+import { CallLimits, hasLimits, withoutLimits } from "./call-limits.ts";
+import { Channel, type ReadChannel, readSettings, type WriteChannel } from "./channel.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
 import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { limitedReads } from "./limited-reads.ts";
 import {
   accountFilterFields,
   accountSource,
@@ -80,7 +82,7 @@ export const channelOf = (books: Books): Channel => channels.get(books)!;
 
 /** The same book for one of its many readers. `check` runs before each page, and ends this reader's call by throwing. */
 export function stoppable(books: Books, check: () => void): Books {
-  return { ...books, ...readsOver(new StoppableChannel(channelOf(books), check)) };
+  return { ...books, ...limitedReads(channelOf(books), readsOver, check) };
 }
 
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
@@ -88,14 +90,26 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   let closed: Promise<void> | null = null;
   const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
   const warn = (warning: Warning): void => warnOnce(channel.book, warning);
+  const viewFor = (options: unknown): WriteChannel =>
+    hasLimits(options)
+      ? new StoppableChannel(channel, new CallLimits(channel, [options]))
+      : channel;
+  const write = <T, Options>(
+    options: Options,
+    work: (view: WriteChannel, rest: Options) => Promise<T>,
+  ): Promise<T> => {
+    const view = viewFor(options);
+    return view.calls.during(() => work(view, withoutLimits(options)));
+  };
   return {
-    ...readsOver(channel),
+    ...limitedReads(channel, readsOver),
     define: (chart, options) =>
-      call(() => define(channel, chart, options, options?.dryRun ? {} : { warn })),
-    post: (key, entry, options) => post(channel, key, entry, options),
-    postMany: (entries) => call(() => postMany(channel, entries)),
-    update: (account, settings, options) => call(() => update(channel, account, settings, options)),
-    lock: (period, options) => call(() => lock(channel, period, options)),
+      write(options, (view, rest) => define(view, chart, rest, rest?.dryRun ? {} : { warn })),
+    post: (key, entry, options) => post(viewFor(options), key, entry, withoutLimits(options)),
+    postMany: (entries, options) => write(options, (view, rest) => postMany(view, entries, rest)),
+    update: (account, settings, options) =>
+      write(options, (view, rest) => update(view, account, settings, rest)),
+    lock: (period, options) => write(options, (view, rest) => lock(view, period, rest)),
     events: (options) =>
       bookEvents(client.readEvents, channel, closing.signal, copyOf(options, eventFields)),
     backup: (path, options) => call(() => backUp(client as object, path, options)),

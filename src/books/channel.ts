@@ -29,8 +29,10 @@ import { chartAt, settingsAt, statedChartAt } from "../protocol/books/records.ts
 import { Refused } from "../protocol/books/refused.ts";
 import type { WordReader } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
+import type { CallLimits } from "./call-limits.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
 import { KnownChart } from "./known-chart.ts";
+import { KnownLevel, markedNothing } from "./known-level.ts";
 import {
   contentOf,
   type Item,
@@ -41,7 +43,8 @@ import {
   type Waiter,
   withOutcome,
 } from "./lane.ts";
-import { OpenCalls } from "./open-calls.ts";
+import { type Calls, OpenCalls } from "./open-calls.ts";
+import { isTimeout } from "./timeouts.ts";
 
 export interface Page {
   readonly next: Position;
@@ -58,6 +61,7 @@ const readsMax = 256;
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
+const ignore = (): void => {};
 const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
 
 /** All of a channel that a call needs if it only reads. */
@@ -65,7 +69,6 @@ export type ReadChannel = Readonly<
   Pick<
     Channel,
     | "book"
-    | "calls"
     | "chart"
     | "read"
     | "readChart"
@@ -73,11 +76,21 @@ export type ReadChannel = Readonly<
     | "withChart"
     | "inOneHistory"
     | "historyName"
-  >
+  > & { calls: Calls }
 >;
+
+/** All that a call needs if it writes. */
+export type WriteChannel = ReadChannel &
+  Readonly<
+    Pick<
+      Channel,
+      "write" | "startWrite" | "inTurn" | "poster" | "today" | "level" | "askLevel" | "unknownBook"
+    >
+  >;
 
 export class Channel {
   readonly calls = new OpenCalls();
+  readonly level: KnownLevel;
   private readonly writes: Lane;
   private readonly reads: Lane;
   /** Null until the book was found. */
@@ -97,6 +110,7 @@ export class Channel {
     readonly book: string,
     private readonly by: string,
   ) {
+    this.level = new KnownLevel(send);
     this.writes = new Lane(send);
     this.reads = new Lane(send);
   }
@@ -133,10 +147,33 @@ export class Channel {
     this.enter(this.writes, waiter);
   }
 
-  private resultOf(lane: Lane, item: Item): Promise<Result> {
-    return new Promise((resolve, reject) =>
-      this.enter(lane, new PromiseWaiter(item, resolve, reject)),
+  /** Ends waiters early, each with the outcome that is true of it. */
+  withdraw(waiters: readonly Waiter[], error: unknown): void {
+    for (const waiter of waiters)
+      (waiter.item.operation === Operation.readBook ? this.reads : this.writes).withdraw(
+        waiter,
+        error,
+      );
+  }
+
+  /** Whether the ledger takes marks now. The book must have a currency. */
+  askLevel(): Promise<boolean> {
+    return this.level.ask(() =>
+      this.write(markedNothing()).then(
+        ({ status }) => status !== BookStatus.malformed,
+        (error: unknown) => {
+          throw withOutcome(error, "none");
+        },
+      ),
     );
+  }
+
+  private resultOf(lane: Lane, item: Item, limits: CallLimits | null = null): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const waiter = new PromiseWaiter(item, resolve, reject);
+      limits?.add(waiter);
+      this.enter(lane, waiter);
+    });
   }
 
   private enter(lane: Lane, waiter: Waiter): void {
@@ -158,9 +195,17 @@ export class Channel {
         if (open.length > unexecuted) await this.readChart();
         lane.putBack(open);
       } catch (error) {
-        // The client may have another identity by now.
+        // The client may have another identity by now, or another session.
         this.knowsPoster = false;
-        lane.failAll(open, error);
+        if (!isTimeout(error)) this.level.doubt();
+        // Only a step before the request times out here, and by the client's default.
+        const waitsOn = (waiter: Waiter): boolean =>
+          isTimeout(error) && waiter.limits?.timeoutMs !== undefined;
+        lane.putBack(open.filter(waitsOn));
+        lane.failAll(
+          open.filter((waiter) => !waitsOn(waiter)),
+          error,
+        );
       }
     }
   }
@@ -181,14 +226,19 @@ export class Channel {
     const { item, series } = waiter;
     try {
       if (series?.stoppedBy) throw series.stoppedBy;
-      if (item.chart === undefined || item.chart === this.chart) return true;
-      this.chart!.adopt(item.content, item.chart);
-      item.chart = this.chart!;
+      if (item.parts === undefined) this.adopt(item);
+      else for (const part of item.parts) this.adopt(part);
       return true;
     } catch (error) {
       waiter.abort(error);
       return false;
     }
+  }
+
+  private adopt(item: Item): void {
+    if (item.chart === undefined || item.chart === this.chart) return;
+    this.chart!.adopt(item.content, item.chart);
+    item.chart = this.chart!;
   }
 
   private headFor({ dated }: Item): RequestHead {
@@ -278,7 +328,8 @@ export class Channel {
       if (this.waiting === turn) this.waiting = null;
     };
     this.waiting = turn;
-    turn.then(end, end);
+    // A call that can be stopped gets its turn one step later.
+    void turn.then(ignore, ignore).then(end);
     return turn;
   }
 
@@ -290,18 +341,13 @@ export class Channel {
   }
 
   /** Afterwards, `chart` is at least as new as the page. */
-  async read(query: Query): Promise<Page> {
+  async read(query: Query, limits: CallLimits | null = null): Promise<Page> {
     const { kind, limit = 1 } = query;
     const content = contentOf(bookLimits.entryBytes, (writer) => writeQuery(writer, query))!;
     const operation = Operation.readBook;
-    const result = await this.resultOf(this.reads, {
-      operation,
-      kind,
-      content,
-      rows: roomMax / readsMax,
-      rowsMax: roomMax,
-      dated: false,
-    });
+    const rows = roomMax / readsMax;
+    const item = { operation, kind, content, rows, rowsMax: roomMax, dated: false };
+    const result = await this.resultOf(this.reads, item, limits);
     if (result.status === BookStatus.unknownBook) throw this.unknownBook();
     const { memory, at, end, reply } = result;
     const itemsAt = at + pageLayout.size / 4;

@@ -42,6 +42,19 @@ async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView
   return stored.openRecord(reader.memory, skipRecord(reader)) ? stored : null;
 }
 
+/** Whether the ledger would take this content for a retry of the entry with this key. */
+export async function repeatsStored(
+  channel: ReadChannel,
+  key: string,
+  { memory, at, end }: Content,
+): Promise<boolean> {
+  const stored = await storedEntry(channel, key);
+  if (stored === null || stored.end - stored.at !== end - at) return false;
+  const retry = new EntryView();
+  retry.open(memory, at, end);
+  return retry.repeats(stored.memory.words, stored.at);
+}
+
 /**
  * A caller posts an empty entry to learn whether its key has booked something, and takes `key_reused` for a yes. So it
  * repeats an undone entry, and also the one with only a date that an undo of release 0.3.0 has left.

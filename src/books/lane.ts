@@ -7,15 +7,15 @@
  *
  *     enter … ─▶ take ─▶ exchange ─▶ settle ─▶ putBack, or after an error failAll ─▶ take …
  *
- * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
- * never changes the book.
+ * Invariants:
+ * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never
+ *   changes the book.
+ * - An item with `parts` is one item until its request is written. So its parts are sent, and fail, together.
  *
  * Thousands of items wait here together, so each has one object, and the lane makes no promise or function for it.
  */
 
-import { Deadline } from "../client/deadline.ts";
 import type { Request } from "../client/forms.ts";
-import { nodePlatform } from "../client/platform.ts";
 import type { LastReply, SendRequest, Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
@@ -30,12 +30,16 @@ import {
 import { BookStatus, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
+import type { CallLimits } from "./call-limits.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
 
 export interface Result extends Content {
   readonly status: number;
   /** Undefined if the sender is no real client. */
   readonly reply: LastReply | undefined;
+  /** For an item with `parts`. The other fields are then those of the first. */
+  readonly parts?: readonly Result[];
 }
 
 export interface Item {
@@ -53,6 +57,8 @@ export interface Item {
   readonly forces?: boolean;
   /** Of an entry: the chart in which its content finds its currencies. */
   chart?: KnownChart;
+  /** The entries of a list, which are sent in its place. The ledger executes all or none of them. */
+  readonly parts?: readonly Item[];
 }
 
 /** Items that must not execute after one of them has failed, because that would change their order. */
@@ -67,10 +73,14 @@ export type RequestHead = Omit<EnvelopeHead, "rows" | "items">;
 /** Waits in a lane for the result of one item. It gets `answer` or `fail`, once. Neither may throw. */
 export abstract class Waiter {
   abstract readonly item: Item;
-  timeout: SharedTimeout | null = null;
+  /** By the client's default. */
+  timeout: Timeout<Waiter> | null = null;
+  limits: CallLimits | null = null;
   ended = false;
-  /** Of the last request that it was in. */
-  ticket: Ticket | null = null;
+  /** The request that it is in, until that is settled. */
+  flight: Flight | null = null;
+  /** What it fails with, unless that request has executed it. */
+  withdrawn: { readonly error: unknown } | null = null;
 
   constructor(readonly series: Series | null = null) {}
 
@@ -81,7 +91,9 @@ export abstract class Waiter {
   end(): boolean {
     if (this.ended) return false;
     this.ended = true;
+    this.flight = this.withdrawn = null;
     this.timeout?.remove(this);
+    this.limits?.remove(this);
     return true;
   }
 
@@ -107,35 +119,9 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
   // No `instanceof`: the client may come from another copy of this package.
   const failed = error as RequestError | undefined;
   if (failed?.name !== "RequestError" || failed.outcome === outcome) return error;
-  return Object.assign(new RequestError(failed.code, outcome), { message: failed.message });
-}
-
-/** A waiter may get this much more time than the client's `timeoutMs`. Milliseconds. */
-const sharedMs = 10;
-
-/** Waiters of about the same moment end together, so that a request is not rebuilt once for each of them. */
-class SharedTimeout {
-  private readonly waiters = new Set<Waiter>();
-  private readonly closesAtMs = nodePlatform.nowMs() + sharedMs;
-  private readonly deadline: Deadline;
-
-  constructor(timeoutMs: number, onPassed: (waiters: Waiter[]) => void) {
-    const waitMs = Math.min(timeoutMs + sharedMs, 2 ** 31 - 1);
-    this.deadline = new Deadline(waitMs, () => onPassed([...this.waiters]), nodePlatform);
-  }
-
-  get takesMore(): boolean {
-    return this.waiters.size > 0 && nodePlatform.nowMs() < this.closesAtMs;
-  }
-
-  add(waiter: Waiter): void {
-    this.waiters.add(waiter);
-  }
-
-  remove(waiter: Waiter): void {
-    this.waiters.delete(waiter);
-    if (this.waiters.size === 0) this.deadline.cancel();
-  }
+  const options = "cause" in failed ? { cause: failed.cause } : undefined;
+  const { code, message } = failed;
+  return Object.assign(new RequestError(code, outcome, "", options), { message });
 }
 
 /** The request that the client has. */
@@ -147,19 +133,30 @@ interface Flight {
 
 const wordsOf = ({ padding, content }: Item): number =>
   (padding?.length ?? 0) + content.end - content.at;
+/** What a request has for its items and their heads. */
+export const itemWordsMax = roomMax * cellWords - envelopeHeadWordsMax;
+const sizeOf = (item: Item): number =>
+  item.parts?.reduce((sum, part) => sum + sizeOf(part), 0) ?? itemHeadWords + wordsOf(item);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
 
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
 const idleRequestsMax = 100;
 /** Results that are decoded before their callers run. They then are still in the processor's cache, and die young. */
 const answersAtOnce = 32;
+/** During an outage, calls that have ended would pile up behind one that still waits. */
+const withdrawnMax = 1024;
 
 export class Lane {
   private waiters: Waiter[] = [];
   /** The waiters before it were taken. Removing them at once would move a long queue for every request. */
   private first = 0;
   private idleRequests = 0;
-  private timeout: SharedTimeout | null = null;
+  /** Since ended waiters were last removed. */
+  private withdrawn = 0;
+  private readonly timeouts = new Timeouts<Waiter>((passed) => {
+    const error = timedOut(this.send);
+    for (const waiter of passed) this.withdraw(waiter, error);
+  });
   private flight: Flight | null = null;
   private readonly head = allocateWords(envelopeHeadWordsMax);
 
@@ -167,30 +164,39 @@ export class Lane {
 
   /** Returns true if the lane was idle. The caller must then `take` until it gets nothing. */
   enter(waiter: Waiter): boolean {
-    this.limit(waiter);
+    const { timeoutMs = Number.POSITIVE_INFINITY } = this.send;
+    if (timeoutMs !== Number.POSITIVE_INFINITY && waiter.limits?.timeoutMs === undefined)
+      waiter.timeout = this.timeouts.add(waiter, timeoutMs);
     return this.waiters.push(waiter) === 1;
   }
 
-  private limit(waiter: Waiter): void {
-    const { timeoutMs = Number.POSITIVE_INFINITY } = this.send;
-    if (timeoutMs === Number.POSITIVE_INFINITY) return;
-    if (!this.timeout?.takesMore)
-      this.timeout = new SharedTimeout(timeoutMs, (waiters) => this.expire(waiters));
-    waiter.timeout = this.timeout;
-    this.timeout.add(waiter);
-  }
-
-  /** A request that was not sent yet is taken back, and its other items go into a new one. */
-  private expire(waiters: readonly Waiter[]): void {
-    const { flight } = this;
-    const isSent = flight?.ticket.isSent() === true;
-    const inFlight = (waiter: Waiter): boolean => waiter.ticket === flight?.ticket;
-    const unsent = new RequestError(ErrorCodes.ERR_TIMEOUT, "none");
-    const sent = new RequestError(ErrorCodes.ERR_TIMEOUT, "unknown");
-    for (const waiter of waiters) waiter.abort(isSent && inFlight(waiter) ? sent : unsent);
-    if (flight === null || (isSent ? flight.waiters.some(isOpen) : !waiters.some(inFlight))) return;
+  /**
+   * Ends a waiter early. A request that was not sent yet is taken back, and its other items go into a new one.
+   * @param error - With the outcome "none".
+   */
+  withdraw(waiter: Waiter, error: unknown): void {
+    const { flight } = waiter;
+    if (flight === null) {
+      waiter.abort(error);
+      this.dropEnded();
+      return;
+    }
+    const isSent = flight.ticket.isSent();
+    // A request that has just ended is no longer sent either. So only its end tells what became of this waiter.
+    if (isSent) waiter.abort(withOutcome(error, "unknown"));
+    else waiter.withdrawn = { error };
+    if (flight !== this.flight || flight.abandoned || (isSent && flight.waiters.some(isOpen)))
+      return;
     flight.abandoned = true;
     flight.ticket.abandon();
+  }
+
+  private dropEnded(): void {
+    this.withdrawn += 1;
+    if (this.withdrawn < Math.max(withdrawnMax, this.waiters.length / 2)) return;
+    this.withdrawn = 0;
+    // One stays, because an empty lane counts as idle.
+    this.waiters = this.waiters.filter((waiter, at) => at <= this.first || isOpen(waiter));
   }
 
   /** The waiters of the next request. With none, the lane is idle again. */
@@ -200,13 +206,14 @@ export class Lane {
     const { waiters, first } = this;
     if (waiters.length === 0) return [];
     const { operation, dated, forces } = waiters[first]!.item;
-    let words = envelopeHeadWordsMax;
+    let words = 0;
     let rows = 0;
-    for (; this.first < Math.min(waiters.length, first + itemsMax); this.first += 1) {
+    for (let items = 0; this.first < waiters.length; this.first += 1) {
       const { item } = waiters[this.first]!;
-      words += itemHeadWords + wordsOf(item);
+      words += sizeOf(item);
+      items += item.parts?.length ?? 1;
       rows += item.rows;
-      const fits = words <= roomMax * cellWords && rows <= roomMax;
+      const fits = words <= itemWordsMax && rows <= roomMax && items <= itemsMax;
       const isAlike =
         item.operation === operation && item.dated === dated && item.forces === forces;
       if (this.first > first && !(isAlike && fits)) break;
@@ -233,10 +240,10 @@ export class Lane {
     try {
       return await this.send(request, (ticket) => {
         this.flight = { ticket, waiters, abandoned: false };
-        for (const waiter of waiters) waiter.ticket = ticket;
+        for (const waiter of waiters) waiter.flight = this.flight;
       });
     } catch (error) {
-      if (this.flight?.abandoned) return null;
+      if (this.flight?.abandoned && isTimeout(error)) return null;
       throw error;
     } finally {
       this.flight = null;
@@ -245,7 +252,10 @@ export class Lane {
 
   /** Sends one request. Returns the results of its first items, which the ledger has executed. */
   async exchange(waiters: readonly Waiter[], given: RequestHead): Promise<Result[]> {
-    const items = waiters.map(({ item }) => item);
+    const hasLists = waiters.some(({ item }) => item.parts !== undefined);
+    const items = hasLists
+      ? waiters.flatMap(({ item }) => item.parts ?? item)
+      : waiters.map(({ item }) => item);
     const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
     const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
     const head = new WordWriter().open(this.head);
@@ -281,7 +291,7 @@ export class Lane {
       lastReply,
     );
     this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
-    if (this.idleRequests < idleRequestsMax) return results;
+    if (this.idleRequests < idleRequestsMax) return hasLists ? byWaiter(waiters, results) : results;
     throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");
   }
 
@@ -298,6 +308,8 @@ export class Lane {
         again.push(waiter);
       else if (waiter.end()) answered.push(index);
     }
+    for (const waiter of again) waiter.flight = null;
+    for (const waiter of again) if (waiter.withdrawn) waiter.abort(waiter.withdrawn.error);
     void this.answer(waiters, results, answered);
     return again;
   }
@@ -315,6 +327,18 @@ export class Lane {
       waiters[indexes[done]!]!.answer(results[indexes[done]!]!);
     }
   }
+}
+
+function byWaiter(waiters: readonly Waiter[], results: readonly Result[]): Result[] {
+  const grouped: Result[] = [];
+  for (let at = 0; at < results.length; ) {
+    const { parts } = waiters[grouped.length]!.item;
+    const end = at + (parts?.length ?? 1);
+    checkReply(end <= results.length);
+    grouped.push(parts ? { ...results[at]!, parts: results.slice(at, end) } : results[at]!);
+    at = end;
+  }
+  return grouped;
 }
 
 function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Result[] {

@@ -1,7 +1,21 @@
 /** Counts the calls to a book that are in progress, so that closing can wait for them. */
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
 
-export class OpenCalls {
+export abstract class Calls {
+  abstract begin(): void;
+  abstract end(): void;
+
+  async during<T>(work: () => Promise<T>): Promise<T> {
+    this.begin();
+    try {
+      return await work();
+    } finally {
+      this.end();
+    }
+  }
+}
+
+export class OpenCalls extends Calls {
   private count = 0;
   private onIdle: (() => void) | null = null;
 
@@ -14,15 +28,6 @@ export class OpenCalls {
   end(): void {
     this.count -= 1;
     if (this.count === 0) this.onIdle?.();
-  }
-
-  async during<T>(work: () => Promise<T>): Promise<T> {
-    this.begin();
-    try {
-      return await work();
-    } finally {
-      this.end();
-    }
   }
 
   /** Refuses new calls, and waits for the others. Call it once. */

@@ -1,50 +1,96 @@
 /**
- * A channel for one of a book's many readers. `check` runs before each page, and ends this reader's call by throwing. The
- * channel's own reads, such as that of the chart, serve other readers too, so they are never stopped.
+ * A channel as one call sees it, which can be stopped (call-limits.ts). Code that takes a `ReadChannel` or `WriteChannel`
+ * needs to know nothing about that. The channel's own reads, such as that of the chart, serve other calls too. So they
+ * are never stopped, and this call only stops waiting for them.
  */
+import type { Poster } from "../protocol/books/envelope.ts";
 import type { Query } from "../protocol/books/items.ts";
-import type { Page, ReadChannel } from "./channel.ts";
+import type { Refused } from "../protocol/books/refused.ts";
+import type { CallLimits } from "./call-limits.ts";
+import type { Channel, Page, WriteChannel } from "./channel.ts";
 import type { KnownChart } from "./known-chart.ts";
-import type { OpenCalls } from "./open-calls.ts";
+import type { KnownLevel } from "./known-level.ts";
+import { type Item, PromiseWaiter, type Result, type Waiter } from "./lane.ts";
+import type { Calls } from "./open-calls.ts";
 
-export class StoppableChannel implements ReadChannel {
+export class StoppableChannel implements WriteChannel {
   readonly book: string;
-  readonly calls: OpenCalls;
+  readonly calls: Calls;
+  readonly level: KnownLevel;
 
+  /** @param check - Runs before each page, and ends the call by throwing. */
   constructor(
-    private readonly shared: ReadChannel,
-    private readonly check: () => void,
+    private readonly shared: Channel,
+    private readonly limits: CallLimits | null,
+    private readonly check?: () => void,
   ) {
     this.book = shared.book;
-    this.calls = shared.calls;
+    this.calls = limits ?? shared.calls;
+    this.level = shared.level;
+  }
+
+  private share<T>(step: () => T | Promise<T>): T | Promise<T> {
+    return this.limits === null ? step() : this.limits.share(step);
   }
 
   async read(query: Query): Promise<Page> {
-    this.check();
-    return this.shared.read(query);
+    this.check?.();
+    return this.share(() => this.shared.read(query, this.limits));
   }
 
   get chart(): KnownChart | null {
     return this.shared.chart;
   }
 
-  readChart(): Promise<KnownChart> {
-    return this.shared.readChart();
+  async readChart(): Promise<KnownChart> {
+    return this.share(() => this.shared.readChart());
   }
 
-  findChart(): Promise<KnownChart | null> {
-    return this.shared.findChart();
+  async findChart(): Promise<KnownChart | null> {
+    return this.share(() => this.shared.findChart());
   }
 
   withChart<T>(use: (chart: KnownChart) => T): T | Promise<T> {
-    return this.shared.withChart(use);
+    return this.share(() => this.shared.withChart(use));
   }
 
   inOneHistory<T>(call: () => Promise<T>): Promise<T> {
     return this.shared.inOneHistory(call);
   }
 
-  historyName(): Promise<string> {
-    return this.shared.historyName();
+  async historyName(): Promise<string> {
+    return this.share(() => this.shared.historyName());
+  }
+
+  async askLevel(): Promise<boolean> {
+    return this.share(() => this.shared.askLevel());
+  }
+
+  get poster(): Poster {
+    return this.shared.poster;
+  }
+
+  today(): number {
+    return this.shared.today();
+  }
+
+  unknownBook(): Refused {
+    return this.shared.unknownBook();
+  }
+
+  inTurn<T>(ready: T | Promise<T>): T | Promise<T> {
+    const turn = this.shared.inTurn(ready);
+    return this.limits !== null && turn instanceof Promise ? this.limits.race(turn) : turn;
+  }
+
+  write(item: Item): Promise<Result> {
+    return new Promise((resolve, reject) =>
+      this.startWrite(new PromiseWaiter(item, resolve, reject)),
+    );
+  }
+
+  startWrite(waiter: Waiter): void {
+    this.limits?.add(waiter);
+    this.shared.startWrite(waiter);
   }
 }

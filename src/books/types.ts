@@ -30,6 +30,24 @@ import type {
 
 export * from "./report-types.ts";
 
+/** Options that end a call early. The `outcome` of its `RequestError` says whether the book may have changed. */
+export interface CallOptions {
+  /** Aborting it fails the call with `ERR_ABORTED`. Scans and reports throw its reason instead. Calls can share one. */
+  signal?: AbortSignal | null | undefined;
+  /** Milliseconds until the call, or one page of a list, fails with `ERR_TIMEOUT`. Default: the client's. */
+  timeoutMs?: number | undefined;
+}
+
+export interface WriteOptions extends CallOptions {
+  /** Checks the call, and changes nothing. */
+  dryRun?: boolean | undefined;
+}
+
+export interface PostManyOptions extends CallOptions {
+  /** Books all entries or none. Up to 250 entries. Needs format level 6. */
+  atomic?: boolean | undefined;
+}
+
 export interface BalanceOptions extends Omit<Period, "from"> {
   /** Only this account, without those below it. */
   exact?: boolean | undefined;
@@ -167,7 +185,7 @@ export interface EventOptions {
   signal?: AbortSignal | undefined;
 }
 
-export interface PageOptions {
+export interface PageOptions extends CallOptions {
   /** The `next` of the page before, in a list with the same arguments. After a restore it throws `HistoryChanged`. */
   after?: string | undefined;
   /** 1 to 10,000. Default 100. */
@@ -234,72 +252,84 @@ export interface Books {
    * Creates the book from a whole chart, or merges a part into it. It changes no type and no number of decimals, and
    * removes only a limit that is given as `null`. It warns if a pattern drops the limit of a wider one without `null`.
    */
-  define(chart: ChartPart, options?: { dryRun?: boolean | undefined }): Promise<Defined>;
+  define(chart: ChartPart, options?: WriteOptions): Promise<Defined>;
   /** The chart as it was defined, without inherited limits, and the last locked day. Undefined until the book is defined. */
-  chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
+  chart(options?: CallOptions): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**
    * Books all lines or none. The same key and content returns the first entry, for ever.
    * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
    */
-  post(key: string, entry: NewEntry, options?: { dryRun?: boolean | undefined }): Promise<Posted>;
+  post(key: string, entry: NewEntry, options?: WriteOptions): Promise<Posted>;
   /**
    * Posts up to 10,000 entries in their order, each on its own: a refusal is a result, and the others are still booked.
+   * With `atomic`, one refusal books nothing, and the other entries have the code `other_refused`.
    * @returns One short result for each entry. `entry(key)` reads the rest.
    * @throws {Refused} if the book is not defined, the list is too long, or an element is no `{ key, entry }`.
    * @throws {RequestError} if an entry got no answer. With the outcome `"unknown"`, some may be booked: repeat the call.
    */
-  postMany(entries: readonly KeyedEntry[]): Promise<PostResult[]>;
+  postMany(entries: readonly KeyedEntry[], options?: PostManyOptions): Promise<PostResult[]>;
   /**
    * Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. It also takes what
    * `account` returned, whose limits from the chart stay the chart's.
    */
-  update(
-    account: string,
-    settings: Settings | NamedAccount,
-    options?: { dryRun?: boolean | undefined },
-  ): Promise<void>;
+  update(account: string, settings: Settings | NamedAccount, options?: WriteOptions): Promise<void>;
   /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
   lock(
     period: { through: Day; reopen?: boolean | undefined },
-    options?: { dryRun?: boolean | undefined },
+    options?: WriteOptions,
   ): Promise<void>;
   /** The entry with this key, or undefined if there is none. */
-  entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
+  entry(
+    key: string,
+    at?: { knownAt?: Moment | undefined } & CallOptions,
+  ): Promise<Entry | undefined>;
   /** Lists entries by date, then as recorded. */
-  entries(filter?: EntryFilter): List<Entry>;
+  entries(filter?: EntryFilter & CallOptions): List<Entry>;
   /** Scans the entries that the filter selects, so a period or an account makes it faster. */
-  findEntries(search?: EntrySearch): Scan<Entry>;
+  findEntries(search?: EntrySearch & CallOptions): Scan<Entry>;
   /** Scans the names that `accounts` lists. */
-  findAccounts(search?: AccountSearch): Scan<NamedAccount>;
+  findAccounts(search?: AccountSearch & CallOptions): Scan<NamedAccount>;
   /** The type and settings of a name. Undefined if the chart does not allow the name. */
-  account(name: string): Promise<NamedAccount | undefined>;
+  account(name: string, options?: CallOptions): Promise<NamedAccount | undefined>;
   /** The names that were used or updated, in the order of their first use or last update. */
-  accounts(filter?: AccountFilter): List<NamedAccount>;
+  accounts(filter?: AccountFilter & CallOptions): List<NamedAccount>;
   /**
    * The balance of the name and all below it. With `through`, `held` is what was held at the end of that day, without
    * the holds whose capture or release was dated back to it.
    * @param account - A `*` stands for one part: `"customers:*:cash"` is the sum of all such names.
    */
-  balance(account: string, currency: string, at?: BalanceOptions): Promise<Balance>;
+  balance(account: string, currency: string, at?: BalanceOptions & CallOptions): Promise<Balance>;
   /** Scans the accounts that were used with this currency, and yields those within the bounds with their balances. */
-  balances(currency: string, filter?: BalanceFilter): Scan<AccountBalance>;
+  balances(currency: string, filter?: BalanceFilter & CallOptions): Scan<AccountBalance>;
   /** One row for each entry that posted to the account or group, by date and then as recorded. */
-  statement(account: string, currency: string, options?: StatementOptions): Statement;
+  statement(account: string, currency: string, options?: StatementOptions & CallOptions): Statement;
   /** A trial balance, balance sheet or income statement in one currency. */
-  report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
+  report(
+    kind: ReportKind,
+    currency: string,
+    options?: ReportOptions & CallOptions,
+  ): Promise<Report>;
   /** Like `report`, but in bounded memory, for any number of rows. */
-  streamReport(kind: ReportKind, currency: string, options?: ReportOptions): Promise<ReportStream>;
+  streamReport(
+    kind: ReportKind,
+    currency: string,
+    options?: ReportOptions & CallOptions,
+  ): Promise<ReportStream>;
   /** Every posting with its entry's audit trail, by date and then as recorded. */
-  generalLedger(filter?: GeneralLedgerFilter): List<GeneralLedgerEntry>;
+  generalLedger(filter?: GeneralLedgerFilter & CallOptions): List<GeneralLedgerEntry>;
   /** Everything that has changed the book, in order. */
-  records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;
+  records(at?: { knownAt?: Moment | undefined } & CallOptions): List<BookRecord>;
   /**
    * Follows the records in commit order, and waits for new ones until the signal is aborted or the books are closed.
    * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
    */
   events(options?: EventOptions): AsyncIterableIterator<BookEvent>;
   /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
-  locate(account: string, currency: string): Promise<{ id: string; ledger: number } | undefined>;
+  locate(
+    account: string,
+    currency: string,
+    options?: CallOptions,
+  ): Promise<{ id: string; ledger: number } | undefined>;
   /**
    * Backs up the whole data file, with all its books, into a folder. A later call copies only what has changed. Fails in
    * memory and over a client.

@@ -1,4 +1,4 @@
-/** An expectation holds for what `balance` shows, or is refused. */
+/** Below format level 6, an expectation holds for what `balance` shows, or is refused. See also branch-limits.test.ts. */
 
 import { expect, test } from "vitest";
 import type { Line } from "../../src/books/index.ts";
@@ -7,7 +7,7 @@ import { ada, bob, codeOf, fees, line, openShop } from "./shop.ts";
 const bonus = `${ada}:bonus`;
 
 async function openGuarded() {
-  const { books } = await openShop();
+  const { books } = await openShop(":memory:", { levelMax: 5 });
   const post = (key: string, lines: Line[], expectation: object) =>
     codeOf(books.post(key, { lines, expect: [{ account: ada, ...expectation }] }));
   return { books, post };

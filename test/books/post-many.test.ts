@@ -57,50 +57,58 @@ test("entries keep their order across requests and reads, and are read at the ca
   expect(booked).toEqual(["top-up", "first", ...keys, "last"]);
 });
 
-test("a guard sees the accounts that earlier entries of its list open", async () => {
-  const { books } = await openShop();
-  const { version } = await books.balance(ada, "USD");
-  const guarded = (account: string, guard: object): NewEntry => ({
-    lines: [line("bank", account, 1)],
-    expect: [{ account, ...guard }],
-  });
-  const max = "150.00 USD";
-  const entries = [
-    { lines: [line("bank", `${ada}:bonus`, 400)] },
-    { lines: [line("bank", `${ada}:typo`, "1,00 USD")] },
-    null as never,
-    guarded(ada, { version }),
-    guarded(ada, { max }),
-    guarded(ada, { max, exact: true }),
-    // A refused entry opens nothing.
-    { lines: [line(ada, `${bob}:bonus`, 999)] },
-    guarded(bob, { max }),
-    { lines: [line("bank", "wallets:zoe\u0308:bonus", 400)] },
-    guarded("wallets:zo\u00eb", { max }),
-  ];
-  const results = await books.postMany(entries.map((entry, index) => ({ key: `${index}`, entry })));
-  expect(results.map((result) => ("code" in result ? result.code : result.status))).toEqual([
-    "booked",
-    "malformed",
-    "malformed",
-    "version_changed",
-    "accounts_below",
-    "booked",
-    "below_minimum",
-    "booked",
-    "booked",
-    "accounts_below",
-  ]);
-});
+test.each([
+  [5, "accounts_below"],
+  [6, "expectation_failed"],
+])(
+  "at level %i, a guard sees the accounts that earlier entries of its list open",
+  async (levelMax, code) => {
+    const { books } = await openShop(":memory:", { levelMax });
+    const { version } = await books.balance(ada, "USD");
+    const guarded = (account: string, guard: object): NewEntry => ({
+      lines: [line("bank", account, 1)],
+      expect: [{ account, ...guard }],
+    });
+    const max = "150.00 USD";
+    const entries = [
+      { lines: [line("bank", `${ada}:bonus`, 400)] },
+      { lines: [line("bank", `${ada}:typo`, "1,00 USD")] },
+      null as never,
+      guarded(ada, { version }),
+      guarded(ada, { max }),
+      guarded(ada, { max, exact: true }),
+      // A refused entry opens nothing.
+      { lines: [line(ada, `${bob}:bonus`, 999)] },
+      guarded(bob, { max }),
+      { lines: [line("bank", "wallets:zoe\u0308:bonus", 400)] },
+      guarded("wallets:zo\u00eb", { max }),
+    ];
+    const results = await books.postMany(
+      entries.map((entry, index) => ({ key: `${index}`, entry })),
+    );
+    expect(results.map((result) => ("code" in result ? result.code : result.status))).toEqual([
+      "booked",
+      "malformed",
+      "malformed",
+      "version_changed",
+      code,
+      "booked",
+      "below_minimum",
+      "booked",
+      "booked",
+      code,
+    ]);
+  },
+);
 
 test("a guard that waits for a failed request reads nothing, and holds up no other call", async () => {
-  const real = senderOf((await openShop()).ledger)!;
+  const real = senderOf((await openShop(":memory:", { levelMax: 5 })).ledger)!;
   let sent: number[] | null = null;
   const send: SendRequest = async (request, onQueued) => {
     if (sent?.push(request.operation) === 1) throw new RequestError("ERR_UNREACHABLE", "none");
     return real(request, onQueued);
   };
-  const books = await openBooks(withSender(send, {}));
+  const books = await openBooks(withSender(Object.assign(send, { levelSeen: () => 5 }), {}));
   await books.post("first", deposit);
   sent = [];
   const failed = books.postMany([

@@ -32,5 +32,5 @@ test("the page has one heading for each export", () => {
 });
 
 test("a result that may be undefined says so, even after an optional field", () => {
-  expect(page).toMatch(/^chart\(\): .*\?: .* \| undefined>;$/m);
+  expect(page).toMatch(/^chart\(.*\): .*\?: .* \| undefined>;$/m);
 });

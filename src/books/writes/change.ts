@@ -24,7 +24,7 @@ import { tagsFrom } from "../../protocol/books/texts.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { dayOf } from "../calendar.ts";
-import { type Channel, readSettings } from "../channel.ts";
+import { readSettings, type WriteChannel } from "../channel.ts";
 import {
   canonicalJson,
   checkFields,
@@ -52,7 +52,7 @@ function isDryRun(options: ChangeOptions = {}): boolean {
 
 /** Returns the status. */
 export async function sendChange(
-  channel: Channel,
+  channel: WriteChannel,
   kind: number,
   write: (writer: WordWriter) => void,
 ): Promise<number> {
@@ -107,7 +107,7 @@ function settingsIn(
 }
 
 export async function update(
-  channel: Channel,
+  channel: WriteChannel,
   account: string,
   settings: Settings,
   options?: ChangeOptions,
@@ -118,7 +118,7 @@ export async function update(
 
 /** @param change - Gives the settings to replace, or throws. It is called again if another caller was faster. */
 export async function updateWith(
-  channel: Channel,
+  channel: WriteChannel,
   account: string,
   change: (name: string, own: Settings, rules: Rules) => Settings,
   dryRun = false,
@@ -150,7 +150,7 @@ export async function updateWith(
 }
 
 export async function lock(
-  channel: Channel,
+  channel: WriteChannel,
   period: Parameters<Books["lock"]>[0],
   options?: ChangeOptions,
 ): Promise<void> {

@@ -15,7 +15,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import { dayOf, Zone } from "../calendar.ts";
-import type { Channel } from "../channel.ts";
+import type { WriteChannel } from "../channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import type { ChartChange, ChartPart, Defined } from "../types.ts";
@@ -35,7 +35,7 @@ export interface DefineHooks {
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
 
 export async function define(
-  channel: Channel,
+  channel: WriteChannel,
   part: ChartPart,
   options: { dryRun?: boolean | undefined } = {},
   { check, warn }: DefineHooks = {},
@@ -91,7 +91,7 @@ export async function define(
 }
 
 /** Returns false if the chart has changed since that version. */
-async function store(channel: Channel, version: number, json: string): Promise<boolean> {
+async function store(channel: WriteChannel, version: number, json: string): Promise<boolean> {
   const status = await sendChange(channel, ItemKind.chart, (writer) =>
     writeChart(writer, version, json),
   );

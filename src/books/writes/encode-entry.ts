@@ -10,6 +10,7 @@ import type { Content } from "../../protocol/books/content.ts";
 import { Echo } from "../../protocol/books/echo.ts";
 import { Action } from "../../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag } from "../../protocol/books/format.ts";
+import { Mark } from "../../protocol/books/marks.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { undoneData } from "../../protocol/books/undone.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
@@ -50,6 +51,12 @@ export interface EncodedEntry {
   /** The content names currencies by their positions in this chart. */
   readonly chart: KnownChart;
   readonly guards: readonly Guard[];
+  /** The lines whose `upTo` is a branch. */
+  readonly branchLines: number;
+  /** It has marks, so a level below 6 does not take it. */
+  readonly isMarked: boolean;
+  /** To encode it again, without marks. Nobody changes it. */
+  readonly source?: { readonly entry: NewEntry; readonly booked: readonly Line[] | undefined };
   readonly oddNames: readonly OddName[];
   /** A `"capture"` with `lines: []`. Its content is that of a whole capture, which only a retry may send. */
   readonly isEmptyCapture: boolean;
@@ -88,12 +95,21 @@ function flagsOf({ lines, hold, settles, reverses }: NewEntry, action: number): 
   );
 }
 
-/** @param booked - Makes it a copy of an entry that has booked these lines. */
+function marksOf(moves: Moves, branchLines: number, isCopy: boolean): number {
+  if (isCopy) return moves.hasExpectations ? Mark.unguarded : 0;
+  return branchLines > 0 ? Mark.onBranches : 0;
+}
+
+/**
+ * @param booked - Makes it a copy of an entry that has booked these lines.
+ * @param mayMark - The ledger is to judge its branches, or for a copy none of its expectations.
+ */
 export function encodeEntry(
   givenKey: string,
   entry: NewEntry,
   chart: KnownChart,
   booked?: readonly Line[],
+  mayMark = false,
 ): EncodedEntry {
   const key = keyOf("the key", givenKey);
   checkFields("an entry", entry, entryFields);
@@ -126,8 +142,18 @@ export function encodeEntry(
   if (entry.lines === undefined && link === "" && Object.keys(entry).length > 0) {
     throw new Refused("malformed", "the entry has no lines; write `lines: []` to book nothing");
   }
+  const { guards, oddNames, accounts, lines } = moves;
+  const branchLines = extensions?.branches ?? 0;
+  if (guards.length + branchLines > bookLimits.branches && booked === undefined)
+    throw tooLarge(
+      "an entry",
+      bookLimits.branches,
+      "limits over a branch, in expect and upTo together",
+    );
+  const guardsBranches = mayMark && booked === undefined && guards.length > 0;
+  const marks = mayMark ? marksOf(moves, branchLines, booked !== undefined) : 0;
   const content = contentOf(bookLimits.entryBytes, (writer) => {
-    writer.word(flags);
+    writer.word(flags | marks);
     writer.word(date);
     writer.word(seconds);
     writer.text(key);
@@ -136,11 +162,10 @@ export function encodeEntry(
     writer.text(booked === undoneLines ? undoneData : data);
     writer.word(tags.length / 2);
     for (let at = 0; at < tags.length; at += 2) writer.text(tagText(tags[at]!, tags[at + 1]!));
-    moves.write(writer);
+    moves.write(writer, guardsBranches);
     extensions?.write(writer);
   });
   if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
-  const { guards, oddNames, accounts, lines } = moves;
   const currency = extensions === null && link === "" && data === "" ? moves.plainCurrency : null;
   const echo = currency && new Echo(currency, moves.namesOfLines, memo, tags);
   spareMoves = moves;
@@ -149,6 +174,8 @@ export function encodeEntry(
     content,
     chart,
     guards,
+    branchLines,
+    isMarked: guardsBranches || marks !== 0,
     oddNames,
     isEmptyCapture,
     key,

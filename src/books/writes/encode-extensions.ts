@@ -17,7 +17,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
 import type { Force, NewEntry, NewLine } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
-import { checkFields, elementsOf, malformed, nameOf, none, textOf } from "../input.ts";
+import { checkFields, elementsOf, isUnder, malformed, nameOf, none, textOf } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
 
@@ -29,12 +29,22 @@ export interface Asked {
   readonly currency: Currency;
   readonly units: bigint | number;
   readonly floor: bigint;
+  /** The parts of the name in `upTo`, if that is a branch above the line's account. Otherwise 0. */
+  readonly branch: number;
   readonly memo: string;
 }
 
 const refuse = (message: string): never => {
   throw new Refused("malformed", message);
 };
+
+function branchOf(name: string, debit: string, credit: string): number {
+  if (!isUnder(debit, name) && !isUnder(credit, name))
+    refuse(`upTo must be the line's debit or credit account, or a branch above one, not ${name}`);
+  if (isUnder(debit, name) && isUnder(credit, name))
+    refuse(`upTo must name a branch that the line lowers, but both accounts are within ${name}`);
+  return name.split(":").length;
+}
 
 /** @param debit - Checked, as `credit` is. */
 export function askedOf(
@@ -46,11 +56,11 @@ export function askedOf(
 ): Asked {
   const { amount, upTo } = line;
   let flags = 0;
+  let branch = 0;
   if (upTo !== undefined) {
     const name = nameOf("upTo", upTo);
-    if (name !== debit && name !== credit)
-      refuse(`upTo must be the line's debit or credit account, not ${name}`);
-    flags = name === debit ? Ask.upToDebit : Ask.upToCredit;
+    if (name !== debit && name !== credit) branch = branchOf(name, debit, credit);
+    flags = (branch > 0 ? isUnder(debit, name) : name === debit) ? Ask.upToDebit : Ask.upToCredit;
   }
   let units: bigint | number = 0;
   let currency: Currency;
@@ -77,7 +87,7 @@ export function askedOf(
   if (floor !== null && floor.currency !== currency) refuse(`floor must be in ${currency.code}`);
   const memo =
     line.memo === undefined ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
-  return { flags, currency, units, floor: floor?.units ?? 0n, memo };
+  return { flags, currency, units, floor: floor?.units ?? 0n, branch, memo };
 }
 
 function actionOf({ action, settles, hold }: NewEntry, lines: number): number {
@@ -110,6 +120,8 @@ function forcesOf(given: Force[] | undefined, names: readonly string[] | null): 
 
 export class EntryExtensions {
   readonly action: number;
+  /** The lines whose `upTo` is a branch. */
+  readonly branches: number;
   private readonly forces: readonly [string, number][];
   private readonly asks: boolean;
   private readonly hasMemos: boolean;
@@ -125,6 +137,7 @@ export class EntryExtensions {
     this.forces = entry.force === undefined ? none : forcesOf(entry.force, isLinked ? null : names);
     const line = lines.findIndex(({ flags }) => flags !== 0);
     this.asks = line !== -1;
+    this.branches = lines.filter(({ branch }) => branch > 0).length;
     this.hasMemos = lines.some(({ memo }) => memo !== "");
     if (!this.asks || (entry.reverses === undefined && this.action < Action.capturePart)) return;
     const what = entry.reverses === undefined ? `"${entry.action}"` : "a reversal";
@@ -157,9 +170,14 @@ export class EntryExtensions {
         }
       });
     }
-    if (!this.hasMemos) return;
-    writeExtension(writer, ExtensionKind.lineMemos, () => {
-      for (const { memo } of this.lines) writer.text(memo);
+    if (this.hasMemos) {
+      writeExtension(writer, ExtensionKind.lineMemos, () => {
+        for (const { memo } of this.lines) writer.text(memo);
+      });
+    }
+    if (this.branches === 0) return;
+    writeExtension(writer, ExtensionKind.lineBranches, () => {
+      for (const { branch } of this.lines) writer.word(branch);
     });
   }
 }

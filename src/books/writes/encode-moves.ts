@@ -20,7 +20,7 @@ import { unseenIn } from "./names.ts";
 export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "memo"];
 export const expectFields = ["account", "min", "max", "version", "currency", "exact"];
 
-/** An expectation that is not `exact`: see guards.ts. */
+/** An expectation that is not `exact`, and so is about a branch. */
 export interface Guard {
   /** Its position in `expect`. */
   readonly index: number;
@@ -41,6 +41,7 @@ export interface OddName {
 interface Expected {
   readonly place: number;
   readonly flags: number;
+  readonly isExact: boolean;
   readonly version: bigint;
   readonly min: bigint;
   readonly max: bigint;
@@ -81,6 +82,10 @@ export class Moves {
 
   get namesOfLines(): string[] {
     return this.names.slice(0, this.named);
+  }
+
+  get hasExpectations(): boolean {
+    return this.expectations.length > 0;
   }
 
   get askedOfLines(): Asked[] {
@@ -168,7 +173,8 @@ export class Moves {
     }
     const currency = meant[0]!;
     const place = this.placeOf(name, currency);
-    if (!flagOf("exact", expectation.exact)) {
+    const isExact = flagOf("exact", expectation.exact);
+    if (!isExact) {
       const named = ofLines.filter((each) => each.currency === currency).map((each) => each.name);
       const index = this.expectations.length;
       const isBound = flags !== ExpectFlag.version;
@@ -178,7 +184,10 @@ export class Moves {
       ];
     }
     const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };
-    this.expectations = [...this.expectations, { place, flags, version: version ?? 0n, ...bounds }];
+    this.expectations = [
+      ...this.expectations,
+      { place, flags, isExact, version: version ?? 0n, ...bounds },
+    ];
   }
 
   /** A search is faster than a map for the usual few accounts, and takes milliseconds at the limit. */
@@ -194,7 +203,8 @@ export class Moves {
     return accounts;
   }
 
-  write(writer: WordWriter): void {
+  /** @param guardsBranches - Marks the expectations that are not `exact`. */
+  write(writer: WordWriter, guardsBranches: boolean): void {
     writer.word(this.accounts);
     for (let place = 0; place < this.accounts; place += 1) {
       writer.word(this.currencies[place]!.number);
@@ -206,9 +216,9 @@ export class Moves {
       writeUnits(writer, this.units[line]!);
     }
     writer.word(this.expectations.length);
-    for (const { place, flags, version, min, max } of this.expectations) {
+    for (const { place, flags, isExact, version, min, max } of this.expectations) {
       writer.word(place);
-      writer.word(flags);
+      writer.word(guardsBranches && !isExact ? flags | ExpectFlag.branch : flags);
       writeInteger(writer, version, 2);
       writeInteger(writer, min, 4);
       writeInteger(writer, max, 4);

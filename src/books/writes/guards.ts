@@ -1,13 +1,15 @@
 /**
  * What the library checks before it sends an entry, because the ledger cannot: new names (names.ts), a capture with
- * empty lines, and expectations on a name with accounts below it.
+ * empty lines, and below format level 6 expectations on a name with accounts below it.
  *
- * The ledger judges an expectation on one account, but `balance` sums a whole branch. Unless an expectation is `exact`,
- * it must hold for what `balance` shows. So a branch's version becomes one expectation for each of its accounts, and a
- * bound on a branch is refused.
+ * There, the ledger judges an expectation on one account, but `balance` sums a whole branch. Unless an expectation is
+ * `exact`, it must hold for what `balance` shows. So a branch's version is *spread*: it becomes one expectation for each
+ * of its accounts. A bound on a branch is refused, and so is a branch in `upTo`.
  *
  * Invariant: a booked entry is never refused here, whatever has been opened since. Its retry reaches the ledger.
  */
+import { levelOfMarks } from "../../core/format-level.ts";
+import type { Content } from "../../protocol/books/content.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { wideAt } from "../../protocol/books/integers.ts";
 import { accountTotals } from "../../protocol/books/items.ts";
@@ -20,7 +22,15 @@ import { isUnder } from "../input.ts";
 import { forEachAccount } from "../totals.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
 import type { Guard } from "./encode-moves.ts";
+import type { EntryItem } from "./entry-item.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
+import {
+  branchLineNeeds,
+  branchVersionChanged,
+  guardAlone,
+  howToRaise,
+  levelTooLow,
+} from "./refusals.ts";
 
 /** One more than an entry can guard. */
 const branchAccountsMax = bookLimits.expectations + 1;
@@ -34,18 +44,20 @@ export async function checkEntry(
   entry: NewEntry,
   encoded: EncodedEntry,
 ): Promise<EncodedEntry> {
+  const guards = encoded.isMarked ? [] : encoded.guards;
   const [faults, branches] = await Promise.all([
     Promise.all(
       encoded.oddNames.map(async ({ name, line }) =>
         (await isUsable(channel, name)) ? null : unseenRefusal(name, line),
       ),
     ),
-    Promise.all(encoded.guards.map((guard) => guardBranch(channel, guard))),
+    Promise.all(guards.map((guard) => guardBranch(channel, guard))),
   ]);
-  const fault = encoded.isEmptyCapture
-    ? new Refused("malformed", emptyCapture)
-    : [...faults, ...branches].find((each) => each instanceof Refused);
-  const spreads = encoded.guards.some(({ isBound }, at) => !isBound && branches[at] !== null);
+  let fault: Error | undefined = [...faults, ...branches].find((each) => each instanceof Refused);
+  if (encoded.branchLines > 0 && !encoded.isMarked)
+    fault = levelTooLow(branchLineNeeds, levelOfMarks);
+  if (encoded.isEmptyCapture) fault = new Refused("malformed", emptyCapture);
+  const spreads = guards.some(({ isBound }, at) => !isBound && branches[at] !== null);
   if (fault === undefined && !spreads) return encoded;
 
   // This read comes second, so it finds an earlier attempt that has changed the branch.
@@ -61,6 +73,18 @@ export async function checkEntry(
   });
   if (expect.length <= bookLimits.expectations) return withExpect(expect);
   throw accountsBelow(encoded.guards[branches.findIndex(Array.isArray)]!, tooMany);
+}
+
+/** For a marked entry whose key has other content: its content with the versions spread, if a lower level has booked that. */
+export async function spreadAsBooked(
+  channel: ReadChannel,
+  { key, marked }: EntryItem,
+): Promise<Content | null> {
+  if (!marked?.guards.some(({ isBound }) => !isBound)) return null;
+  const { entry, booked: lines } = marked.source!;
+  const booked = await findEntry(channel, key);
+  const expect = asBooked(entry.expect!, marked.guards, booked?.expect);
+  return encodeEntry(key, { ...entry, expect }, channel.chart!, lines).content;
 }
 
 /** Replaces each version of a branch with the expectations that it became, if the booked entry has them in its place. */
@@ -88,10 +112,10 @@ function asBooked(
 
 const tooMany = `an entry guards at most ${bookLimits.expectations} accounts`;
 
-function accountsBelow({ name }: Guard, reason: string): Refused {
+function accountsBelow({ name }: Guard, reason: string, advice = ""): Refused {
   return new Refused(
     "accounts_below",
-    `${name} has accounts below it, and ${reason}; to guard ${name} alone, pass exact: true to expect and to balance()`,
+    `${name} has accounts below it, and ${reason}; ${guardAlone(name)}${advice}`,
     { account: name },
   );
 }
@@ -115,20 +139,22 @@ async function guardBranch(
   const touched = named.filter((account) => isUnder(account, name));
   const opened = touched.filter((account) => !versions.has(account));
   if (opened.length === 0 && [...versions.keys()].every((account) => account === name)) return null;
-  if (guard.isBound) return accountsBelow(guard, "min and max cannot bound their sum");
+  const raise = `; to guard the branch, the ledger needs format level ${levelOfMarks.number}; ${howToRaise(levelOfMarks)}`;
+  if (guard.isBound) return accountsBelow(guard, "min and max cannot bound their sum", raise);
   if (versions.size >= branchAccountsMax) return accountsBelow(guard, tooMany);
   let newest = 0n;
   for (const own of versions.values()) if (own > newest) newest = own;
   if (newest !== version) {
-    return new Refused(
-      "version_changed",
-      `${name} and the accounts below it have the version ${momentText(newest)}, not ${momentText(version)}; read the balance again`,
-      { account: name },
-    );
+    const message = branchVersionChanged(name, newest, version);
+    return new Refused("version_changed", message, { account: name });
   }
   // Two callers could each open another account, and neither would change a version that the other expects.
   if (opened.length > 0 && opened.length === touched.length)
-    return accountsBelow(guard, `its version cannot guard an entry that only opens ${opened[0]}`);
+    return accountsBelow(
+      guard,
+      `its version cannot guard an entry that only opens ${opened[0]}`,
+      raise,
+    );
   for (const account of opened) versions.set(account, 0n);
   return [...versions].map(([account, own]) => ({
     account,

@@ -1,29 +1,26 @@
 /**
  * Posts a list of entries in its order, with a short result for each. Nothing is decoded or read back for an entry that
- * is booked or replayed.
+ * is booked or replayed. For all or none, see post-atomic.ts.
  *
  * Invariants:
  * - An error that concerns one entry alone is that entry's result. Any other fails the whole call, so that no caller
  *   overlooks it. No entry is sent after that, so repeating the call books the rest in order.
  * - The call ends only when all its entries have. Its outcome is "none" only if none of them can have been booked.
  */
-import { ErrorCodes, type RequestError } from "../../core/request-error.ts";
-import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
-import { Refused } from "../../protocol/books/refused.ts";
+import { BookStatus, bookLimits } from "../../protocol/books/format.ts";
 import type { NewEntry } from "../../protocol/books/values.ts";
-import type { Channel } from "../channel.ts";
-import { checkFields, elementsOf, malformed } from "../input.ts";
+import type { WriteChannel } from "../channel.ts";
+import { checkFields, elementsOf, flagOf, malformed } from "../input.ts";
 import { type Result, type Series, withOutcome } from "../lane.ts";
-import type { KeyedEntry, PostRefusal, PostResult } from "../types.ts";
-import { type EntryItem, EntryWaiter } from "./entry-waiter.ts";
+import type { KeyedEntry, PostManyOptions, PostResult } from "../types.ts";
+import type { EntryItem } from "./entry-item.ts";
+import { EntryWaiter } from "./entry-waiter.ts";
+import { postAtomic } from "./post-atomic.ts";
+import { isRequestError, ownRefusal } from "./refusals.ts";
 
 /** All entries are encoded at the call, which blocks the event loop for some tens of milliseconds at this limit. */
 const entriesMax = 10_000;
 const keyedFields = ["key", "entry"];
-
-/** No `instanceof`: the client may come from another copy of this package. */
-const isRequestError = (error: unknown): error is RequestError =>
-  (error as Error | undefined)?.name === "RequestError";
 
 /** The entries are not checked yet. What these two leave out is refused later. */
 const listOf = <T>(list: readonly T[] | undefined, countMax: number): readonly T[] =>
@@ -32,9 +29,9 @@ const nameIn = (value: unknown): string =>
   typeof value === "string" && value.length <= bookLimits.nameBytes ? value.normalize() : "";
 
 /**
- * Keeps a guard in a list of entries from missing an account that an earlier entry of the list opens. Guards look at
- * their branches before their entry is sent (guards.ts), so such a guard waits until all earlier entries have ended.
- * Other guards do not wait, and their entries share requests.
+ * Keeps a guard in a list of entries from missing an account that an earlier entry of the list opens. Below format
+ * level 6, guards look at their branches before their entry is sent (guards.ts), so such a guard waits until all earlier
+ * entries have ended. Other guards do not wait, and their entries share requests.
  *
  * Invariant: an entry waits only for entries before it.
  */
@@ -114,7 +111,7 @@ class EntryList implements Series {
 
 class ListWaiter extends EntryWaiter {
   constructor(
-    channel: Channel,
+    channel: WriteChannel,
     private readonly list: EntryList,
     private readonly index: number,
     private readonly key: string,
@@ -123,12 +120,12 @@ class ListWaiter extends EntryWaiter {
     super(channel, list);
   }
 
-  protected override async beforeChecks(): Promise<void> {
+  async beforeChecks(): Promise<void> {
     await this.earlierEnded;
     if (this.list.stoppedBy !== null) throw this.list.stoppedBy;
   }
 
-  answer(result: Result): void {
+  protected conclude(result: Result): void {
     if (result.status === BookStatus.ok) this.succeed("booked");
     else if (result.status === BookStatus.exists) this.succeed("replayed");
     else void this.answerLater(result);
@@ -148,42 +145,32 @@ class ListWaiter extends EntryWaiter {
   }
 
   fail(error: unknown): void {
-    const refusal = this.ownRefusal(error);
+    const refusal = ownRefusal(error, (this.item as EntryItem | undefined)?.flags ?? 0);
     if (refusal === null) this.list.fail(this.index, error);
     else this.list.answer(this.index, { key: this.key, status: "refused", ...refusal });
   }
-
-  /** Null unless the error concerns this entry alone, and nothing was booked for it. */
-  private ownRefusal(error: unknown): Omit<PostRefusal, "key" | "status"> | null {
-    if (error instanceof Refused && error.code !== "unknown_book") {
-      const { code, message, line, account } = error;
-      return {
-        code,
-        message,
-        ...(line !== undefined && { line }),
-        ...(account !== undefined && { account }),
-      };
-    }
-    if (!isRequestError(error) || error.outcome !== "none") return null;
-    const { code, message } = error;
-    const flags = (this.item as EntryItem | undefined)?.flags ?? 0;
-    const isOwn =
-      (code === ErrorCodes.ERR_FORMAT_LEVEL && (flags & EntryFlag.extended) !== 0) ||
-      (code === ErrorCodes.ERR_FORBIDDEN && (flags & EntryFlag.forces) !== 0);
-    return isOwn ? { code, message } : null;
-  }
 }
 
-export function postMany(channel: Channel, entries: readonly KeyedEntry[]): Promise<PostResult[]> {
+export function postMany(
+  channel: WriteChannel,
+  entries: readonly KeyedEntry[],
+  options: PostManyOptions = {},
+): Promise<PostResult[]> {
   return new Promise((resolve, reject) => {
+    checkFields("the options", options, ["atomic"]);
+    const isAtomic = flagOf("atomic", options.atomic);
     if (entries === undefined) throw malformed("the entries", "an array", entries);
+    const elements = isAtomic
+      ? elementsOf("an atomic list", entries, bookLimits.listEntries)
+      : elementsOf("the entries", entries, entriesMax);
     // A result names its entry's key, so a list without keys is refused as a whole.
-    const given = Array.from(elementsOf("the entries", entries, entriesMax), (keyed) => {
+    const given = Array.from(elements, (keyed) => {
       checkFields("an element of the entries", keyed, keyedFields);
       const { key, entry } = keyed;
       if (typeof key !== "string") throw malformed("the key", "a string", key);
       return { key, entry };
     });
+    if (isAtomic && given.length > 1) return resolve(postAtomic(channel, given));
     if (given.length === 0) resolve([]);
     const order = given.some(({ entry }) => entry?.expect !== undefined) ? new ListOrder() : null;
     const waits = order && given.map(({ entry }) => order.add(entry));

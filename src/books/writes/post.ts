@@ -5,12 +5,13 @@ import { decodeEchoed, type Echo } from "../../protocol/books/echo.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Line, NewEntry, Posted } from "../../protocol/books/values.ts";
-import type { Channel } from "../channel.ts";
+import type { WriteChannel } from "../channel.ts";
 import { correctStates } from "../entries.ts";
 import { checkFields, flagOf } from "../input.ts";
 import { type Result, withOutcome } from "../lane.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { EntryItem, EntryWaiter } from "./entry-waiter.ts";
+import { EntryItem } from "./entry-item.ts";
+import { EntryWaiter } from "./entry-waiter.ts";
 
 const ignore = (): void => {};
 
@@ -18,19 +19,19 @@ class PostWaiter extends EntryWaiter {
   private echo: Echo | null = null;
 
   constructor(
-    channel: Channel,
+    channel: WriteChannel,
     private resolve: (posted: Posted) => void,
     private reject: (error: unknown) => void,
   ) {
     super(channel, null);
   }
 
-  protected override enter(encoded: EncodedEntry, dryRun: boolean, by: string | undefined): void {
+  protected override enter(encoded: EncodedEntry, dryRun: boolean): void {
     this.echo = encoded.echo;
-    super.enter(encoded, dryRun, by);
+    super.enter(encoded, dryRun);
   }
 
-  answer(result: Result): void {
+  protected conclude(result: Result): void {
     if (result.status !== BookStatus.ok || result.end === result.at) {
       // Only along a chain of promises does the stack of a refusal lead to the caller.
       void Promise.resolve()
@@ -77,7 +78,7 @@ class PostWaiter extends EntryWaiter {
 }
 
 /** Whether `post` may name a poster: from level 5, and for a caller that is not verified. */
-export async function takesPosters(channel: Channel): Promise<boolean> {
+export async function takesPosters(channel: WriteChannel): Promise<boolean> {
   // Without a date, its request names no chart, so it is never booked.
   const item = new EntryItem(encodeEntry("?", { lines: [] }, channel.chart!), false, "");
   return (await channel.write({ ...item, dated: false })).status !== BookStatus.malformed;
@@ -88,7 +89,7 @@ export async function takesPosters(channel: Channel): Promise<boolean> {
  * @param by - The copy's poster, in place of the channel's: see `takesPosters`.
  */
 export function post(
-  channel: Channel,
+  channel: WriteChannel,
   key: string,
   entry: NewEntry,
   options?: { dryRun?: boolean | undefined },
@@ -107,7 +108,7 @@ export function post(
   });
 }
 
-async function readBack(channel: Channel, key: string): Promise<Omit<Posted, "replayed">> {
+async function readBack(channel: WriteChannel, key: string): Promise<Omit<Posted, "replayed">> {
   const page = await channel.read({ kind: ItemKind.readEntry, text: key });
   const posted = readPosted(page.items(), channel.chart!);
   await correctStates(channel, [posted]);

@@ -1,5 +1,5 @@
 /** Says in a sentence why the ledger refused an entry. */
-import { levelOfExtensions } from "../../core/format-level.ts";
+import { type FormatLevel, levelOfExtensions } from "../../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
@@ -8,30 +8,66 @@ import { refusalHead, refusedAccount } from "../../protocol/books/items.ts";
 import { type RefusalCode, Refused } from "../../protocol/books/refused.ts";
 import { dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import { textAt } from "../../protocol/books/words.ts";
-import { unknownAccount } from "../input.ts";
+import { isUnder, unknownAccount } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import type { Result } from "../lane.ts";
+import { sideOf } from "../totals.ts";
+import type { PostRefusal } from "../types.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
+import type { EntryItem } from "./entry-item.ts";
 
 export function futureDate(day: number, { rules }: KnownChart): Refused {
   return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);
 }
 
+export const howToRaise = ({ number }: FormatLevel): string =>
+  `to raise it, upgrade every replica and restart it with --level-max=${number}, or open a file once with openBooks(path, { levelMax: ${number} }), after which earlier releases cannot open the ledger`;
+
 /** For an item that the library has checked, and that the ledger still cannot read. */
-export function levelTooLow(whatNeeds: string): RequestError {
-  const { number } = levelOfExtensions;
-  return new RequestError(
-    ErrorCodes.ERR_FORMAT_LEVEL,
-    "none",
-    `${whatNeeds} level ${number}; to raise it, upgrade every replica and restart it with --level-max=${number}, or open a file once with openBooks(path, { levelMax: ${number} }), after which earlier releases cannot open the ledger`,
-  );
+export function levelTooLow(whatNeeds: string, level = levelOfExtensions): RequestError {
+  const detail = `${whatNeeds} level ${level.number}; ${howToRaise(level)}`;
+  return new RequestError(ErrorCodes.ERR_FORMAT_LEVEL, "none", detail);
 }
+
+export const guardAlone = (name: string): string =>
+  `to guard ${name} alone, pass exact: true to expect and to balance()`;
+
+export const branchVersionChanged = (name: string, is: bigint, expected: bigint): string =>
+  `${name} and the accounts below it have the version ${momentText(is)}, not ${momentText(expected)}; read the balance again`;
+
+/** No `instanceof`: the client may come from another copy of this package. */
+export const isRequestError = (error: unknown): error is RequestError =>
+  (error as Error | undefined)?.name === "RequestError";
+
+export type Refusal = Omit<PostRefusal, "key" | "status">;
+
+/** For `postMany`: null unless the error concerns only an entry with these flags, and nothing was booked for it. */
+export function ownRefusal(error: unknown, flags: number): Refusal | null {
+  if (error instanceof Refused && error.code !== "unknown_book") {
+    const { code, message, line, account } = error;
+    return {
+      code,
+      message,
+      ...(line !== undefined && { line }),
+      ...(account !== undefined && { account }),
+    };
+  }
+  if (!isRequestError(error) || error.outcome !== "none") return null;
+  const { code, message } = error;
+  const isOwn =
+    (code === ErrorCodes.ERR_FORMAT_LEVEL &&
+      ((flags & EntryFlag.extended) !== 0 || message.includes(branchLineNeeds))) ||
+    (code === ErrorCodes.ERR_FORBIDDEN && (flags & EntryFlag.forces) !== 0);
+  return isOwn ? { code, message } : null;
+}
+
+export const branchLineNeeds = "upTo with a branch needs";
 
 type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 
 export function refusalOf(
   result: Result,
-  { key, link, flags }: Pick<EncodedEntry, "key" | "link" | "flags">,
+  { key, link, flags, marked }: Pick<EntryItem, "key" | "link" | "flags" | "marked">,
   chart: KnownChart,
 ): Refused {
   const reader = readerOf(result);
@@ -86,6 +122,7 @@ export function refusalOf(
     line === 0 ? undefined : line - 1,
     target,
     chart,
+    marked,
   );
   const isSetting = ["account_frozen", "below_minimum", "above_maximum"].includes(refusal.code);
   if (isSetting && (flags & EntryFlag.forces) !== 0)
@@ -98,6 +135,7 @@ function accountRefusal(
   line: number | undefined,
   target: string,
   chart: KnownChart,
+  marked: EncodedEntry | null,
 ): Refused {
   const reader = readerOf(result);
   const { words } = result.memory;
@@ -112,7 +150,17 @@ function accountRefusal(
   // Of `accountFrozen`.
   const frozenName = Buffer.from(account).toString("utf8", 0, words[amountAt]);
   const side = unitsAt(words, amountAt) < unitsAt(words, boundAt) ? "least" : "most";
+  const [version, expected] = [wideAt(words, amountAt), wideAt(words, boundAt)];
+  const isBranch = marked !== null && isShownAsBranch(account, marked, chart);
+  const lineBranch = line === undefined ? null : branchOfLine(marked, line, account, chart);
+  const tooMany = `has more than ${bookLimits.branchAccounts} accounts in ${currency.code}, which is too many for a limit over a branch`;
   const sentences: Sentences = {
+    [BookStatus.accountsBelow]: [
+      "accounts_below",
+      lineBranch === null
+        ? `${account} ${tooMany}; ${guardAlone(account)}`
+        : `${lineBranch.name} ${tooMany}; name a smaller branch or ${account} in upTo`,
+    ],
     [BookStatus.exceedsOriginal]: [
       "exceeds_original",
       `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
@@ -125,7 +173,9 @@ function accountRefusal(
     ],
     [BookStatus.notLowered]: [
       "malformed",
-      `upTo must name an account that the line lowers, but it raises ${account}`,
+      lineBranch?.lowersAccount
+        ? `upTo must name a branch that the line lowers, but ${lineBranch.name} counts the other side than ${account} as positive, so the line raises it`
+        : `upTo must name an account that the line lowers, but it raises ${account}`,
     ],
     [BookStatus.accountFrozen]: [
       "account_frozen",
@@ -133,7 +183,9 @@ function accountRefusal(
     ],
     [BookStatus.versionChanged]: [
       "version_changed",
-      `${account} has the version ${momentText(wideAt(words, amountAt))} in ${currency.code}, not ${momentText(wideAt(words, boundAt))}`,
+      isBranch
+        ? branchVersionChanged(account, version, expected)
+        : `${account} has the version ${momentText(version)} in ${currency.code}, not ${momentText(expected)}`,
     ],
     [BookStatus.overflow]: [
       "overflow",
@@ -151,9 +203,41 @@ function accountRefusal(
     ],
     [BookStatus.expectationFailed]: [
       "expectation_failed",
-      `${account} would have ${amount}, not at ${side} ${bound}`,
+      `${account}${isBranch ? " and the accounts below it" : ""} would have ${amount}, not at ${side} ${bound}`,
     ],
   };
   checkReply(result.status in sentences);
-  return new Refused(...sentences[result.status]!, { line, account });
+  const isAboutLineBranch = result.status === BookStatus.accountsBelow && lineBranch !== null;
+  const about = { line, account: isAboutLineBranch ? lineBranch.name : account };
+  return new Refused(...sentences[result.status]!, about);
+}
+
+/**
+ * The ledger does not say whether a guarded name has accounts below it, and most have none. It is called a branch unless
+ * it can be an account, and no line names one below it. The figure is that of `balance` either way.
+ */
+function isShownAsBranch(
+  account: string,
+  { guards }: EncodedEntry,
+  { rules }: KnownChart,
+): boolean {
+  const isBelow = (name: string): boolean => name !== account && isUnder(name, account);
+  return guards.some(
+    ({ name, named }) => name === account && (rules.of(name) === null || named.some(isBelow)),
+  );
+}
+
+/** Null unless the line's `upTo` is a branch above this account. */
+function branchOfLine(
+  marked: EncodedEntry | null,
+  line: number,
+  account: string,
+  { rules }: KnownChart,
+): { name: string; lowersAccount: boolean } | null {
+  const given = marked?.source?.entry.lines?.[line];
+  const name = given?.upTo?.normalize();
+  if (name === undefined || name === account || !isUnder(account, name)) return null;
+  const type = rules.of(account)?.type;
+  const side = given!.debit.normalize() === account ? "debit" : "credit";
+  return { name, lowersAccount: type !== undefined && sideOf(type) !== side };
 }

@@ -27,6 +27,7 @@ export type RefusalCode =
   | "above_maximum"
   | "expectation_failed"
   | "accounts_below"
+  | "other_refused"
   | "chart_conflict"
   | "too_many_books";
 

@@ -28,7 +28,10 @@ export interface Line {
 export interface NewLine extends Line {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
   amount: Money | "rest" | `all ${string}`;
-  /** The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. */
+  /**
+   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. From format
+   * level 6 on, it may be a branch above that account: the line then takes no more than both have.
+   */
   upTo?: string | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
   floor?: Money | undefined;
@@ -53,17 +56,17 @@ export interface Force {
   past: ("limits" | "frozen")[];
 }
 
-/** A condition on what `balance` shows for a name. An entry stores it for each account that it concerns. */
+/** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
 export interface Expectation {
   account: string;
-  /** Bounds of the available balance after the entry. Refused for a name with accounts below it, unless `exact`. */
+  /** Bounds of the available balance after the entry. With accounts below the name, they need format level 6. */
   min?: Money | undefined;
   max?: Money | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;
   /** Default: that of its bounds, else of the account's lines, else the one currency of all lines. */
   currency?: string | undefined;
-  /** Only this account, without those below it, as with the same option of `balance`. It also saves a read. */
+  /** Only this account, without those below it, as with the same option of `balance`. */
   exact?: boolean | undefined;
 }
 

@@ -1,0 +1,156 @@
+/**
+ * The `signal` and `timeoutMs` of one call. They do not reject its promise. They fail whatever the call waits for, so the
+ * error takes the usual way, on which each kind of call works out its outcome.
+ *
+ * Invariants:
+ * - A timer and a listener exist only between `begin` and `end`. A report's stream has one such span for each later read.
+ * - Once it is stopped, the call sends nothing more. What it shares with other calls goes on.
+ */
+import { onAbort } from "../client/abort.ts";
+import { checkTimeout } from "../client/call.ts";
+import { nodePlatform } from "../client/platform.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
+import { isObject } from "../protocol/books/chart.ts";
+import type { Channel } from "./channel.ts";
+import { malformed } from "./input.ts";
+import type { Waiter } from "./lane.ts";
+import { Calls } from "./open-calls.ts";
+import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
+import type { CallOptions } from "./types.ts";
+
+export const hasLimits = (options: unknown): options is CallOptions =>
+  typeof options === "object" &&
+  options !== null &&
+  ("signal" in options || "timeoutMs" in options);
+
+/** The other options, as they are now. Inherited ones stay inherited, because only own fields are refused as unknown. */
+export function withoutLimits<T>(options: T): T {
+  if (!isObject(options)) return options;
+  const { signal: _signal, timeoutMs: _timeoutMs, ...own }: Record<string, unknown> = options;
+  let from = Object.getPrototypeOf(options);
+  if (from !== Object.prototype) {
+    const inherited: Record<string, unknown> = {};
+    for (; from !== null && from !== Object.prototype; from = Object.getPrototypeOf(from))
+      for (const field of Object.getOwnPropertyNames(from)) inherited[field] = options[field];
+    Object.setPrototypeOf(own, inherited);
+  }
+  if (isObject(own["tags"])) own["tags"] = { ...own["tags"] };
+  return own as T;
+}
+
+const timeouts = new Timeouts<CallLimits>((passed) => {
+  for (const limits of passed) limits.expire();
+});
+
+export class CallLimits extends Calls {
+  /** Replaces the client's default. Infinity: none. */
+  timeoutMs: number | undefined;
+  private signals: AbortSignal[] = [];
+  private stoppedBy: { readonly error: unknown } | null = null;
+  private readonly waiters = new Set<Waiter>();
+  private readonly races = new Set<(error: unknown) => void>();
+  private open = 0;
+  private timeout: Timeout<CallLimits> | null = null;
+  private listening: (() => void)[] = [];
+
+  /**
+   * @param given - Each signal counts, and the last `timeoutMs`.
+   * @param throwsReason - An abort throws the signal's reason itself.
+   */
+  constructor(
+    private readonly channel: Channel,
+    private readonly given: readonly CallOptions[],
+    private readonly throwsReason = false,
+  ) {
+    super();
+  }
+
+  private check(): void {
+    this.signals = [];
+    for (const { signal, timeoutMs } of this.given) {
+      if (signal != null && typeof signal.addEventListener !== "function")
+        throw malformed("signal", "an AbortSignal", signal);
+      if (signal != null) this.signals.push(signal);
+      if (timeoutMs == null) continue;
+      if (typeof timeoutMs !== "number" || !(timeoutMs >= 0))
+        throw malformed("timeoutMs", "a time in milliseconds, 0 or more", timeoutMs);
+      this.timeoutMs = checkTimeout(timeoutMs, "timeoutMs", 0);
+    }
+  }
+
+  begin(): void {
+    this.check();
+    for (const signal of this.signals) if (signal.aborted) throw this.abortedBy(signal);
+    this.channel.calls.begin();
+    this.open += 1;
+    if (this.open > 1) return;
+    const { timeoutMs = Number.POSITIVE_INFINITY } = this;
+    this.stoppedBy = null;
+    if (timeoutMs !== Number.POSITIVE_INFINITY) this.timeout = timeouts.add(this, timeoutMs);
+    this.listening = this.signals.map((signal) => this.listenTo(signal));
+  }
+
+  end(): void {
+    this.open -= 1;
+    if (this.open === 0) {
+      this.timeout?.remove(this);
+      for (const stopListening of this.listening) stopListening();
+    }
+    this.channel.calls.end();
+  }
+
+  private listenTo(signal: AbortSignal): () => void {
+    const stop = (): void => this.stop(this.abortedBy(signal));
+    // As in the client: `AbortSignal.timeout` is a timer, so replies that have arrived are read first.
+    return onAbort(signal, () =>
+      signal.reason?.name === "TimeoutError" ? nodePlatform.afterReading(stop) : stop(),
+    );
+  }
+
+  private abortedBy({ reason }: AbortSignal): unknown {
+    if (this.throwsReason) return reason;
+    return new RequestError(ErrorCodes.ERR_ABORTED, "none", "", { cause: reason });
+  }
+
+  expire(): void {
+    this.stop(timedOut(this.channel.send));
+  }
+
+  private stop(error: unknown): void {
+    if (this.stoppedBy !== null) return;
+    this.stoppedBy = { error };
+    this.channel.withdraw([...this.waiters], error);
+    for (const reject of this.races) reject(error);
+  }
+
+  /** Before the waiter enters a lane. @throws if the call was stopped. */
+  add(waiter: Waiter): void {
+    if (this.stoppedBy !== null) throw this.stoppedBy.error;
+    waiter.limits = this;
+    this.waiters.add(waiter);
+  }
+
+  remove(waiter: Waiter): void {
+    this.waiters.delete(waiter);
+  }
+
+  /** Stops waiting for the promise when the call is stopped. The promise must not stand for a write of this call. */
+  race<T>(promise: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.stoppedBy !== null) reject(this.stoppedBy.error);
+      this.races.add(reject);
+      void promise.then(resolve, reject).then(() => this.races.delete(reject));
+    });
+  }
+
+  /** Races a step that other calls share. It has the client's default timeout, so it may have to begin again. */
+  share<T>(step: () => T | Promise<T>): T | Promise<T> {
+    if (this.stoppedBy !== null) return Promise.reject(this.stoppedBy.error);
+    const result = step();
+    if (!(result instanceof Promise)) return result;
+    return this.race(result).catch((error: unknown) => {
+      if (this.timeoutMs === undefined || !isTimeout(error)) throw error;
+      return this.share(step);
+    });
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Whether the ledger's format level has marks (protocol/books/marks.ts), as far as the library knows. The level can rise
+ * while the client is connected, and a restore can lower it.
+ *
+ * Invariant: a wrong belief books nothing wrong. A lower level answers a marked entry with `malformed`, and every level
+ * takes an entry that guards.ts has checked.
+ */
+import { nodePlatform } from "../client/platform.ts";
+import type { SendRequest } from "../client/raw-requests.ts";
+import { levelOfMarks } from "../core/format-level.ts";
+import { expectWords } from "../protocol/books/entry.ts";
+import { bookLimits, EntryFlag, ExpectFlag, ItemKind } from "../protocol/books/format.ts";
+import { Operation } from "../protocol/operations.ts";
+import { contentOf, type Item } from "./lane.ts";
+
+/** An entry with a mark. It is a dry run, and its request names no chart, so it is never booked. */
+export function markedNothing(): Item {
+  const content = contentOf(bookLimits.entryBytes, (writer) => {
+    writer.word(EntryFlag.hasLines);
+    writer.zeros(2); // Date and seconds.
+    writer.text("?");
+    writer.zeros(4); // Memo, link, data and tags.
+    writer.word(1); // One account, in the first currency.
+    writer.word(0);
+    writer.text("?");
+    writer.word(0); // Lines.
+    writer.word(1); // One expectation, on that account.
+    writer.word(0);
+    writer.word(ExpectFlag.version | ExpectFlag.branch);
+    writer.zeros(expectWords - 2);
+  })!;
+  const operation = Operation.postEntries;
+  return { operation, kind: ItemKind.dryRun, content, rows: 2, rowsMax: 4, dated: false };
+}
+
+/** How long a "no" is believed. Each question is an op in the log. Milliseconds. */
+const lackingMs = 1000;
+
+export class KnownLevel {
+  private marks: boolean | undefined;
+  private learntAtMs: number | null = null;
+  private asking: Promise<boolean> | null = null;
+
+  constructor(private readonly send: SendRequest) {}
+
+  /** Undefined if the ledger must be asked. Only for a book that was found, because a pong has then shown a level. */
+  get hasMarks(): boolean | undefined {
+    if (this.learntAtMs === null) {
+      const level = this.send.levelSeen?.();
+      this.learn(level === undefined ? undefined : level >= levelOfMarks.number);
+    }
+    const isStale = this.marks === false && nodePlatform.nowMs() >= this.learntAtMs! + lackingMs;
+    return isStale ? undefined : this.marks;
+  }
+
+  /** After a sign that the ledger may have been restored. */
+  doubt(): void {
+    if (this.marks) this.learn(undefined);
+  }
+
+  /** Concurrent callers share one question. */
+  ask(question: () => Promise<boolean>): Promise<boolean> {
+    this.asking ??= question()
+      .then((marks) => {
+        this.learn(marks);
+        return marks;
+      })
+      .finally(() => {
+        this.asking = null;
+      });
+    return this.asking;
+  }
+
+  private learn(marks: boolean | undefined): void {
+    this.marks = marks;
+    this.learntAtMs = nodePlatform.nowMs();
+  }
+}

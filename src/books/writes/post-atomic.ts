@@ -1,0 +1,151 @@
+/**
+ * Posts entries as a *list*, which the ledger books whole or not at all (protocol/books/marks.ts).
+ *
+ * Invariants:
+ * - The list is one item of its lane, so nothing can take an entry out of it or divide it between requests.
+ * - It is sent only if every entry has passed the library's checks.
+ * - Its results are all `booked`, all `replayed` or all `refused`.
+ */
+import { levelOfMarks } from "../../core/format-level.ts";
+import { itemHeadWords } from "../../protocol/books/envelope.ts";
+import { BookStatus, bookLimits } from "../../protocol/books/format.ts";
+import { listMark } from "../../protocol/books/marks.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { WriteChannel } from "../channel.ts";
+import { type Item, itemWordsMax, type Result } from "../lane.ts";
+import type { KeyedEntry, PostResult } from "../types.ts";
+import type { EncodedEntry } from "./encode-entry.ts";
+import { EntryItem } from "./entry-item.ts";
+import { prepareEntry } from "./prepare-entry.ts";
+import { levelTooLow, ownRefusal, type Refusal, refusalOf } from "./refusals.ts";
+import { isReplay } from "./replays.ts";
+
+type Prepared = EncodedEntry | Refusal;
+
+const isEncoded = (prepared: Prepared): prepared is EncodedEntry => "content" in prepared;
+
+const listTooLarge: Refusal = {
+  code: "too_large",
+  message:
+    "an atomic list must fit one request, and this one no longer does at this entry; divide it",
+};
+
+/** @param given - At least two. */
+export async function postAtomic(
+  channel: WriteChannel,
+  given: readonly KeyedEntry[],
+): Promise<PostResult[]> {
+  const data = given.map(({ entry }) => entry?.data);
+  const turn = channel.inTurn(prepareAll(channel, given));
+  const prepared = turn instanceof Promise ? await turn : turn;
+  const faults = faultsOf(prepared);
+  if (faults.some((fault) => fault !== null)) return refused(given, faults);
+  const parts = prepared.filter(isEncoded).map((entry) => new EntryItem(entry, false));
+  let results: readonly Result[];
+  try {
+    results = (await channel.write(listItem(parts))).parts!;
+  } catch (error) {
+    const own = parts.map(({ flags }) =>
+      error instanceof Refused ? null : ownRefusal(error, flags),
+    );
+    if (own.every((refusal) => refusal === null)) throw error;
+    return refused(given, own);
+  }
+  const all = (status: number): boolean => results.every((result) => result.status === status);
+  if (all(BookStatus.ok)) return given.map(({ key }) => ({ key, status: "booked" }));
+  if (all(BookStatus.unknownBook)) throw channel.unknownBook();
+  if (all(BookStatus.malformed)) throw levelTooLow("atomic: true needs", levelOfMarks);
+  const exists = await Promise.all(
+    results.map(({ status }, at) =>
+      status === BookStatus.keyReused
+        ? isReplay(channel, parts[at]!, data[at])
+        : status === BookStatus.exists,
+    ),
+  );
+  if (!exists.includes(false)) return given.map(({ key }) => ({ key, status: "replayed" }));
+  return refused(
+    given,
+    results.map((result, at) => refusalIn(result, parts[at]!, exists[at]!)),
+  );
+}
+
+function prepareAll(
+  channel: WriteChannel,
+  given: readonly KeyedEntry[],
+): Prepared[] | Promise<Prepared[]> {
+  const how = { channel, isInList: true };
+  const refusal = (error: unknown): Refusal | Promise<never> =>
+    ownRefusal(error, 0) ?? Promise.reject(error);
+  const all = given.map(({ key, entry }) => {
+    try {
+      const ready = prepareEntry(how, key, entry);
+      return ready instanceof Promise ? ready.catch(refusal) : ready;
+    } catch (error) {
+      return refusal(error);
+    }
+  });
+  return all.some((each) => each instanceof Promise) ? Promise.all(all) : (all as Prepared[]);
+}
+
+/** For each entry: why the list cannot be sent, or null. The ledger would only call these `malformed`. */
+function faultsOf(prepared: readonly Prepared[]): (Refusal | null)[] {
+  const entries = prepared.filter(isEncoded);
+  const byKey = new Map(entries.toReversed().map((entry) => [entry.key, entry]));
+  const byLink = new Map(entries.toReversed().map((entry) => [entry.link, entry]));
+  const malformed = (message: string): Refusal => ({ code: "malformed", message });
+  let words = 0;
+  return prepared.map((entry) => {
+    if (!isEncoded(entry)) return entry;
+    const { key, link, content } = entry;
+    const fitted = words <= itemWordsMax;
+    words += itemHeadWords + content.end - content.at;
+    if (fitted && words > itemWordsMax) return listTooLarge;
+    if (byKey.get(key) !== entry)
+      return malformed(
+        `the key ${JSON.stringify(key)} is twice in the list; give each entry its own`,
+      );
+    if (link === "") return null;
+    const target = JSON.stringify(link);
+    if (byKey.has(link))
+      return malformed(
+        `an entry cannot settle or reverse ${target} of the same list; post ${target} first`,
+      );
+    const first = byLink.get(link)!;
+    if (first === entry) return null;
+    return malformed(
+      `${JSON.stringify(first.key)} of the same list also settles or reverses ${target}; merge the two entries`,
+    );
+  });
+}
+
+function listItem(parts: readonly EntryItem[]): Item {
+  const sum = (field: "rows" | "rowsMax"): number =>
+    parts.reduce((total, part) => total + part[field], 0);
+  for (const [position, { content }] of parts.entries())
+    content.memory.words[content.at]! |= listMark(position, parts.length);
+  const forces = parts.some((part) => part.forces);
+  return { ...parts[0]!, parts, rows: sum("rows"), rowsMax: sum("rowsMax"), forces };
+}
+
+function refusalIn(result: Result, item: EntryItem, exists: boolean): Refusal | null {
+  if (exists) {
+    const message = `the key ${JSON.stringify(item.key)} has this entry already, but the rest of the list was not booked with it; leave the entry out, or give it a new key`;
+    return { code: "key_reused", message };
+  }
+  if (result.status === BookStatus.otherRefused) return null;
+  if (result.status === BookStatus.tooLarge) return listTooLarge;
+  return ownRefusal(refusalOf(result, item, item.chart), 0);
+}
+
+/** @param refusals - Null for an entry that is only refused because of another. */
+function refused(
+  given: readonly KeyedEntry[],
+  refusals: readonly (Refusal | null)[],
+): PostResult[] {
+  const first = refusals.findIndex((refusal) => refusal !== null);
+  const other: Refusal = {
+    code: "other_refused",
+    message: `nothing of the list was booked, because its entry ${JSON.stringify(given[first]!.key.slice(0, bookLimits.keyBytes))} was refused`,
+  };
+  return given.map(({ key }, at) => ({ key, status: "refused", ...(refusals[at] ?? other) }));
+}
