@@ -26,7 +26,7 @@ import { fileURLToPath } from "node:url";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
 const folder = join(dist, "package");
-const entries = ["client", "embedded", "books"];
+const entries = ["client", "client-0.16", "embedded", "books"];
 
 /**
  * The sources of the .cjs files. Those files are kept in git, because a package manager that may not run the package's

@@ -26,6 +26,7 @@ const layers = {
   backup: ["server"],
 
   client: ["wire"],
+  "client-0.16": ["client"],
   books: ["client"],
   embedded: ["backup", "client"],
   "books/index.ts": ["books", "embedded"], // Only the entry point knows the embedded ledger.

@@ -13,7 +13,7 @@ function foldersIn(folder: string): string[] {
 }
 
 test("the table of layers has every folder", () => {
-  const rows = [...page.matchAll(/^\| \[?`([a-z/-]+)`/gm)].map(([, folder]) => folder);
+  const rows = [...page.matchAll(/^\| \[?`([a-z\d./-]+)`/gm)].map(([, folder]) => folder);
   const folders = foldersIn("").flatMap((folder) =>
     ["tools", "edges"].includes(folder) ? foldersIn(folder) : folder,
   );

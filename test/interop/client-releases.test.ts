@@ -3,7 +3,6 @@
  * level and fails over. The whole sweep adds earlier official clients from the registry, and runs their own tests.
  * After the raise, a present client posts entries beside them.
  */
-import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
@@ -25,7 +24,7 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";
-import { withSuite } from "./official-suite.ts";
+import { installOfficial, withSuite } from "./official-suite.ts";
 
 const versions = sized<string[]>([], ["0.16.4", "0.16.29", "0.16.44", "0.16.66", "0.17.0"]);
 let folder = "";
@@ -33,16 +32,7 @@ const fileOf = (version: string, name: string) =>
   join(folder, "node_modules", `client-${version}`, "dist", name);
 
 beforeAll(() => {
-  if (versions.length === 0) return;
-  folder = temporaryFolder();
-  const packages = versions.map((version) => `client-${version}@npm:tigerbeetle-node@${version}`);
-  execFileSync("npm", [
-    "install",
-    `--prefix=${folder}`,
-    "--ignore-scripts",
-    "--no-audit",
-    ...packages,
-  ]);
+  if (versions.length > 0) folder = installOfficial(versions);
 });
 afterAll(cleanUp);
 

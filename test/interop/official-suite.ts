@@ -5,11 +5,11 @@
  * it before that, and must not see it half a second after that. When this test fails the program begins anew, with
  * fresh books and the same wait: a stall of the machine passes, but a server that expires late fails every attempt.
  */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { killAtCleanUp } from "../support/processes/server.ts";
+import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
 
 export const suitePath = join(
@@ -23,6 +23,15 @@ export const suiteTests: readonly string[] = [...source.matchAll(/^test\((['"])(
   (match) => match[2]!,
 );
 
+/** Fetches other releases from the registry. @returns The folder that has each as node_modules/client-VERSION. */
+export function installOfficial(versions: readonly string[]): string {
+  const folder = temporaryFolder();
+  const packages = versions.map((version) => `client-${version}@npm:tigerbeetle-node@${version}`);
+  const options = [`--prefix=${folder}`, "--ignore-scripts", "--no-audit"];
+  execFileSync("npm", ["install", ...options, ...packages]);
+  return folder;
+}
+
 /** Only for a program that hangs. */
 const hangLimitMs = 800_000;
 
@@ -34,7 +43,8 @@ export interface SuiteResult {
 }
 
 /** The one that depends on time. */
-export const timedTest = suiteTests.indexOf("cannot void an expired transfer");
+const timedName = "cannot void an expired transfer";
+export const timedTest = suiteTests.indexOf(timedName);
 if (timedTest < 0) throw new Error("the official client's program has another test about time");
 
 export interface SuiteOptions {
@@ -54,7 +64,7 @@ export function withSuite<Result extends SuiteResult>(
   return repeatIfDisturbed(async () => {
     const result = await attempt(run);
     // A program that was killed or aborted has no exit code. Another attempt would hide that.
-    if (result.code !== null && result.code !== 0 && result.passed === timedTest)
+    if (result.code !== null && result.output.includes(`${timedName}: FAILED`))
       throw new Disturbed(`the official client's test about time failed:\n${result.output}`);
     return result;
   });

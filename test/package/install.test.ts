@@ -167,6 +167,15 @@ test("programs in TypeScript see its types, strictly", () => {
   expect(compile("typed.mts", program, "nodenext")).toEqual({ stdout: "", status: 0 });
 });
 
+test("a program for tigerbeetle-node 0.16 compiles and runs, imported and required", () => {
+  const source = readFileSync(join(projectRoot, "test", "client", "program-016.ts"), "utf8");
+  const program = source.replace("../../src/client-0.16/index.ts", "pacioli/client-0.16");
+  for (const name of ["old.mts", "old.cts"])
+    expect(compile(name, program, "nodenext")).toEqual({ stdout: "", status: 0 });
+  const both = `import("pacioli/client-0.16").then(({ id }) => console.log(id === require("pacioli/client-0.16").id))`;
+  expect(run("node", "--eval", both)).toBe("true\n");
+});
+
 test("books work imported and required, and have types in both", () => {
   const body = `openBooks("books.pacioli").then(async (books) => {
        await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts: { "cash:*": { type: "asset" } } });
