@@ -224,7 +224,7 @@ export class Draft {
 
   private copyAccount(place: number, accounts: BookAccounts, state: LedgerState): void {
     const { planned } = this;
-    const slot = planned.find(this.accountKeys, place * keyWords);
+    const slot = planned.areBooked ? none : planned.find(this.accountKeys, place * keyWords);
     const row = accounts.find(this.accountKeys, place * keyWords);
     const at = place * bookAccountWords;
     const totalsAt = place * balanceWords;

@@ -10,7 +10,7 @@
  * - The reply has a result for every item of a list, or for none.
  * - Judging has reserved all rows and words of the reply that booking needs. Work counts only while judging.
  * - An accepted entry is accepted again. Entries depend on each other only through accounts, because no two have the same
- *   key or target, and a target was booked before the list.
+ *   key or target, and a target was booked before the list. The search for a branch stops before the list's own records.
  */
 import { assert } from "../../core/assert.ts";
 import { type Envelope, entryAt, itemEnd, itemSpan } from "../../protocol/books/envelope.ts";
@@ -47,7 +47,7 @@ export class ItemPosition {
   }
 }
 
-const Phase = { closed: 0, judging: 1, refused: 2, booking: 3 } as const;
+export const Phase = { closed: 0, judging: 1, refused: 2, booking: 3 } as const;
 
 /** The list's bits in the flags of the item at words[at], which may be malformed. */
 function markAt(words: Uint32Array, at: number): number {
@@ -98,7 +98,7 @@ export class EntryList {
 
   /** Returns true if the next items are a whole list. */
   open(): boolean {
-    const { envelope, reply } = this.parts;
+    const { envelope, reply, disk } = this.parts;
     const { words } = envelope.memory;
     const { next } = this;
     const size = listSize(markAt(words, next.at));
@@ -107,6 +107,7 @@ export class EntryList {
     for (let position = 0, at = next.at; position < size; position += 1, at = itemEnd(words, at))
       if (markAt(words, at) !== listMark(position, size)) return false;
     this.phase = Phase.judging;
+    this.draft.planned.begin(disk.books.cells.count, false);
     this.end = next.item + size;
     this.replyAt = reply.at;
     this.isOutdated = false;
@@ -138,17 +139,18 @@ export class EntryList {
 
   /** After the result was written, and in the phase `booking` after the entry was. */
   pass(): void {
-    const { room } = this.parts;
+    const { room, disk } = this.parts;
     const { next, draft } = this;
-    if (this.isJudging) draft.planned.add(draft);
     if (next.item < this.end) return;
     if (this.isJudging) {
       this.rewind(Phase.booking);
+      draft.planned.begin(disk.books.cells.count, true);
       Object.assign(next, this.first);
       this.workLeft = room.workLeft;
       return;
     }
     if (this.isBooking) room.spend(room.workLeft - this.workLeft);
+    draft.planned.clear();
     this.phase = Phase.closed;
   }
 

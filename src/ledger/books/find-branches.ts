@@ -103,14 +103,14 @@ export class FindBranches {
     branch.begin(typeOf(book, name));
     this.addOwn(book, branch, currency);
     walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
-    const records = yield* walk.load(0, Number.POSITIVE_INFINITY, recordsMax);
+    const records = yield* walk.load(0, planned.firstCell, recordsMax);
     for (let item = 0; item < records; item += 1) this.addOpen(branch, item);
     for (const slot of planned.openedIn(name, currency)) {
       if (this.accounts > accountsMax) break;
       this.add(branch, planned.accounts, slot * bookAccountWords);
     }
     const fits = this.accounts <= accountsMax && records < recordsMax;
-    this.parts.room.spend(fits ? 1 + this.accounts : recordsMax);
+    this.parts.room.spend(fits ? 1 + Math.max(this.accounts, records) : recordsMax);
     return fits;
   }
 

@@ -86,7 +86,7 @@ export class Page {
   }
 
   *begin(): Work {
-    const { disk, loaded, reply } = this.parts;
+    const { disk, loaded, reply, room } = this.parts;
     const { knownAt, moment, times } = this;
     const { lastRecord } = disk.state.bookTimes;
     this.count = 0;
@@ -106,7 +106,10 @@ export class Page {
     ) {
       yield* times.seekTime(moment, queryRowMax);
       yield* loaded.load(times.row, 1);
-      if (listPosition(loaded.word(recordLayout.word.postings)) > 0) continue;
+      if (listPosition(loaded.word(recordLayout.word.postings)) > 0) {
+        room.spend(1);
+        continue;
+      }
       this.cells = times.row;
       this.postings = loaded.row(recordLayout.word.postingsBefore);
       return;

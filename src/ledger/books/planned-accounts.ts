@@ -1,8 +1,9 @@
 /**
- * The accounts as the accepted entries of a list (entry-list.ts) will leave them, while none of those is booked yet.
+ * The accounts as the accepted entries of a list (entry-list.ts) will leave them,. Both passes plan them, so that both find a branch in
+ * the same way: among the records before the list, and here.
  *
  * Invariant: an account that is planned here has exactly the fields and totals on which a rule depends that booking those
- * entries would give it. Outside the judging of a list, nothing is planned.
+ * entries would give it. Outside a list, nothing is planned.
  */
 import { copy16, copyWords } from "../../core/copy-words.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
@@ -25,11 +26,21 @@ export class PlannedAccounts {
   /** By *slot*. Each planned account has a posting, so the room bounds their number. */
   readonly accounts = new Uint32Array(roomMax * bookAccountWords);
   readonly totals = new Uint32Array(roomMax * balanceWords);
+  /** No account that a record from this cell on opens is missing here. */
+  firstCell = Number.POSITIVE_INFINITY;
+  /** The tables have these accounts too, along with the rows that booking needs. */
+  areBooked = false;
   private readonly slots = new KeyPlaces(roomMax);
   /** By currency and name: the slots of the accounts that the list opens at or below it, in their order. */
   private readonly opened = new Map<string, number[]>();
 
+  begin(firstCell: number, areBooked: boolean): void {
+    this.firstCell = firstCell;
+    this.areBooked = areBooked;
+  }
+
   clear(): void {
+    this.firstCell = Number.POSITIVE_INFINITY;
     this.slots.clear(roomMax);
     this.opened.clear();
   }
@@ -43,7 +54,7 @@ export class PlannedAccounts {
     return this.opened.size === 0 ? noSlots : (this.opened.get(`${currency} ${branch}`) ?? noSlots);
   }
 
-  /** Does what `Booking.write` would do to the accounts of an accepted draft. */
+  /** Does what `Booking.write` would do to the accounts of an accepted draft, which is not prepared yet. */
   add(draft: Draft): void {
     const { accounts } = this;
     for (let place = 0; place < draft.count; place += 1) {

@@ -138,6 +138,7 @@ export class PostEntries {
       if (status === again) return list.stop(item, again);
       if (list.isOpen) status = list.verdict(status);
       if (!answerEntry(parts, draft, book, status)) return list.stop(item, this.noRoom);
+      if (status === ok && list.isOpen) draft.planned.add(draft);
       if (status === ok && words[at] !== ItemKind.dryRun && !list.isJudging) {
         if (draft.mustPrepare) yield* booking.prepare(book);
         booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
@@ -293,7 +294,8 @@ export class PostEntries {
   private claimKeys(linked: boolean): boolean {
     const { list, keys } = this;
     const at = this.next.key * keyWords;
-    return list.claim(keys, at, false) && (!linked || list.claim(keys, at + keyWords, true));
+    const isNew = list.claim(keys, at, false);
+    return (!linked || list.claim(keys, at + keyWords, true)) && isNew;
   }
 
   private takeKey(): number {
