@@ -8,10 +8,11 @@ import {
   decodeResults,
   encodeQuery,
   Kind,
+  type Line,
   type Query,
   text,
 } from "../reference/books/wire.ts";
-import { chartItem, entryItem, one, openRig } from "./items.ts";
+import { chartItem, entryItem, guarded, listOf, one, openRig, times } from "./items.ts";
 import type { Rig } from "./rig.ts";
 
 const { post, change, read } = BookOperation;
@@ -58,4 +59,26 @@ test("a list never shows another book's entry with the same term", () => {
   rig.send(post, entryItem("own", [one], { tags: [own] }));
   expect(rig.model.booked).toHaveLength(2);
   expect(countOf(rig, Kind.listEntries, { tags: [own] })).toBe(1);
+});
+
+test("a list that was accepted is booked, although it fills the term of its branch", () => {
+  const [own, other] = ["2yj2k", "ldd6l"];
+  expect(termOfText(1, Domain.name, List.accounts, own)).toBe(
+    termOfText(1, Domain.name, List.accounts, other),
+  );
+  const rig = openRig();
+  const opening = (name: string): Line => ({ ...one, debit: `0 ${name}` });
+  // One more, and the search for a branch gives up.
+  rig.send(
+    post,
+    entryItem(
+      "others",
+      times(96, (index) => opening(`${other}:${index}`)),
+    ),
+  );
+  const list = listOf(
+    entryItem("opens", [opening(`${own}:0`), opening(`${other}:96`)]),
+    entryItem("guarded", [one], guarded([one], `0 ${own}`, 1n)),
+  );
+  expect(rig.send(post, ...list)).toEqual(["ok", "ok"]);
 });

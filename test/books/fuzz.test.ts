@@ -190,6 +190,18 @@ class Fuzzer {
           max: 2n ** 127n - 1n,
         })),
       },
+      {
+        onBranches: true,
+        asks: lines.map(() => ({ ...plainAsk, upTo: "debit" })),
+        free: [{ kind: 129, content: lines.map(() => 1) }],
+        expectations: times(Math.max(0, 48 + over - lines.length), () => ({
+          account: accounts[0]!,
+          flags: 8,
+          version: 0n,
+          min: 0n,
+          max: 0n,
+        })),
+      },
       adding("costs:".padEnd(200 + over, "x")),
       adding(`costs${":x".repeat(9 + over)}`),
     ]);

@@ -1,5 +1,6 @@
 /** Items of requests to books, for tests that build one situation on a rig. */
 import {
+  type AccountKey,
   accountsOf,
   BookOperation,
   blankEntry,
@@ -8,6 +9,7 @@ import {
   type Item,
   Kind,
   type Line,
+  listWord,
   text,
 } from "../reference/books/wire.ts";
 import { Rig } from "./rig.ts";
@@ -34,6 +36,22 @@ export function entryItem(key: string, lines: Line[], fields: Partial<Entry> = {
     ...fields,
   };
   return { kind: Kind.entry, content: encodeEntry(entry) };
+}
+
+/** Marks the entries as one list. */
+export function listOf(...entries: Item[]): Item[] {
+  return entries.map(({ kind, content }, position) => {
+    const mark = listWord({ ...blankEntry, position, size: entries.length });
+    return { kind, content: content.with(0, content[0]! + mark) };
+  });
+}
+
+/** The fields of an entry with these lines that expects a branch to have between `min` and `max` available. */
+export function guarded(lines: Line[], account: AccountKey, min: bigint, max = min) {
+  return {
+    accounts: [...new Set([...accountsOf(lines), account])],
+    expectations: [{ account, flags: 8 + 3, version: 0n, min, max }],
+  };
 }
 
 export function openRig(): Rig {

@@ -170,7 +170,7 @@ function ordinaryItem(pair: Pair): Item {
   return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
 }
 
-const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 5]);
+const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 6]);
 
 test.each(firstInCi(1, runs))(
   "valid and damaged requests of seed %i, from level %i",
@@ -194,13 +194,15 @@ test.each(firstInCi(1, runs))(
           const item = ordinaryItem(pair);
           const at = random.below(item.content.length);
           if (random.chance(0.1)) item.content[at] = workload.pick(oddWords);
-          request.items.splice(random.below(request.items.length + 1), 0, item);
+          const place = random.below(request.items.length + 1);
+          const splitsList = (request.items[place]?.content[0] ?? 0) & 0xff_0000;
+          if (!splitsList || random.chance(0.02)) request.items.splice(place, 0, item);
         }
         pair.post(request.items, request);
       }
       if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
       if (count % 100 === 0) rig.restart();
-      if (count === 160 && level === 4) rig.raise(5);
+      if (count % 70 === 0 && rig.model.level < 6) rig.raise(rig.model.level + 1);
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
@@ -209,14 +211,14 @@ test.each(firstInCi(1, runs))(
 );
 
 /** Its accounts "0 a" and "0 b" are open. */
-function openPair(level = 5, accounts?: object): Pair {
+function openPair(level = 6, accounts?: object): Pair {
   const pair = new Pair(2, level);
   pair.rig.send(change, chartItem(2, accounts));
   pair.post([pair.entry([{ ...one, amount: 0n }])]);
   return pair;
 }
 
-test.each(firstInCi(1, [5, 4]))(
+test.each(firstInCi(1, [6, 5, 4]))(
   "at level %i, every word of an entry is damaged in every way",
   (level) => {
     const pair = openPair(level);
@@ -227,7 +229,7 @@ test.each(firstInCi(1, [5, 4]))(
     const makers = [
       () => pair.entry(lines, fields),
       () => postedBy("ada", pair.entry(lines, { free })),
-      () => postedBy("", pair.entry([], { ...holds.pop(), action: level === 5 ? "capture" : "" })),
+      () => postedBy("", pair.entry([], { ...holds.pop(), action: level >= 5 ? "capture" : "" })),
       () => pair.entry([one], holds.pop()),
     ];
     pair.post([makers[0]!()]);
@@ -285,7 +287,7 @@ test("the kernel takes a text at its limit, and none beyond it", () => {
 });
 
 test("the kernel books up to a limit, a lock and today, and leaves the next step to its twin", () => {
-  const pair = openPair(5, { a: { type: "asset", max: "5" }, b: { type: "income", min: "-3" } });
+  const pair = openPair(6, { a: { type: "asset", max: "5" }, b: { type: "income", min: "-3" } });
   const up = (amount: bigint, hold = false) => pair.entry([{ ...one, amount }], { hold });
   const down = (amount: bigint, hold = false) =>
     pair.entry([{ debit: "0 b", credit: "0 a", amount }], { hold });

@@ -134,6 +134,8 @@ function compareColumns(
 async function compareLibrary(rig: Rig, books: Books, round: number): Promise<boolean> {
   const { random, workload, model } = rig;
   const book = workload.use("main");
+  // A hold may have fallen due within the last request. A primary would end it before it answers a read.
+  while (rig.harness.clock < model.moment) rig.sleep(model.moment - rig.harness.clock);
   const maybe = <T>(value: T) => (random.chance(0.6) ? value : undefined);
   const [from, through] = [workload.day(), workload.day()].sort((a, b) => a - b).map(maybe);
   const moment = maybe(workload.moment());
@@ -225,7 +227,8 @@ async function run(rig: Rig, entries: number): Promise<void> {
   let lists = 0;
   for (let round = 1; round <= rounds; round += 1) {
     while ((byName.get("main")?.entries.size ?? 0) < (entries * round) / rounds) step(rig);
-    if (round === 10) rig.raise(5);
+    if (round === 8) rig.raise(5);
+    if (round === 14) rig.raise(6);
     if (round % 3 === 0) rig.restart();
     if (await compareLibrary(rig, books, round)) lists += 1;
   }

@@ -28,6 +28,8 @@ export const anyWord = -1;
 export interface Stored {
   readonly kind: (typeof recordKinds)[number];
   readonly time: bigint;
+  /** The first moment that sees it: its time, or that of the first entry of its list. */
+  readonly since: bigint;
   readonly day: number;
   /** Its first cell. */
   readonly row: number;
@@ -78,12 +80,18 @@ export interface BookAccount extends Stored {
   freezes: number;
 }
 
+/** All that the next entry depends on. */
+interface AccountState extends Pick<BookAccount, "latestDay" | "freezes"> {
+  readonly totals: Totals;
+  readonly version: bigint;
+}
+
 export const isUnder = (name: string, ancestor: string): boolean =>
   ancestor === "" || `${name}:`.startsWith(`${ancestor}:`);
 export const sum = (values: readonly bigint[]): bigint => values.reduce((a, b) => a + b, 0n);
 
 export function knownAt<T extends Stored>(moment: bigint, records: Iterable<T> = []): T[] {
-  return [...records].filter(({ time }) => time <= moment);
+  return [...records].filter(({ since }) => since <= moment);
 }
 
 /** What a hold reserves after these of its parts. */
@@ -134,6 +142,8 @@ export class Book {
   readonly settings = new Map<string, (Stored & { settings: Settings })[]>();
   readonly entries = new Map<string, Booked>();
   readonly accounts = new Map<AccountKey, BookAccount>();
+  /** While a list is judged: the accounts as its entries so far would leave them. */
+  readonly supposed = new Map<AccountKey, AccountState>();
   ledgers: number[] = [];
   /** How often a name's `frozenBelow` has changed. */
   freezes = 0;
@@ -154,6 +164,14 @@ export class Book {
     return rules.get(name);
   }
 
+  /** Whether a name below this one has a rule, or a rule spells out this one. */
+  isGroup(name: string): boolean {
+    const parts = name.split(":");
+    return Object.keys(this.chart.accounts).some((pattern) =>
+      parts.every((part, index) => [part, "*"].includes(pattern.split(":")[index]!)),
+    );
+  }
+
   settingsOf(name: string): Settings {
     return this.settings.get(name)?.at(-1)?.settings ?? {};
   }
@@ -172,12 +190,36 @@ export class Book {
     return this.code(key) <= 2;
   }
 
+  /** Undefined if the account is not open. */
+  state(key: AccountKey): AccountState | undefined {
+    const account = this.accounts.get(key);
+    if (account === undefined || this.supposed.has(key)) return this.supposed.get(key);
+    const { latestDay, freezes, postings } = account;
+    const last = postings.at(-1);
+    return { latestDay, freezes, totals: last?.after ?? noTotals, version: last?.of.time ?? 0n };
+  }
+
+  /** Lets the later entries of a list see this one. */
+  suppose(resolved: Resolved, day: number, time: bigint): void {
+    const after = this.totalsAfter(resolved);
+    const [posted, named] = [new Set(accountsOf(postedBy(resolved))), new Set(namedBy(resolved))];
+    for (const key of movedBy(resolved)) {
+      const { latestDay = 0, freezes = 0 } = this.state(key) ?? {};
+      this.supposed.set(key, {
+        totals: after.get(key)!,
+        version: time,
+        latestDay: posted.has(key) ? Math.max(latestDay, day) : latestDay,
+        freezes: named.has(key) ? this.freezes : freezes,
+      });
+    }
+  }
+
   version(key: AccountKey): bigint {
-    return this.accounts.get(key)?.postings.at(-1)?.of.time ?? 0n;
+    return this.state(key)?.version ?? 0n;
   }
 
   totals(key: AccountKey): Totals {
-    return this.accounts.get(key)?.postings.at(-1)?.after ?? noTotals;
+    return this.state(key)?.totals ?? noTotals;
   }
 
   totalsAfter(resolved: Resolved): Map<AccountKey, Totals> {
@@ -206,7 +248,7 @@ export class Book {
   }
 
   postings(key: AccountKey, moment: bigint): Posting[] {
-    return this.accounts.get(key)?.postings.filter(({ of }) => of.time <= moment) ?? [];
+    return this.accounts.get(key)?.postings.filter(({ of }) => of.since <= moment) ?? [];
   }
 
   /** Debits and credits. */

@@ -3,7 +3,7 @@
  * reply to a write byte for byte, and adds the plain rows to its reference ledger. A read has many right answers, so
  * reads.ts judges one instead.
  *
- * This file has the state, and what is stored. rules.ts decides entries, and writes.ts executes requests.
+ * This file has the state, and what is stored. rules.ts decides entries, and posts.ts and writes.ts execute requests.
  */
 import type { ReferenceLedger } from "../ledger.ts";
 import { makeAccount, makeTransfer } from "../make.ts";
@@ -31,9 +31,11 @@ import {
   encodeEntry,
   encodeMovements,
   isPart,
+  listWord,
   nameOf,
   type Status,
   text,
+  unmarked,
   wide,
 } from "./wire.ts";
 
@@ -52,6 +54,13 @@ export interface NewRecord {
   readonly postings?: number;
 }
 
+/** When a record is written. That of an entry in a list also has the list's first time, and its `listWord`. */
+interface Occasion {
+  readonly time: bigint;
+  readonly since?: bigint;
+  readonly place?: number;
+}
+
 export function sizeOf({ content, poster = "", derived = [] }: NewRecord): number {
   return 16 + content.length + text(poster).length + derived.length;
 }
@@ -60,7 +69,31 @@ function chainOf(target: Booked, { entry }: Resolved): Booked[] {
   return isPart(entry) ? target.parts : target.followers;
 }
 
-/** What tests want a workload to reach, beside statuses and outcomes. */
+/** What tests want a workload to reach with lists and branches. */
+export const markSituations = [
+  "marked below level 6",
+  "list booked",
+  "list repeated",
+  "list partly repeated",
+  "list refused after its first entry",
+  "list without room",
+  "list with a duplicate",
+  "broken list",
+  "list moves an account twice",
+  "list moves an account that it opened",
+  "list is late after itself",
+  "list with a link",
+  "moment inside a list",
+  "branch with both sides",
+  "branch with holds",
+  "branch with the most accounts",
+  "branch without a rule",
+  "branch with an account that its list opened",
+  "stopped at the floor of a branch",
+  "unguarded",
+] as const;
+
+/** All that they want it to reach, beside statuses and outcomes. */
 export const situations = [
   "backdated",
   "cut short",
@@ -81,6 +114,7 @@ export const situations = [
   "frozen from above",
   "release in a locked period",
   "extended below level 5",
+  ...markSituations,
 ] as const;
 
 /** What booking an entry would do. */
@@ -93,7 +127,7 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     outcome === "adjusted" ? [+(settlesForced(resolved) || entry.forces.length > 0)] : [];
   const record: NewRecord = {
     kind: outcome === "expired" ? "expiry" : "entry",
-    content: encodeEntry(entry),
+    content: encodeEntry(unmarked(entry)),
     poster,
     day,
     target,
@@ -111,8 +145,8 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     after,
     posted,
     transfers: released.length + postedBy(resolved).length + pendingOf(resolved).length,
-    opened: moved.filter((key) => !book.accounts.has(key)),
-    late: [...posted].filter((key) => day < (book.accounts.get(key)?.latestDay ?? 0)),
+    opened: moved.filter((key) => book.state(key) === undefined),
+    late: [...posted].filter((key) => day < (book.state(key)?.latestDay ?? 0)),
     totals: ([] as number[]).concat(
       ...moved.map((key) => {
         const totals = after.get(key)!;
@@ -147,7 +181,7 @@ export class ReferenceBooks {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
-  store(book: Book, time: bigint, record: NewRecord): Stored {
+  store(book: Book, { time, since = time, place = 0 }: Occasion, record: NewRecord): Stored {
     const {
       kind,
       content,
@@ -171,10 +205,10 @@ export class ReferenceBooks {
       anyWord,
       anyWord,
       ...wide(this.postings),
-      postings,
+      postings + place,
       content.length,
     ].concat(content, text(poster), derived);
-    const stored = { kind, time, day, row: this.cells, words };
+    const stored = { kind, time, since, day, row: this.cells, words };
     book.records.push(stored);
     this.moment = time;
     this.cells += cellsOf(words.length);
@@ -182,15 +216,17 @@ export class ReferenceBooks {
     return stored;
   }
 
-  book(plan: Plan, time: bigint): void {
+  /** @param since - The time of the first entry of its list. */
+  book(plan: Plan, time: bigint, since = time): void {
     const { book, resolved, day, moved, opened, totals } = plan;
+    const when = { time, since, place: listWord(resolved.entry) };
     const firstTime = time + 1n - BigInt(plan.transfers + opened.length);
     for (const key of moved) {
-      if (opened.includes(key)) this.open(book, key, time, firstTime + BigInt(opened.indexOf(key)));
+      if (opened.includes(key)) this.open(book, key, when, firstTime + BigInt(opened.indexOf(key)));
       if (plan.late.includes(key)) this.backdate(book.accounts.get(key)!.lateDays, day);
     }
     const booked: Booked = {
-      ...this.store(book, time, plan.record),
+      ...this.store(book, when, plan.record),
       ...resolved,
       book,
       totals,
@@ -226,6 +262,8 @@ export class ReferenceBooks {
   private countBooked({ entry, target, outcome }: Booked): void {
     this.count(outcome);
     if (entry.action !== "") this.count(entry.action);
+    if (entry.size > 0 && target) this.count("list with a link");
+    if (entry.unguarded && entry.expectations.length > 0) this.count("unguarded");
     if (isPart(entry) && target!.level < 5) this.count("part of a hold of level 4");
     if (outcome === "expired" && target!.parts.length > 0) this.count("expiry after a part");
     for (const [at, { upTo, of, amount }] of entry.asks.entries()) {
@@ -242,16 +280,16 @@ export class ReferenceBooks {
     this.count("backdated");
   }
 
-  private open(book: Book, key: AccountKey, time: bigint, timestamp: bigint): void {
+  private open(book: Book, key: AccountKey, when: Occasion, timestamp: bigint): void {
     const name = nameOf(key);
     if (!book.settings.has(name)) {
-      const first = this.store(book, time, {
+      const first = this.store(book, when, {
         kind: "settings",
         content: [...text(name), ...text("{}")],
       });
       book.settings.set(name, [{ ...first, settings: {} }]);
     }
-    const stored = this.store(book, time, {
+    const stored = this.store(book, when, {
       kind: "account",
       content: text(name),
       detail: currencyOf(key),

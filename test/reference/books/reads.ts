@@ -99,8 +99,8 @@ function sumsOf(book: Book, query: Query, present: Present, content: number[]): 
   const depth = Math.max(tags.map(depthIn).findLast(Boolean)!, name.split(":").length);
   const shortened = (key: AccountKey) => nameOf(key).split(":", depth).join(":");
   const items = new Map<string, AccountKey[]>();
-  for (const [key, { time }] of book.accounts) {
-    if (currencyOf(key) !== query.currency || time > moment || !isUnder(nameOf(key), name))
+  for (const [key, { since }] of book.accounts) {
+    if (currencyOf(key) !== query.currency || since > moment || !isUnder(nameOf(key), name))
       continue;
     const item = `${book.code(key)} ${shortened(key)}`;
     if (!items.get(item)?.push(key)) items.set(item, [key]);
@@ -211,13 +211,13 @@ function listOf(book: Book, kind: number, query: Query, present: Present): Liste
   if (kind === Kind.readSettings) return only(knownAt(now, book.settings.get(name)).at(-1)?.words);
   if (kind === Kind.readEntry) {
     const booked = book.entries.get(name);
-    return booked && booked.time <= moment
+    return booked && booked.since <= moment
       ? only(withFollowers(booked, moment).concat(booked.totals))
       : [];
   }
   if (kind === Kind.listTotals) {
     return [...book.accounts]
-      .filter(([key, { time }]) => currencyOf(key) === query.currency && time <= moment)
+      .filter(([key, { since }]) => currencyOf(key) === query.currency && since <= moment)
       .filter(([key, account]) =>
         query.flags & 2 ? nameOf(key) === name : isUnder(nameOf(key), name) && account.row >= row,
       )
@@ -289,6 +289,8 @@ export function readFault(
     const status = charts === 0 ? "unknown_book" : isSound ? "ok" : "malformed";
     const list = status === "ok" ? listOf(book!, item.kind, query!, present) : [];
     const result = results[index];
+    const splits = ({ since, time }: Stored) => since <= query!.knownAt && query!.knownAt < time;
+    if (list.length > 0 && book!.records.some(splits)) books.count("moment inside a list");
     let fault: string | null = null;
     if (result === undefined)
       fault =

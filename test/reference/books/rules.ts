@@ -3,6 +3,7 @@ import {
   type Book,
   type Booked,
   heldBy,
+  movedBy,
   namedBy,
   postedBy,
   type Resolved,
@@ -10,6 +11,7 @@ import {
   sum,
   type Totals,
 } from "./book.ts";
+import { Branch, branchOfLine } from "./branches.ts";
 import { boundOf } from "./chart.ts";
 import {
   type AccountKey,
@@ -19,6 +21,7 @@ import {
   dayAt,
   type Entry,
   isAsked,
+  isOfBranch,
   isPart,
   type Line,
   nameOf,
@@ -133,9 +136,16 @@ export function workOut(book: Book, resolved: Resolved): Resolved {
     let amount = wanted;
     if (ask.upTo !== "") {
       const key = line[ask.upTo];
-      const { available } = book.figures(key, book.totalsAfter({ ...resolved, lines }).get(key));
-      if (available - amount < ask.floor)
-        amount = available > ask.floor ? available - ask.floor : 0n;
+      const totals = book.totalsAfter({ ...resolved, lines });
+      const stopAt = (floor: bigint, available: bigint): void => {
+        if (available - amount < floor) amount = available > floor ? available - floor : 0n;
+      };
+      const branch = branchOfLine(book, resolved, at);
+      stopAt(
+        branch && ask.floor > 0n ? 0n : ask.floor,
+        book.figures(key, totals.get(key)).available,
+      );
+      if (branch) stopAt(ask.floor, branch.available(totals));
     }
     missing = wanted - amount;
     lines.push({ ...line, amount });
@@ -210,8 +220,16 @@ export function judge(
       blamed >= 0 ? blamed : lines.findIndex((one) => accountsOf([one]).includes(account));
     return { status, about: { account, line, figures } };
   };
+  const expectations = entry.unguarded ? [] : entry.expectations;
+  const isOnlyBranch = (key: AccountKey) =>
+    entry.expectations.some(({ account }) => account === key) &&
+    expectations.every((one) => one.account !== key || isOfBranch(one)) &&
+    !movedBy(resolved).includes(key);
   for (const key of accounts) {
-    if (book.rule(nameOf(key)) === undefined) return refuse("unknown_account", key);
+    if (book.rule(nameOf(key)) === undefined) {
+      if (isOnlyBranch(key) && book.isGroup(nameOf(key))) continue;
+      return refuse("unknown_account", key);
+    }
     const branch = book.frozenBranch(nameOf(key)) ?? "";
     if ((settingsOf(key).frozen || branch !== "") && named.has(key) && !isForced(key, 2))
       return refuse("account_frozen", key, false, [BigInt(Buffer.byteLength(branch)), 0n]);
@@ -219,11 +237,16 @@ export function judge(
   for (const [line, { upTo }] of entry.asks.entries()) {
     if (upTo === "") continue;
     const account = lines[line]![upTo];
-    if (book.growsByDebit(account) === (upTo === "debit"))
+    const branch = branchOfLine(book, resolved, line);
+    const sparesBranch =
+      branch !== null &&
+      (branch.growsByDebit !== book.growsByDebit(account) ||
+        accountsOf([lines[line]!]).every((key) => branch.accounts.includes(key)));
+    if (book.growsByDebit(account) === (upTo === "debit") || sparesBranch)
       return { status: "not_lowered", about: { account, line, figures: [0n, 0n] } };
   }
-  for (const { account, flags, version } of entry.expectations) {
-    const actual = book.version(account);
+  for (const { account, flags, version } of expectations) {
+    const actual = flags & 8 ? new Branch(book, resolved, account).version : book.version(account);
     if (flags & 4 && !entry.copied && actual !== version)
       return refuse("version_changed", account, false, [actual, version]);
   }
@@ -231,7 +254,7 @@ export function judge(
   for (const [key, totals] of after) {
     if (Object.values(totals).some((total) => total >= 2n ** 125n))
       return refuse("overflow", key, true);
-    if (isForced(key, 1)) continue;
+    if (isForced(key, 1) || book.rule(nameOf(key)) === undefined) continue;
     const bound = (side: "min" | "max") =>
       boundOf(
         book.chart,
@@ -248,8 +271,11 @@ export function judge(
       return refuse("below_minimum", key, false, [available, min]);
     if (max !== null && highest > max) return refuse("above_maximum", key, true, [highest, max]);
   }
-  for (const { account, flags, min, max } of entry.expectations) {
-    const { available } = book.figures(account, after.get(account));
+  for (const { account, flags, min, max } of expectations) {
+    const available =
+      flags & 8
+        ? new Branch(book, resolved, account).available(after)
+        : book.figures(account, after.get(account)).available;
     if (flags & 1 && available < min)
       return refuse("expectation_failed", account, false, [available, min]);
     if (flags & 2 && available > max)

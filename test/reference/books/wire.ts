@@ -52,6 +52,8 @@ export const statuses = [
   "exceeds_hold",
   "too_many_parts",
   "not_lowered",
+  "other_refused",
+  "accounts_below",
 ] as const;
 export type Status = (typeof statuses)[number];
 
@@ -275,7 +277,7 @@ export interface Movements {
 
 export interface Expectation {
   account: AccountKey;
-  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. */
+  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. 8 is the mark `branch`. */
   flags: number;
   version: bigint;
   min: bigint;
@@ -313,6 +315,9 @@ export interface Force {
 
 /** The first kind of extension that the ledger does not interpret. */
 export const lineMemosKind = 128;
+export const lineBranchesKind = 129;
+
+const noMarks = { position: 0, size: 0, onBranches: false, unguarded: false };
 
 export const blankEntry = {
   hasLines: true,
@@ -336,6 +341,7 @@ export const blankEntry = {
   forces: [] as Force[],
   /** Extensions from `lineMemosKind` on. */
   free: [] as Item[],
+  ...noMarks,
 };
 export type Entry = typeof blankEntry;
 
@@ -345,6 +351,39 @@ export const isPart = ({ action }: Entry): boolean => actions.indexOf(action) >=
 export const onlyAdjusts = ({ action }: Entry): boolean => actions.indexOf(action) >= 4;
 export const releasesAll = ({ settles, hasLines, lines }: Entry): boolean =>
   settles && hasLines && lines.length === 0;
+
+export const isOfBranch = ({ flags }: Expectation): boolean => flags >= 8;
+
+/** As it is stored and compared. */
+export function unmarked(entry: Entry): Entry {
+  const expectations = entry.expectations.map((one) => ({ ...one, flags: one.flags % 8 }));
+  return { ...entry, ...noMarks, expectations };
+}
+
+/** The upper half of an entry's flags, and of its records' `postings`. */
+export const listWord = ({ position, size }: Entry): number => 2 ** 16 * (position + 256 * size);
+
+const marksOf = (entry: Entry): number =>
+  listWord(entry) + 128 * +entry.onBranches + 256 * +entry.unguarded;
+
+export const isMarked = (entry: Entry): boolean =>
+  marksOf(entry) > 0 || entry.expectations.some(isOfBranch);
+
+/** For each line, the branch that limits it, if any. */
+export function lineBranchesOf(entry: Entry): (AccountKey | undefined)[] {
+  const { onBranches, free, lines, asks } = entry;
+  if (!onBranches) return [];
+  const depths = free.find(({ kind }) => kind === lineBranchesKind)?.content ?? [];
+  demand(depths.length === lines.length && depths.some((depth) => depth > 0));
+  return depths.map((depth, line) => {
+    if (depth === 0) return undefined;
+    const { upTo } = asks[line] ?? plainAsk;
+    demand(upTo !== "");
+    const parts = lines[line]![upTo].split(":");
+    demand(depth < parts.length);
+    return parts.slice(0, depth).join(":") as AccountKey;
+  });
+}
 
 export function accountsOf(lines: readonly Line[]): AccountKey[] {
   return [...new Set(lines.flatMap(({ debit, credit }) => [debit, credit]))];
@@ -435,7 +474,7 @@ export function encodeEntry(entry: Entry): number[] {
     entry.forces.length > 0,
   ];
   return [
-    flags.reduce((word, flag, bit) => word + (+flag << bit), 0),
+    flags.reduce((word, flag, bit) => word + (+flag << bit), marksOf(entry)),
     entry.date,
     entry.seconds,
   ].concat(
@@ -464,6 +503,18 @@ export function decodePoster({ content }: Item): string | null {
   });
 }
 
+/** The size of the list that begins with this item, or 1 if none does. The items themselves may be malformed. */
+export function listSizeAt(items: readonly Item[], first: number): number {
+  const markOf = (at: number): number => {
+    const { kind, content } = items[at] ?? { kind: 0, content: [] };
+    return kind === Kind.dryRun ? 0 : (content[isPadded(kind) ? content[0]! >>> 8 : 0] ?? 0) >>> 16;
+  };
+  const size = markOf(first) >>> 8;
+  const marks = Array.from({ length: size }, (_, position) => markOf(first + position));
+  const isWhole = marks.every((mark, position) => mark === position + 256 * size);
+  return size >= 2 && size <= 250 && isWhole ? size : 1;
+}
+
 /** It does not look for accounts that are listed twice. */
 export function decodeEntry({ kind, content }: Item, currencies: number): Entry | null {
   if (isPadded(kind)) {
@@ -474,8 +525,14 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
   }
   return decode(content, (reader) => {
     demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
-    const flags = reader.word(127);
+    const first = reader.word();
+    const flags = first % 128;
+    demand(first % 65_536 < 512);
     const head = {
+      position: (first >>> 16) % 256,
+      size: first >>> 24,
+      onBranches: (first & 128) > 0,
+      unguarded: (first & 256) > 0,
       hasLines: (flags & 1) > 0,
       hold: (flags & 2) > 0,
       settles: (flags & 4) > 0,
@@ -506,7 +563,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     });
     const expectations = reader.list(48, () => ({
       account: accounts[reader.word(accounts.length - 1)]!,
-      flags: reader.word(7),
+      flags: reader.word(15),
       version: reader.integer(2),
       min: BigInt.asIntN(128, reader.integer(4)),
       max: BigInt.asIntN(128, reader.integer(4)),
@@ -528,6 +585,9 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand(reader.left > 0 === (flags & 32) > 0);
     readExtensions(reader, entry);
     demand(entry.forces.length > 0 === flags >= 64);
+    const guards = expectations.filter(isOfBranch).length;
+    demand(!entry.unguarded || (entry.copied && guards === 0));
+    demand(guards + lineBranchesOf(entry).filter(Boolean).length <= 48);
     return entry;
   });
 }

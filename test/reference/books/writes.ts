@@ -1,121 +1,27 @@
-/**
- * Requests and pulses on the reference model of books. Where a request ends is part of the format, because all replicas
- * must agree on it. So the model counts rows, work and the reply's words as the ledger must.
- */
-
-import { Book, type Booked, lineageOf, namedBy, type Resolved, type Stored } from "./book.ts";
-import { idAt, type NewRecord, type Plan, planOf, type ReferenceBooks, sizeOf } from "./books.ts";
+/** Requests that write, and pulses, on the reference model of books. posts.ts has the entries. */
+import { Book, type Stored } from "./book.ts";
+import { type NewRecord, planOf, type ReferenceBooks, sizeOf } from "./books.ts";
 import { conflicts, parseChart, parseSettings } from "./chart.ts";
-import { dateFault, deadlineOf, judge, type Refusal, resolve, settle, workOut } from "./rules.ts";
+import { Posts } from "./posts.ts";
+import { idsAreFree, Room } from "./room.ts";
+import { dateFault, deadlineOf, settle } from "./rules.ts";
 import {
-  amounts,
   BookOperation,
   type BookRequest,
   blankEntry,
   cellsOf,
-  dayAt,
   decode,
-  decodeEntry,
-  decodePoster,
-  type Entry,
-  encodeAccount,
-  encodeEntry,
-  encodeExtensions,
-  encodeMovements,
   encodeResults,
   type Item,
-  isAsked,
   isName,
-  isPadded,
   Kind,
   lastDay,
-  nameOf,
   type Result,
-  releasesAll,
   rowsMax,
   type Status,
   spanOf,
   text,
-  wide,
 } from "./wire.ts";
-
-class Room {
-  work: number;
-  private readonly ends: number[];
-
-  constructor(
-    private readonly books: ReferenceBooks,
-    rows: number,
-  ) {
-    this.ends = this.counts().map((count) => count + rows);
-    this.work = 4 * rows;
-  }
-
-  private counts(): number[] {
-    return [this.books.cells, this.books.ledger.transfers.size, this.books.postings];
-  }
-
-  read(record: Stored | undefined): void {
-    this.work -= cellsOf(record?.words.length ?? 0);
-  }
-
-  readTarget(target: Booked): void {
-    this.read(target);
-    this.work -= target.accounts.length;
-  }
-
-  /** An account looks at the names above it, if a branch was frozen or thawed since its last line. */
-  readFreezes(book: Book, resolved: Resolved): void {
-    for (const key of namedBy(resolved)) {
-      if ((book.accounts.get(key)?.freezes ?? 0) !== book.freezes)
-        this.work -= lineageOf(book.frozenBranch(nameOf(key)) ?? nameOf(key)).length;
-    }
-  }
-
-  has(...rows: number[]): boolean {
-    return rows.every((count, table) => this.counts()[table]! + count <= this.ends[table]!);
-  }
-
-  /** By the most that it could take. */
-  fits({ record, opened, late, transfers, resolved }: Plan): boolean {
-    const opening = opened.reduce(
-      (cells, key) => cells + 2 * cellsOf(19 + text(nameOf(key)).length),
-      0,
-    );
-    return this.has(
-      cellsOf(sizeOf(record)) + opening + 6 * late.length,
-      transfers,
-      resolved.accounts.length,
-    );
-  }
-}
-
-/** Beside a copy, each entry takes the date and seconds that it lacks from the other. Only what was asked counts. */
-function comparable(given: Entry, other: Entry): string {
-  const lines = given.lines.map((line, at) =>
-    isAsked(given.asks[at]) ? { ...line, amount: 0n } : line,
-  );
-  const entry = { ...given, lines };
-  const filled = {
-    copied: true,
-    date: entry.date || other.date,
-    seconds: entry.seconds || other.seconds,
-  };
-  return `${encodeEntry(entry.copied || other.copied ? { ...entry, ...filled } : entry)}`;
-}
-
-function idsAreFree(books: ReferenceBooks, time: bigint, transfers: number, accounts = 0): boolean {
-  const { ledger } = books;
-  const taken = Array.from({ length: transfers + accounts }, (_, back) =>
-    idAt(time - BigInt(back)),
-  ).some((id, back) =>
-    back < transfers
-      ? ledger.transfers.has(id) || ledger.usedUpIds.has(id)
-      : ledger.accounts.has(id),
-  );
-  if (taken) books.count("id taken");
-  return !taken;
-}
 
 /** Exact while fewer than 4,096 deadlines pass between two pulses. @param reserved - Nanoseconds of plain expiries. */
 export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number): void {
@@ -136,13 +42,9 @@ export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number
 
 /** One request. A method returns null if the request ends before the item. */
 export class Write {
-  private readonly results: Result[] = [];
   private readonly room: Room;
-  private replyWords: number;
   /** Of the item in progress. */
   private time: bigint;
-  /** What the entries so far have listed, whatever became of them. */
-  private readonly listed = { lines: 0, accounts: 0 };
 
   constructor(
     private readonly books: ReferenceBooks,
@@ -150,135 +52,33 @@ export class Write {
     end: bigint,
   ) {
     this.room = new Room(books, request.rows);
-    this.replyWords = 32 * Math.min(request.rows, 1919) - 1;
     this.time = end - BigInt(spanOf(request.items));
   }
 
   run(operation: number): Uint8Array {
-    const { books, request, results } = this;
-    for (const item of request.items) {
-      this.time += BigInt(spanOf([item]));
-      this.replyWords -= 2;
-      if (this.room.work <= 0 || this.replyWords < 0) break;
-      const book = books.byName.get(request.book);
-      const answer =
-        operation === BookOperation.post ? this.post(book, item) : this.change(book, item);
-      const result = typeof answer === "string" ? { status: answer, content: [] } : answer;
-      if (result === null || result.content.length > this.replyWords) break;
-      this.replyWords -= result.content.length;
-      results.push(result);
-      books.count(result.status);
-    }
+    const { books, request, room } = this;
+    const book = books.byName.get(request.book);
+    let results: Result[];
+    if (operation !== BookOperation.post)
+      results = this.answerEach((item) => this.change(books.byName.get(request.book), item));
+    else if (book === undefined) results = this.answerEach(() => "unknown_book");
+    else results = new Posts(books, book, request, room, this.time).run();
+    for (const { status } of results) books.count(status);
     if (results.length < request.items.length) books.count("cut short");
     return encodeResults(results);
   }
 
-  private post(book: Book | undefined, item: Item): Result | Status | null {
-    const { request, listed } = this;
-    if (book === undefined) return "unknown_book";
-    const entry = decodeEntry(item, book.ledgers.length);
-    const isBy = item.kind === Kind.entryBy;
-    const poster = isBy ? decodePoster(item) : request.poster;
-    if (entry === null || poster === null || (isBy && this.books.level < 5)) return "malformed";
-    if (isBy) this.books.count("entry with its own poster");
-    if (this.books.level < 5 && encodeExtensions(entry).length > 0) {
-      this.books.count("extended below level 5");
-      return "malformed";
+  private answerEach(execute: (item: Item) => Status | null): Result[] {
+    const { room } = this;
+    const results: Result[] = [];
+    for (const item of this.request.items) {
+      this.time += BigInt(spanOf([item]));
+      room.replyWords -= 2;
+      const status = room.work > 0 && room.replyWords >= 0 ? execute(item) : null;
+      if (status === null) break;
+      results.push({ status, content: [] });
     }
-    listed.lines += entry.lines.length;
-    listed.accounts += entry.accounts.length;
-    if (Math.max(listed.lines, listed.accounts) > request.rows) return null;
-    if (!idsAreFree(this.books, this.time, entry.lines.length)) return null;
-    if (new Set(entry.accounts).size < entry.accounts.length) return "malformed";
-    const first = book.entries.get(entry.key);
-    if (first !== undefined) {
-      this.room.work -= cellsOf(16 + encodeEntry(entry).length);
-      return comparable(first.entry, entry) === comparable(entry, first.entry)
-        ? "exists"
-        : "key_reused";
-    }
-    if (request.chartVersion !== book.charts.length) return "outdated";
-    const day = entry.date || request.today;
-    const decided = this.decide(book, entry, day, isPadded(item.kind), poster);
-    if (!("status" in decided)) return this.accept(decided, item.kind === Kind.dryRun);
-    const { status, about } = decided;
-    const detail = about
-      ? [about.line + 1, ...amounts(...about.figures), ...encodeAccount(about.account)]
-      : [0];
-    return { status, content: [day, book.lockedThrough, ...detail] };
-  }
-
-  /** No request could offer the item more. */
-  private get hasWholeRoom(): boolean {
-    return this.request.rows === rowsMax && this.results.length === 0;
-  }
-
-  private decide(
-    book: Book,
-    entry: Entry,
-    day: number,
-    padded: boolean,
-    poster: string,
-  ): Plan | Refusal {
-    const { books, request, room, time } = this;
-    const status = dateFault(entry.date, request.today, time);
-    if (status !== null) return { status };
-    const releases = releasesAll(entry) || entry.action === "release-part";
-    const isBlank = (padded || entry.copied) && entry.lines.length === 0 && entry.link === "";
-    const passesLock = books.level >= 5 && (releases || isBlank);
-    if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
-    const target = book.entries.get(entry.link);
-    if (target) room.readTarget(target);
-    if (entry.reverses && !target?.entry.hold) room.read(target?.followers.at(-1));
-    if (entry.settles && target && books.openHolds.has(target) && time < deadlineOf(target))
-      room.read(target.parts.at(-1));
-    const linked = resolve(entry, target, time);
-    if ("status" in linked) return linked;
-    const resolved = workOut(book, linked);
-    room.readFreezes(book, resolved);
-    for (const key of resolved.accounts)
-      if (!book.accounts.has(key)) room.read(book.settings.get(nameOf(key))?.at(-1));
-    const refusal = judge(book, resolved);
-    if (
-      refusal?.status === "account_frozen" &&
-      !book.settingsOf(nameOf(refusal.about!.account)).frozenBelow &&
-      refusal.about!.figures[0]! > 0n
-    )
-      books.count("frozen from above");
-    if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
-      const { available, highest } = book.figures(refusal.about!.account);
-      const [after] = refusal.about!.figures as [bigint];
-      const isNoWorse = refusal.status === "below_minimum" ? after >= available : after <= highest;
-      if (isNoWorse) books.count("forced hold not diverted");
-    }
-    if (refusal !== null) return refusal;
-    const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
-    if (passed !== null)
-      books.count(
-        passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
-      );
-    const today = Math.max(request.today, dayAt(time, -13));
-    const isMoved = day <= book.lockedThrough && releases && !entry.copied;
-    if (isMoved) books.count("release in a locked period");
-    const bookedOn = isMoved ? Math.min(book.lockedThrough + 1, today) : day;
-    const plan = planOf(book, resolved, bookedOn, poster);
-    return this.hasWholeRoom && !room.fits(plan) ? { status: "too_large" } : plan;
-  }
-
-  private accept(plan: Plan, dryRun: boolean): Result | null {
-    const { books, time } = this;
-    const { resolved } = plan;
-    if (!this.room.fits(plan) || !idsAreFree(books, time, plan.transfers, plan.opened.length))
-      return null;
-    const content = wide(time).concat(
-      plan.day,
-      resolved.target || resolved.entry.asks.length > 0 ? encodeMovements(resolved) : [],
-      plan.totals,
-    );
-    const fits = content.length <= this.replyWords;
-    if (!fits && !this.hasWholeRoom) return null;
-    if (!dryRun) books.book(plan, time);
-    return { status: "ok", content: fits ? content : [] };
+    return results;
   }
 
   private change(book: Book | undefined, { kind, content }: Item): Status | null {
@@ -292,7 +92,7 @@ export class Write {
   private store(book: Book, fields: NewRecord): Stored | null {
     const record = { ...fields, poster: this.request.poster };
     return this.room.has(cellsOf(sizeOf(record)))
-      ? this.books.store(book, this.time, record)
+      ? this.books.store(book, { time: this.time }, record)
       : null;
   }
 
@@ -367,11 +167,7 @@ export class Write {
     }));
     if (item === null || !isName(item.name)) return "malformed";
     const { version, name, settings } = item;
-    const parts = name.split(":");
-    const groups = Object.keys(book.chart.accounts).some((pattern) =>
-      parts.every((part, index) => [part, "*"].includes(pattern.split(":")[index]!)),
-    );
-    const freezesGroup = groups && Object.keys(settings).join() === "frozenBelow";
+    const freezesGroup = book.isGroup(name) && Object.keys(settings).join() === "frozenBelow";
     if (book.rule(name) === undefined && !freezesGroup) return "unknown_account";
     const earlier = book.settings.get(name) ?? [];
     this.room.work -= book.ledgers.length;

@@ -25,6 +25,7 @@ import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
 import { logEndCanaries } from "./log-ends.ts";
+import { markCanaries } from "./marks.ts";
 import { promiseCanaries } from "./promises.ts";
 import { readCanaries } from "./reads.ts";
 import { repairCanaries } from "./repair.ts";
@@ -56,6 +57,7 @@ export const canaries: readonly Canary[] = [
   endUnknownSessions,
   ...ledgerCanaries,
   ...bookCanaries,
+  ...markCanaries,
   ...copyCanaries,
   anyAddress,
   reuseBlocksEarly,

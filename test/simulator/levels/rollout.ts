@@ -4,11 +4,11 @@
  *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
  *              A start may still try the old release or `--level-max`, before, during and after the raise.
- *              In some seeds, members first allow only level 2, 3 or 4. A second round of restarts raises it again.
+ *              In some seeds, members first allow only a level from 2 to 5. A second round of restarts raises it again.
  *   healed     Every member runs this release without a limit, unless the seed stays in its trial.
  *
  * A seed has at most one old release. A trial holds the cluster at that release's highest level, or at level 1 if there
- * is none. If that is the latest level, the cluster reaches it at once, and the rollout only replaces the code.
+ * is none. With 0514db22, books and copies thus begin at level 5, before the rollout.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
  */
@@ -81,16 +81,16 @@ function trialLevel({ oldRelease }: RolloutPlan): number {
   return oldRelease === null ? levelFirst.number : releasedLevel[oldRelease];
 }
 
-/** A seed with books or copies reaches their level early. After a trial below it, it comes from level 3. */
+/** A seed with books or copies reaches their level early. After a trial below it, it comes from level 3, 4 or 5. */
 export function towardsBooks(plan: RolloutPlan): RolloutPlan {
   if (plan.beginShare === 0 || formatLevel(trialLevel(plan))!.keepsBooks) return plan;
-  // Half of these seeds keep books at level 4 for a while, so that level 5 finds entries and open holds.
-  const keepsBooks = plan.restartOps % 2 === 1;
+  // Most of these seeds keep books at a lower level for a while, so that the raise finds entries and open holds.
+  const halfwayLevel = [5, 4, 3, 4][plan.restartOps % 4]!;
   return {
     ...plan,
     beginShare: Math.min(plan.beginShare, 0.1),
-    halfwayLevel: keepsBooks ? 4 : 3,
-    halfwayOps: (keepsBooks ? 40 : 5) + (plan.halfwayOps % 16),
+    halfwayLevel,
+    halfwayOps: (halfwayLevel > 3 ? 40 : 5) + (plan.halfwayOps % 16),
   };
 }
 

@@ -2,6 +2,7 @@
  * Counts what the model answers, which is what replicas answer: statuses of the two create operations, what queries
  * find, and the edges that a mistake by one would move.
  */
+import { markSituations } from "../../reference/books/books.ts";
 import { deadlineOf, isExpiry } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import {
@@ -52,6 +53,10 @@ const copies = {
   overdue: situation("copy: a hold is settled that is overdue by the clock"),
   refused: situation("copy: a refusal stops its sub-batch"),
 };
+
+const ofBooks = new Map<string, number>(
+  markSituations.map((name) => [name, situation(`books: ${name}`)]),
+);
 
 const userData = (["user_data_128", "user_data_64", "user_data_32"] as const).map((field) => ({
   field,
@@ -111,6 +116,11 @@ export function watchLedger(ledger: ReferenceLedger): void {
     return results;
   };
   watchCopies(ledger);
+  const countOfBooks = ledger.books.count.bind(ledger.books);
+  ledger.books.count = (what) => {
+    countOfBooks(what);
+    if (ofBooks.has(what)) hit(ofBooks.get(what)!);
+  };
   const pulse = ledger.pulse.bind(ledger);
   ledger.pulse = (timestamp) => {
     if (ledger.expiries().includes(timestamp)) hit(edge.pulseTime);

@@ -29,12 +29,15 @@ import {
   rowsMax,
   second,
   text,
+  unmarked,
 } from "../../reference/books/wire.ts";
 import { accountCodec, transferCodec } from "../../reference/codec.ts";
 import { makeAccount, makeSettling, makeTransfer } from "../../reference/make.ts";
 import { encodeRequest, Operation } from "../../reference/operations.ts";
 import { TransferFlag } from "../../reference/records.ts";
+import { BranchMaker } from "./branches.ts";
 import { ExtensionMaker } from "./extensions.ts";
+import { ListMaker } from "./lists.ts";
 import type { GeneratedRequest } from "./workload.ts";
 
 /** Hours ahead of UTC in winter. */
@@ -91,12 +94,19 @@ export class BookWorkload {
   private readonly sent: Entry[] = [];
   /** Of the request in progress. */
   private book = new Book(0);
+  private readonly lists: ListMaker;
 
   constructor(
     private readonly random: Prng,
     private readonly books: ReferenceBooks,
     private readonly options: BookWorkloadOptions,
-  ) {}
+  ) {
+    this.lists = new ListMaker(random, {
+      entry: (moved) => this.entry(moved),
+      now: () => options.now(),
+      today: () => this.today,
+    });
+  }
 
   next(bodySizeMax = 1_048_320): GeneratedRequest {
     const { post, change, read } = BookOperation;
@@ -114,11 +124,17 @@ export class BookWorkload {
     const { random } = this;
     this.use(name);
     const length = random.range(1, operation === BookOperation.post ? this.options.itemsMax : 4);
-    const items = Array.from({ length }, () => this.item(operation));
+    const items: Item[] = [];
+    while (items.length < length) {
+      if (operation !== BookOperation.post || !this.marks(0.12)) items.push(this.item(operation));
+      else if (items.length === 0 && random.chance(0.03))
+        items.push(...this.lists.tooLarge().map((entry) => this.frame(entry, 0)));
+      else items.push(...this.lists.next(this.book).map((entry) => this.frame(entry, 0.2)));
+    }
     return {
       rows: random.chance(0.15)
-        ? random.range(1, 4 * length)
-        : Math.min(rowsMax, this.pick([40 * length, 40 * length, rowsMax])),
+        ? random.range(1, 4 * items.length)
+        : Math.min(rowsMax, this.pick([40 * items.length, 40 * items.length, rowsMax])),
       chartVersion: this.nearly(this.book.charts.length),
       today: this.today + (random.chance(0.04) ? random.range(-2, 2) : 0),
       book: name,
@@ -148,6 +164,12 @@ export class BookWorkload {
   /** Whether to use what needs level 5. Below it, that is tried now and then. */
   private extends(chance: number): boolean {
     return this.random.chance(this.books.level < 5 ? chance / 10 : chance);
+  }
+
+  /** The same for level 6. */
+  private marks(chance: number): boolean {
+    const share = this.books.level < 6 ? chance / 20 : chance;
+    return this.book.charts.length > 0 && this.random.chance(share);
   }
 
   private get today(): number {
@@ -216,10 +238,16 @@ export class BookWorkload {
     }
     const entry = random.chance(0.1) ? this.retry() : this.entry();
     if (this.sent.push(entry) > 8) this.sent.shift();
+    return this.frame(entry, 1);
+  }
+
+  /** @param harm - Scales the chances of damage and of a dry run. */
+  private frame(entry: Entry, harm: number): Item {
+    const { random } = this;
     const content = encodeEntry(entry);
-    if (random.chance(0.01)) content.pop();
+    if (random.chance(0.01 * harm)) content.pop();
     const extensionWords = encodeExtensions(entry).length;
-    if (extensionWords > 0 && random.chance(0.06)) {
+    if (extensionWords > 0 && random.chance(0.06 * harm)) {
       const at = content.length - random.range(1, extensionWords);
       content[at] = (content[at]! ^ (1 << this.pick([0, 1, 2, 3, 7, 16, 31]))) >>> 0;
     }
@@ -233,7 +261,7 @@ export class BookWorkload {
         content: [256 * padding + (content[0]! & 12), ...poster, ...content],
       };
     }
-    return { kind: random.chance(0.05) ? Kind.dryRun : Kind.entry, content };
+    return { kind: random.chance(0.05 * harm) ? Kind.dryRun : Kind.entry, content };
   }
 
   /** Mostly a recent one. */
@@ -246,8 +274,9 @@ export class BookWorkload {
   }
 
   private retry(): Entry {
-    const first =
-      (this.random.chance(0.3) ? this.sent.at(-1) : this.booked()?.entry) ?? this.entry();
+    const known = this.random.chance(0.3) ? this.sent.at(-1) : this.booked()?.entry;
+    let first = known ? { ...known, position: 0, size: 0 } : this.entry();
+    if (this.marks(0.3)) first = unmarked(first);
     if (this.random.chance(0.6)) return first;
     const lines = first.lines.map((line) => ({ ...line, amount: line.amount ^ 1n }));
     return {
@@ -266,22 +295,25 @@ export class BookWorkload {
     };
   }
 
-  private line(): Line {
+  /** @param moved - Accounts to prefer. */
+  private line(moved: readonly AccountKey[] = []): Line {
     const { random } = this;
-    const currency = this.currency();
-    const debit: AccountKey = `${currency} ${this.name()}`;
+    const follows = moved.length > 0 && random.chance(0.5);
+    const debit: AccountKey = follows ? this.pick(moved) : `${this.currency()} ${this.name()}`;
+    const currency = currencyOf(debit);
     const credit: AccountKey = `${currency} ${this.name()}`;
     if (debit === credit) return this.line();
-    const available = this.book.accounts.has(debit) ? this.book.figures(debit).available : 0n;
+    const available = this.book.state(debit) ? this.book.figures(debit).available : 0n;
     let amount = BigInt(random.below(100));
-    if (random.chance(0.1) && available > 0n && available < 1000n)
+    if (random.chance(follows ? 0.5 : 0.1) && available > 0n && available < 1000n)
       amount = available + BigInt(random.below(2));
     if (random.chance(0.05) && currency > 0)
       amount = 2n ** this.pick([32n, 64n, 96n, 112n]) - 1n - amount;
     return { debit, credit, amount };
   }
 
-  private entry(): Entry {
+  /** @param moved - Accounts of the earlier entries of its list. */
+  private entry(moved: readonly AccountKey[] = []): Entry {
     const { random } = this;
     this.keys += 1;
     const entry: Entry = {
@@ -292,7 +324,7 @@ export class BookWorkload {
       data: random.chance(0.1) ? `{"n":${this.keys}}` : "",
       copied: random.chance(0.1),
       tags: this.tagTexts(),
-      lines: this.some(random.chance(0.02) ? 0 : 1, this.pick([1, 2, 4]), () => this.line()),
+      lines: this.some(random.chance(0.02) ? 0 : 1, this.pick([1, 2, 4]), () => this.line(moved)),
     };
     if (random.chance(0.15) && entry.lines.length > 0)
       entry.lines.push({ ...entry.lines[0]!, amount: 7n });
@@ -306,6 +338,11 @@ export class BookWorkload {
     if (this.extends(0.5)) new ExtensionMaker(random, this.book).extend(entry);
     if (this.extends(0.06)) this.seize(entry);
     if (random.chance(0.15)) entry.expectations = this.some(1, 2, () => this.expectation(entry));
+    if (this.marks(moved.length > 0 || entry.asks.length > 0 ? 0.5 : 0.15)) {
+      const opened = moved.filter((key) => !this.book.accounts.has(key));
+      const others = [...opened, ...opened, ...moved.slice(0, 2), this.line().debit];
+      new BranchMaker(random, this.book, entry).mark(others);
+    }
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
     ];
