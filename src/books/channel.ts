@@ -6,10 +6,13 @@
  * - A read is understood with a chart of its own epoch or a later one. A call that spans two epochs starts again.
  * - An entry is sent only with a lasting chart: one that is older than the session's last op. So even a request that is
  *   repeated after a restore meets the same chart, or an eviction.
+ * - With `reconnect`, a chart or poster of an evicted session counts for nothing. The client hands back the writes that it
+ *   has not sent, and they are sent once both are learned again.
  */
 
 import { readEvents } from "../client/feed/events.ts";
 import type { LastReply, SendRequest } from "../client/raw-requests.ts";
+import type { RequestError } from "../core/request-error.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Settings } from "../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
@@ -61,6 +64,11 @@ const readsMax = 256;
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
+function wasHandedBack(error: unknown): boolean {
+  const failed = error as RequestError | undefined;
+  return failed?.code === "ERR_CLIENT_EVICTED" && failed.outcome === "none";
+}
+
 const ignore = (): void => {};
 const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
 
@@ -101,8 +109,8 @@ export class Channel {
   private waiting: Promise<unknown> | null = null;
   private history: { readonly epoch: number; readonly name: Promise<string> } | null = null;
   private lastPoster = noPoster;
-  /** The server was asked whether it verifies this client, and no request has failed since. */
-  private knowsPoster = false;
+  /** The session in which the server was asked whether it verifies this client. Null once a request has failed. */
+  private posterSession: number | null = null;
 
   /** @param by - The poster, unless the server verifies another. */
   constructor(
@@ -122,9 +130,19 @@ export class Channel {
 
   /** The first write does this by itself. */
   async learnPoster(): Promise<void> {
+    const { session } = this;
     const name = await askVerifiedName(this.send, this.book);
     this.lastPoster = { by: name ?? this.by, verified: name !== null };
-    this.knowsPoster = true;
+    this.posterSession = session;
+  }
+
+  private get knowsPoster(): boolean {
+    return this.posterSession === this.session;
+  }
+
+  /** Names the client's session by its first epoch. */
+  private get session(): number {
+    return this.send.firstEpoch?.() ?? 0;
   }
 
   /** After `learnPoster`: the next writes have this poster, unless the server verifies another. */
@@ -184,6 +202,7 @@ export class Channel {
   private async drain(lane: Lane): Promise<void> {
     for (let open = lane.take(); open.length > 0; open = lane.take()) {
       const { item } = open[0]!;
+      const { session } = this;
       try {
         while (lane === this.writes && open.some(isWanted) && !this.isReadyFor(item))
           await (this.knowsPoster ? this.makeChartLasting() : this.learnPoster());
@@ -196,11 +215,12 @@ export class Channel {
         lane.putBack(open);
       } catch (error) {
         // The client may have another identity by now, or another session.
-        this.knowsPoster = false;
+        this.posterSession = null;
         if (!isTimeout(error)) this.level.doubt();
+        const isBack = session !== this.session && wasHandedBack(error);
         // Only a step before the request times out here, and by the client's default.
         const waitsOn = (waiter: Waiter): boolean =>
-          isTimeout(error) && waiter.limits?.timeoutMs !== undefined;
+          isBack || (isTimeout(error) && waiter.limits?.timeoutMs !== undefined);
         lane.putBack(open.filter(waitsOn));
         lane.failAll(
           open.filter((waiter) => !waitsOn(waiter)),
@@ -212,7 +232,8 @@ export class Channel {
 
   /** Whether a request that begins with this write can be sent. */
   private isReadyFor(item: Item): boolean {
-    return this.knowsPoster && (item.chart === undefined || this.chart!.isLasting);
+    if (!this.knowsPoster) return false;
+    return item.chart === undefined || (this.chart!.isLasting && this.chart!.epoch >= this.session);
   }
 
   private async makeChartLasting(): Promise<void> {

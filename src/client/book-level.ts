@@ -47,6 +47,8 @@ export class BookLevel {
   reached = false;
   /** The highest level that a pong has shown. */
   highest = 0;
+  /** `highest` is from an earlier session. */
+  private isStale = false;
   private inquiry: Inquiry | null = null;
 
   constructor(
@@ -66,6 +68,13 @@ export class BookLevel {
     this.inquiry = null;
   }
 
+  /** The session has ended, perhaps by a restore, which can lower the level. */
+  forget(): void {
+    this.stop();
+    this.reached = false;
+    this.isStale = true;
+  }
+
   private ask(inquiry: Inquiry): void {
     if (inquiry.answered) inquiry.rounds += 1;
     inquiry.answered = false;
@@ -82,7 +91,8 @@ export class BookLevel {
     // A server that does not know the question echoes the ping.
     const echoes = count === 0 || count > replicasMax;
     const { level, supported, max } = echoes ? firstRelease : readPongLevels(words);
-    this.highest = Math.max(this.highest, level);
+    this.highest = this.isStale ? level : Math.max(this.highest, level);
+    this.isStale = false;
     if (this.reached) return;
     const { inquiry } = this;
     this.reached = level >= needed;

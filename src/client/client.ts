@@ -70,6 +70,11 @@ export interface ClientInitArgs {
   readonly connectTimeoutMs?: number | undefined;
   /** Default `timeoutMs` of calls, in milliseconds. Without it, calls wait as long as the client lives. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * After an eviction, opens a new session instead of closing. Writes that were sent fail with `ERR_CLIENT_EVICTED` and
+   * the outcome `unknown`; all other calls continue. Default false.
+   */
+  readonly reconnect?: boolean | undefined;
   /** Called for every answered request, for metrics. It must not throw. */
   readonly onRequest?: ((report: RequestReport) => void) | undefined;
   /**
@@ -196,6 +201,7 @@ const optionNames = [
   "replica_addresses",
   "connectTimeoutMs",
   "timeoutMs",
+  "reconnect",
   "onRequest",
   "tls",
   "token",
@@ -277,6 +283,8 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   if (addresses.length > replicasMax) {
     throw new RangeError(`replica_addresses: ${replicasMax} at most; omit the standbys`);
   }
+  if (typeof (args.reconnect ?? false) !== "boolean")
+    throw new TypeError(`reconnect must be true or false, got ${shown(args.reconnect)}`);
   const standbys = standbysOf(args);
   const security = securityOf(args);
   if (security === undefined) warnOfMisplacedTls(args);
@@ -293,7 +301,13 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
 /** The options that do not depend on the cluster's location. */
 export type ClientOptions = Omit<
   ClientInitArgs,
-  "cluster_id" | "replica_addresses" | "tls" | "token" | "readFrom" | "standbyAddresses"
+  | "cluster_id"
+  | "replica_addresses"
+  | "tls"
+  | "token"
+  | "readFrom"
+  | "standbyAddresses"
+  | "reconnect"
 >;
 
 /** Marks the client of a ledger in this process. One in memory has both fields. */
@@ -306,7 +320,7 @@ interface Embedding {
 export function clientOver(
   makeLinks: MakeLinks,
   cluster: Uint32Array,
-  args: ClientOptions,
+  args: ClientOptions & Pick<ClientInitArgs, "reconnect">,
   followerReads?: FollowerReads,
   embedded?: Embedding,
 ): ExtendedClient {
@@ -319,6 +333,7 @@ export function clientOver(
     connectTimeoutMs: checkTimeout(args.connectTimeoutMs, "connectTimeoutMs", connectTimeoutMs),
     onRequest: args.onRequest,
     followerReads,
+    reconnect: embedded === undefined && args.reconnect,
   };
   const queue = new Queue(makeLinks, cluster, queueOptions, embedded?.platform);
 

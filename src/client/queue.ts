@@ -2,6 +2,9 @@
  * Turns calls into requests. One request is in flight at a time. Calls made meanwhile collect in batches, one operation
  * per batch, and batches are sent in the order they were started. Concurrent calls with different operations may
  * therefore execute out of order. An application that needs an order must await each call.
+ *
+ * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
+ * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
@@ -15,6 +18,7 @@ import {
 } from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
+import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
@@ -53,9 +57,11 @@ interface QueueOptions {
   readonly onRequest: ((report: RequestReport) => void) | undefined;
   readonly followerReads?: FollowerReads | undefined;
   readonly callClock?: CallClock | undefined;
+  readonly reconnect?: boolean | undefined;
 }
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
+const isWrite = ({ operation }: Batch): boolean => operationMutates[operation] === 1;
 
 /** Calls of one client. */
 export class Queue implements SessionOwner {
@@ -75,7 +81,11 @@ export class Queue implements SessionOwner {
   private readonly clock: WakingClock;
   /** Timer for the first deadline in `waiting`. */
   private connectTimer: Timer | null = null;
-  readonly session: Session;
+  session: Session;
+  /** See `SendRequest`. */
+  firstEpoch = 0;
+  /** Null without `reconnect`. */
+  private readonly comeback: Comeback | null;
   private readonly bookLevel: BookLevel;
 
   constructor(
@@ -97,7 +107,18 @@ export class Queue implements SessionOwner {
       platform,
     );
     this.clock = new WakingClock(platform);
-    this.session = new Session(makeLinks, cluster, this, platform, options.followerReads);
+    const open = (): Session =>
+      new Session(makeLinks, cluster, this, platform, options.followerReads);
+    this.comeback = options.reconnect ? new Comeback(() => this.adopt(open()), platform) : null;
+    this.session = open();
+  }
+
+  private adopt(session: Session): void {
+    session.epoch = this.session.epoch;
+    this.session = session;
+    // Connecting runs the application's functions for TLS, which may have closed the client.
+    if (this.hasClosed()) session.close();
+    else session.hold(this.open > 0);
   }
 
   /** Throws if the call cannot be accepted or an event cannot be written. No part of the call is sent then. */
@@ -142,7 +163,9 @@ export class Queue implements SessionOwner {
 
   settled(): void {
     this.open -= 1;
-    if (this.open === 0 && this.closedBy === null) this.session.hold(false);
+    if (this.open > 0) return;
+    this.comeback?.rest();
+    if (this.closedBy === null) this.session.hold(false);
   }
 
   /** Fails all open calls with `code`. Later calls fail with `ERR_CLIENT_CLOSED`. */
@@ -184,6 +207,7 @@ export class Queue implements SessionOwner {
 
   private waitForSession(call: BatchCall): void {
     this.session.wake();
+    this.comeback?.wake();
     const { connectTimeoutMs } = this.options;
     if (connectTimeoutMs === Number.POSITIVE_INFINITY) return;
     this.waiting.push({ call, untilMs: this.clock.read() + connectTimeoutMs });
@@ -343,8 +367,33 @@ export class Queue implements SessionOwner {
     this.failUnsent(code, detail);
   }
 
-  evicted(code: ErrorCodes): void {
-    this.close(code);
+  evicted(code: ErrorCodes, isCurable = false): void {
+    if (isCurable && this.comeback !== null) this.reconnect(this.comeback);
+    else this.close(code);
+  }
+
+  /**
+   * Reads, and plain writes that were not sent, wait for the next session. A write that was sent may have executed. A
+   * write to a book depends on its chart and poster, so it goes back to the library, which makes it again.
+   */
+  private reconnect(comeback: Comeback): void {
+    const { sent } = this;
+    this.sent = null;
+    this.ready = false;
+    this.firstEpoch = this.session.epoch + 1;
+    this.bookLevel.forget();
+    comeback.onEvicted();
+    const lost = sent !== null && isWrite(sent) ? sent : null;
+    if (sent !== null && lost === null) this.batches.unshift(sent);
+    const isStale = (batch: Batch): boolean => isForBooks(batch) && isWrite(batch);
+    const stale = this.batches.filter(isStale).flatMap(({ calls }) => calls);
+    this.batches = this.batches.filter((batch) => !isStale(batch));
+    this.remake((call) => !call.settled);
+    for (const { calls } of this.batches) for (const call of calls) this.waitForSession(call);
+    const detail = "it reconnects, so repeat the call with the same ids or keys";
+    for (const call of lost?.calls ?? [])
+      call.fail(ErrorCodes.ERR_CLIENT_EVICTED, "unknown", detail);
+    for (const call of stale) call.fail(ErrorCodes.ERR_CLIENT_EVICTED, "none", detail);
   }
 }
 

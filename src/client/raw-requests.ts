@@ -15,7 +15,7 @@ export interface Ticket {
 
 /** What the client's newest reply shows about the history of the ledger. Times are nanoseconds. */
 export interface LastReply {
-  /** Rises when a reply is from another view than the one before. A restore always changes the view. */
+  /** Rises when a reply is from another view or session than the one before. A restore always changes the view. */
   readonly epoch: number;
   /** Whatever the ledger records after this reply has a later time. */
   readonly time: bigint;
@@ -33,6 +33,11 @@ export interface SendRequest {
   /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
   readonly nowMs?: (() => number) | undefined;
   readonly lastReply?: (() => LastReply) | undefined;
+  /**
+   * Replies with a lower `epoch` came in a session that was evicted, so nothing learned from them binds the ledger. It
+   * rises only with `reconnect`. Writes to books that wait at that moment fail with `ERR_CLIENT_EVICTED` and "none".
+   */
+  readonly firstEpoch?: () => number;
   /** The highest format level that a server has shown. It is known once a request about books was answered. */
   readonly levelSeen?: () => number;
   /** For a client that only reads. Call it before the client has connected. */
@@ -58,6 +63,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
   };
   return Object.assign(send, {
     lastReply,
+    firstEpoch: () => queue.firstEpoch,
     levelSeen: () => queue.levelSeen,
     timeoutMs,
     trouble: () => queue.trouble,

@@ -39,7 +39,7 @@ import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { ReadRoute } from "./read-route.ts";
 import { refusalOfAll } from "./refusals.ts";
-import { whyNoReply, whyNoSession } from "./trouble.ts";
+import { whyEvicted, whyNoReply, whyNoSession } from "./trouble.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
 const tickMs = 50;
@@ -98,8 +98,11 @@ export interface SessionOwner {
   refused(code: ErrorCodes, detail: string): void;
   /** A replica has answered a ping. `memory` is valid until it returns. */
   ponged?(memory: Memory): void;
-  /** The session has ended permanently. */
-  evicted(code: ErrorCodes): void;
+  /**
+   * The session has ended permanently.
+   * @param isCurable - The cluster has only lost the session, and has nothing against the client or its request.
+   */
+  evicted(code: ErrorCodes, isCurable: boolean): void;
 }
 
 /** Reads should spare the primary. */
@@ -199,6 +202,7 @@ export class Session implements LinkOwner {
     const { links, replicas } = this;
     const answers = ({ index, owesAnswer }: Link): boolean =>
       (this.heard & (1 << index)) !== 0 && !(owesAnswer && this.silentTicks[index]! > 0);
+    if (this.closed) return whyEvicted(links);
     if (!this.established) return whyNoSession(links, answers);
     const primary = this.likelyPrimary;
     return whyNoReply(links, answers, ({ index }) => ![-1, primary].includes(replicas[index]!));
@@ -502,11 +506,17 @@ export class Session implements LinkOwner {
         if (words[frame.word.view]! < this.view) break;
         if (!u128Equal(words, evictionHeader.word.client, this.fields.client, 0)) break;
         if (this.adoptRelease(memory)) break;
-        this.close();
-        this.owner.evicted(codeOfEviction(bytes[evictionHeader.at.reason]!));
+        this.evict(bytes[evictionHeader.at.reason]!);
         break;
       default: // Nothing else is for clients.
     }
+  }
+
+  private evict(reason: number): void {
+    this.close();
+    const isLost = reason === EvictionReason.noSession || reason === EvictionReason.sessionTooLow;
+    // In answer to `register`, these reasons mean that the client is not let in.
+    this.owner.evicted(codeOfEviction(reason), isLost && this.established);
   }
 
   /** An older server states its release in the eviction. The release only falls, so the attempts end. */

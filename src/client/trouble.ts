@@ -33,3 +33,9 @@ export function whyNoReply(
     .map((link) => causeOf(link, answers(link)) || `${link.addressText} ${stateOf(link)}`)
     .join("; ");
 }
+
+/** Between two sessions. */
+export function whyEvicted(links: readonly Link[]): string {
+  const names = links.map(({ addressText }) => addressText).join(", ");
+  return `the cluster at ${names} evicted this client, which waits to reconnect: are there too many clients?`;
+}

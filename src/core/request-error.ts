@@ -7,7 +7,7 @@
 export const ErrorCodes = {
   /** The client was destroyed, or was evicted earlier. */
   ERR_CLIENT_CLOSED: "ERR_CLIENT_CLOSED",
-  /** The cluster ended the session. The client is no longer usable. */
+  /** The cluster ended the session. The client is no longer usable, unless it has `reconnect`. */
   ERR_CLIENT_EVICTED: "ERR_CLIENT_EVICTED",
   /** The cluster no longer supports this client's protocol. Update the client. */
   ERR_CLIENT_RELEASE_TOO_LOW: "ERR_CLIENT_RELEASE_TOO_LOW",
@@ -76,7 +76,7 @@ export class RequestError extends Error {
 
   /** @param detail - Extra information for the code's standard message; not a full sentence. */
   constructor(code: ErrorCodes, outcome: Outcome = "none", detail = "", options?: ErrorOptions) {
-    super(detail === "" ? sentences[code] : withDetail(sentences[code], detail), options);
+    super(detail === "" ? sentences[code] : withDetail(code, detail), options);
     this.code = code;
     this.outcome = outcome;
   }
@@ -99,6 +99,8 @@ export class HistoryChanged extends RequestError {
   }
 }
 
-function withDetail(sentence: string, detail: string): string {
-  return `${sentence.slice(0, -1)}: ${detail}${detail.endsWith("?") ? "" : "."}`;
+function withDetail(code: ErrorCodes, detail: string): string {
+  // The detail of an eviction replaces the advice.
+  const end = code === ErrorCodes.ERR_CLIENT_EVICTED ? sentences[code].indexOf(";") : -1;
+  return `${sentences[code].slice(0, end)}: ${detail}${detail.endsWith("?") ? "" : "."}`;
 }
