@@ -56,7 +56,13 @@ test("a follower asks again from its cursor, until an error comes that waiting c
   vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const event = { id: "t1" } as FeedEvent;
   const page = { events: [event], cursor: "next", remaining: 1, nextTimestamp: 1n };
-  const answers = [page, new RequestError("ERR_UNREACHABLE"), page, new HistoryChanged()];
+  const answers = [
+    page,
+    new RequestError("ERR_UNREACHABLE"),
+    new RequestError("ERR_TIMEOUT"),
+    page,
+    new HistoryChanged(),
+  ];
   const asked: FeedOptions["after"][] = [];
   const read: ReadEvents = async (options) => {
     const answer = answers[asked.push(options?.after) - 1]!;
@@ -66,5 +72,5 @@ test("a follower asks again from its cursor, until an error comes that waiting c
   const feed = followEvents(read);
   expect([(await feed.next()).value, (await feed.next()).value]).toEqual([event, event]);
   await expect(feed.next()).rejects.toBeInstanceOf(HistoryChanged);
-  expect(asked).toEqual([undefined, "next", "next", "next"]);
+  expect(asked).toEqual([undefined, "next", "next", "next", "next"]);
 });

@@ -85,7 +85,9 @@ function patiently(read: ReadEvents): ReadEvents {
       } catch (error) {
         // No `instanceof`: the client may come from another copy of this package.
         const failed = error as RequestError | undefined;
-        if (failed?.code !== ErrorCodes.ERR_UNREACHABLE) throw error;
+        // A page with balances takes further reads, which have the client's timeout.
+        const isLate = failed?.code === ErrorCodes.ERR_TIMEOUT;
+        if (!isLate && failed?.code !== ErrorCodes.ERR_UNREACHABLE) throw error;
         // The addresses may be wrong, and nothing else would say so.
         if (!hasWarned) process.emitWarning(`events() waits. ${failed.message}`, "PacioliWarning");
         hasWarned = true;
