@@ -14,7 +14,7 @@ import { selectionOf, selectName } from "./selection.ts";
 import { readTotals } from "./totals.ts";
 import type { AccountBalance, BalanceFilter, Scan } from "./types.ts";
 
-export const balanceFilterFields = ["match", "tags", "min", "max", "through", "knownAt", "signal"];
+export const balanceFilterFields = ["match", "tags", "min", "max", "through", "knownAt"];
 
 /** A list of names has no totals. */
 interface Candidate {

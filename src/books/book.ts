@@ -18,6 +18,7 @@ import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
 import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { withOutcome } from "./lane.ts";
 import { limitedReads } from "./limited-reads.ts";
 import {
   accountFilterFields,
@@ -36,7 +37,7 @@ import { report, streamReport } from "./reports/report.ts";
 import { statementFields, statementPage } from "./reports/statement.ts";
 import { StoppableChannel } from "./stoppable-channel.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
-import type { Books, BooksOptions, List, Period } from "./types.ts";
+import type { Books, BooksOptions, List, Period, WriteOptions } from "./types.ts";
 import { lock, update } from "./writes/change.ts";
 import { define } from "./writes/define.ts";
 import { type Warning, warnOnce } from "./writes/dropped-limits.ts";
@@ -88,18 +89,20 @@ export function stoppable(books: Books, check: () => void): Books {
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
   const closing = new AbortController();
   let closed: Promise<void> | null = null;
-  const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
   const warn = (warning: Warning): void => warnOnce(channel.book, warning);
   const viewFor = (options: unknown): WriteChannel =>
     hasLimits(options)
       ? new StoppableChannel(channel, new CallLimits(channel, [options]))
       : channel;
-  const write = <T, Options>(
+  const write = <T, Options extends WriteOptions | undefined>(
     options: Options,
     work: (view: WriteChannel, rest: Options) => Promise<T>,
   ): Promise<T> => {
     const view = viewFor(options);
-    return view.calls.during(() => work(view, withoutLimits(options)));
+    const done = view.calls.during(() => work(view, withoutLimits(options)));
+    return options?.dryRun
+      ? done.catch((error) => Promise.reject(withOutcome(error, "none")))
+      : done;
   };
   return {
     ...limitedReads(channel, readsOver),
@@ -112,7 +115,10 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     lock: (period, options) => write(options, (view, rest) => lock(view, period, rest)),
     events: (options) =>
       bookEvents(client.readEvents, channel, closing.signal, copyOf(options, eventFields)),
-    backup: (path, options) => call(() => backUp(client as object, path, options)),
+    backup(path, options) {
+      const limits = new CallLimits(channel, hasLimits(options) ? [options] : []);
+      return limits.during(() => backUp(client as object, limits, path, withoutLimits(options)));
+    },
     close() {
       closing.abort();
       closed ??= channel.calls.close().then(release);

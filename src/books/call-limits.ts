@@ -80,7 +80,7 @@ export class CallLimits extends Calls {
 
   begin(): void {
     this.check();
-    for (const signal of this.signals) if (signal.aborted) throw this.abortedBy(signal);
+    this.throwIfAborted();
     this.channel.calls.begin();
     this.open += 1;
     if (this.open > 1) return;
@@ -97,6 +97,10 @@ export class CallLimits extends Calls {
       for (const stopListening of this.listening) stopListening();
     }
     this.channel.calls.end();
+  }
+
+  override throwIfAborted(): void {
+    for (const { signal } of this.given) if (signal?.aborted) throw this.abortedBy(signal);
   }
 
   private listenTo(signal: AbortSignal): () => void {

@@ -176,13 +176,8 @@ export class Channel {
 
   /** Whether the ledger takes marks now. The book must have a currency. */
   askLevel(): Promise<boolean> {
-    return this.level.ask(() =>
-      this.write(markedNothing()).then(
-        ({ status }) => status !== BookStatus.malformed,
-        (error: unknown) => {
-          throw withOutcome(error, "none");
-        },
-      ),
+    return this.level.ask(
+      async () => (await this.write(markedNothing())).status !== BookStatus.malformed,
     );
   }
 

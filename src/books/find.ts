@@ -10,7 +10,7 @@ import type { AccountSearch, EntrySearch, NamedAccount, Scan } from "./types.ts"
 const textBytesMax = 256;
 
 export function findEntries(channel: ReadChannel, given: EntrySearch = {}): Scan<Entry> {
-  const fields = [...entryFilterFields, "text", "amount", "signal"];
+  const fields = [...entryFilterFields, "text", "amount"];
   return scanOf(channel, given, fields, async ({ text = "", amount, ...filter }) => {
     const hasWords = wordMatcher(textOf("text", text, textBytesMax));
     const hasAmount = amount === undefined ? () => true : await checkedAmount(channel, amount);
@@ -28,7 +28,7 @@ export function findEntries(channel: ReadChannel, given: EntrySearch = {}): Scan
 }
 
 export function findAccounts(channel: ReadChannel, given: AccountSearch = {}): Scan<NamedAccount> {
-  const fields = [...accountFilterFields, "text", "signal"];
+  const fields = [...accountFilterFields, "text"];
   return scanOf(channel, given, fields, async ({ text = "", ...filter }) => {
     const hasWords = wordMatcher(textOf("text", text, textBytesMax));
     return {

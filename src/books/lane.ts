@@ -27,7 +27,7 @@ import {
   roomMax,
   writeEnvelopeHead,
 } from "../protocol/books/envelope.ts";
-import { BookStatus, cellWords } from "../protocol/books/format.ts";
+import { BookStatus, cellWords, ItemKind } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { CallLimits } from "./call-limits.ts";
@@ -100,7 +100,9 @@ export abstract class Waiter {
   /** Fails it, unless it has ended. */
   abort(error: unknown): void {
     if (!this.end()) return;
-    this.fail(this.item.operation === Operation.readBook ? withOutcome(error, "none") : error);
+    const { operation, kind } = this.item;
+    const onlyAsks = operation === Operation.readBook || kind === ItemKind.dryRun;
+    this.fail(onlyAsks ? withOutcome(error, "none") : error);
   }
 }
 

@@ -15,7 +15,18 @@ type Read = (...given: unknown[]) => Promise<unknown> | List<unknown>;
 /** Scans and reports throw the reason of their signal, as they always have. Other calls throw `ERR_ABORTED`. */
 const throwingReason = ["findEntries", "findAccounts", "balances", "report", "streamReport"];
 
-const isList = (result: ReturnType<Read>): result is List<unknown> => "page" in result;
+/** A slow loop must not get the rest of a page after its signal was aborted. */
+function untilAborted<T>(list: List<T>, limits: CallLimits): List<T> {
+  return {
+    page: list.page,
+    async *[Symbol.asyncIterator]() {
+      for await (const item of list) {
+        limits.throwIfAborted();
+        yield item;
+      }
+    },
+  };
+}
 
 /** @param check - See `StoppableChannel`. */
 export function limitedReads<Reads extends object>(
@@ -25,30 +36,23 @@ export function limitedReads<Reads extends object>(
 ): Reads {
   const over = (view: ReadChannel) => readsOver(view) as Record<string, Read>;
   const limited = (name: string, plain: Read): Read => {
-    const readWith = (options: readonly CallOptions[], given: unknown[]): ReturnType<Read> => {
-      const limits = new CallLimits(channel, options, throwingReason.includes(name));
-      return over(new StoppableChannel(channel, limits, check))[name]!(...given);
-    };
-    /** @param first - The list over the shared channel, unless it has options of its own. */
-    const paged = (first: List<unknown> | null, own: CallOptions[], given: unknown[]) => ({
-      page: async (options: Parameters<List<unknown>["page"]>[0]) => {
-        const all = hasLimits(options) ? [...own, options] : own;
-        const list = all.length === 0 ? first! : (readWith(all, given) as List<unknown>);
-        return list.page(hasLimits(options) ? withoutLimits(options) : options);
-      },
-    });
+    const limitsOf = (options: readonly CallOptions[]): CallLimits =>
+      new CallLimits(channel, options, throwingReason.includes(name));
+    const readWith = (options: readonly CallOptions[], given: unknown[]): ReturnType<Read> =>
+      over(new StoppableChannel(channel, limitsOf(options), check))[name]!(...given);
     return (...given) => {
       const last = given.at(-1);
-      if (!hasLimits(last)) {
-        const result = plain(...given);
-        return isList(result)
-          ? { ...result, ...paged(result, [], given.map(withoutLimits)) }
-          : result;
-      }
-      const own = [{ signal: last.signal, timeoutMs: last.timeoutMs }];
-      const rest = given.map(withoutLimits);
-      const result = readWith(own, rest);
-      return isList(result) ? listOf(paged(null, own, rest).page) : result;
+      const own = hasLimits(last) ? [{ signal: last.signal, timeoutMs: last.timeoutMs }] : [];
+      const result = own.length === 0 ? plain(...given) : readWith(own, given.map(withoutLimits));
+      if (!("page" in result)) return result;
+      // A list reads much later, so it keeps a copy of its arguments.
+      const copy = given.map(withoutLimits);
+      const page: List<unknown>["page"] = async (options) => {
+        const all = hasLimits(options) ? [...own, options] : own;
+        const list = all.length === 0 ? result : (readWith(all, copy) as List<unknown>);
+        return list.page(withoutLimits(options));
+      };
+      return own.length === 0 ? { ...result, page } : untilAborted(listOf(page), limitsOf(own));
     };
   };
   const reads = over(check === undefined ? channel : new StoppableChannel(channel, null, check));

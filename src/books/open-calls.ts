@@ -5,6 +5,9 @@ export abstract class Calls {
   abstract begin(): void;
   abstract end(): void;
 
+  /** For work between reads, if the call has a signal. */
+  throwIfAborted(): void {}
+
   async during<T>(work: () => Promise<T>): Promise<T> {
     this.begin();
     try {

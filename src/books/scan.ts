@@ -9,7 +9,7 @@ import type { Position } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import type { ReadChannel } from "./channel.ts";
 import { checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
-import { checkFields, copyOf, integerOf, malformed } from "./input.ts";
+import { checkFields, copyOf, integerOf } from "./input.ts";
 import type { Source } from "./lists.ts";
 import type { PageOptions, Scan, ScanPage } from "./types.ts";
 
@@ -28,25 +28,20 @@ interface Search<Item, T> {
   finish?: ((results: T[]) => Promise<void>) | undefined;
 }
 
-export function scanOf<Item, T, Given extends { signal?: AbortSignal | undefined }>(
+export function scanOf<Item, T, Given>(
   channel: ReadChannel,
   given: Given,
   fields: readonly string[],
-  open: (conditions: Omit<Given, "signal">) => Promise<Search<Item, T>>,
+  open: (conditions: Given) => Promise<Search<Item, T>>,
 ): Scan<T> {
   const copy = copyOf(given, fields);
   const page = (options: PageOptions = {}) =>
     channel.calls.during(async () => {
       checkFields("the search", copy, fields);
       checkFields("the options", options, ["after", "limit"]);
-      const { signal, ...conditions } = copy;
-      if (signal !== undefined && typeof signal?.throwIfAborted !== "function")
-        throw malformed("signal", "an AbortSignal", signal);
       const { after } = options;
       const limit = integerOf("limit", options.limit ?? 100, 10_000);
-      return channel.inOneHistory(async () =>
-        scanPage(channel, await open(conditions), after, limit, signal),
-      );
+      return channel.inOneHistory(async () => scanPage(channel, await open(copy), after, limit));
     });
   return {
     page,
@@ -66,7 +61,6 @@ async function scanPage<Item, T>(
   { source, terms, select, finish }: Search<Item, T>,
   after: string | undefined,
   limit: number,
-  signal: AbortSignal | undefined,
 ): Promise<ScanPage<T>> {
   const { query } = source;
   const origin = {
@@ -79,7 +73,6 @@ async function scanPage<Item, T>(
 
   /** Scans one reply, and no further than `room` matches reach. */
   async function step(position: Partial<Position>, room: number) {
-    signal?.throwIfAborted();
     let page = await channel.read({ ...query, ...position, limit: requestItems });
     const { knownAt } = page.next;
     if (knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();

@@ -338,7 +338,7 @@ export interface Books {
    */
   backup(
     path: string | URL,
-    options?: { keep?: string | undefined },
+    options?: { keep?: string | undefined } & CallOptions,
   ): Promise<{ timestamp: Moment; writtenBytes: number }>;
   /**
    * Waits for the calls in progress. A file that `openBooks` opened closes with its last book. A client or ledger that it

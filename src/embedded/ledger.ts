@@ -153,12 +153,15 @@ async function backUpLedger(
   access: BackupAccess,
   folder: string,
   given: BackupOptions | undefined,
+  stop: unknown,
 ): Promise<BackupResult> {
   if (access.engine.backups() === null)
     throw new Error("a ledger in memory cannot be backed up; open it in a file");
   if (access.closed.aborted) throw new Error("a closed ledger cannot be backed up; open it again");
   const { backUp } = await import("./backup.ts");
-  return backUp(access, folder, given);
+  // `folders.map(ledger.backup)` passes an array.
+  const ends = stop instanceof AbortSignal ? [access.closed, stop] : [access.closed];
+  return backUp({ ...access, closed: AbortSignal.any(ends) }, folder, given);
 }
 
 /** @param start - May throw, or start an engine that reports through `events` later. */
@@ -197,11 +200,12 @@ function open(
         const backup = async (
           place: string | URL,
           given?: BackupOptions,
+          stop?: unknown, // The signal of `books.backup`.
         ): Promise<BackupResult> => {
           const folder = resolvePath(pathOf(place, "backup(path): the path of the folder"));
           // The caller may change its object while this waits.
           const copy = typeof given === "object" ? { ...given } : given;
-          const result = backups.then(() => backUpLedger(access, folder, copy));
+          const result = backups.then(() => backUpLedger(access, folder, copy, stop));
           backups = result.catch(() => {});
           return result;
         };

@@ -1,4 +1,5 @@
 /** What calls to books report when the ledger has no books, or does not answer. */
+import { getEventListeners } from "node:events";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
@@ -14,7 +15,7 @@ import { writePongLevels } from "../../src/wire/cluster-size.ts";
 import { frame, pongClientHeader } from "../../src/wire/header.ts";
 import { stopTime } from "../client/harness.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
-import { ada, all, chart, line } from "./shop.ts";
+import { ada, all, chart, codeOf, line, openShop } from "./shop.ts";
 
 afterEach(() => void vi.useRealTimers());
 afterAll(cleanUp);
@@ -168,4 +169,113 @@ test("closing the client ends all calls and their timers", async () => {
   await turn();
   expect(ends).toEqual({ sent: "ERR_CLIENT_CLOSED unknown", queued: "ERR_CLIENT_CLOSED none" });
   expect(vi.getTimerCount()).toBe(0);
+});
+
+const pair = (name: string) => ["a", "b"].map((part) => ({ key: `${name}-${part}`, entry }));
+
+test("an abort is unknown only for a write that was sent, and spares the other calls", async () => {
+  const { books, ends, watch, resume } = await stalled();
+  const stop = new AbortController();
+  const { signal } = stop;
+  const sent = books.postMany(pair("sent"), { atomic: true, signal });
+  await watch("sent", Promise.all([sent, books.post("dry", entry, { dryRun: true })]), 0);
+  await watch("queued", books.postMany(pair("queued"), { atomic: true, signal }), 0);
+  await watch("other", books.post("other", entry), 0);
+  await watch("lock", books.lock({ through: "2024-01-01" }, { signal }), 0);
+  stop.abort("enough");
+  await watch("late", books.post("late", entry, { signal }), 0);
+  const none = "ERR_ABORTED none";
+  expect(ends).toEqual({ sent: "ERR_ABORTED unknown", queued: none, lock: none, late: none });
+  await expect(sent).rejects.toMatchObject({ cause: "enough" });
+  expect(await resume()).toEqual(["sent-a", "sent-b", "other", "last"]);
+  expect((await books.chart())!.lockedThrough).toBeUndefined();
+});
+
+test("an abort takes its call out of a request that waits in the client", async () => {
+  const { client, books, ends, watch, resume } = await stalled();
+  const stop = new AbortController();
+  await watch("blocks", client.lookupAccounts([1n]), 0);
+  const other = books.post("other", entry);
+  await watch("list", books.postMany(pair("list"), { atomic: true, signal: stop.signal }), 0);
+  stop.abort();
+  await watch("other", other, 0);
+  expect(ends).toEqual({ list: "ERR_ABORTED none" });
+  expect(await resume()).toEqual(["other", "last"]);
+});
+
+test("an abort just after its request has ended does not claim that nothing happened", async () => {
+  const { client, books, ends, watch } = await stalled();
+  const stop = new AbortController();
+  await watch("sent", books.post("sent", entry, { signal: stop.signal }), 0);
+  client.destroy();
+  stop.abort();
+  await turn();
+  expect(ends).toEqual({ sent: "ERR_CLIENT_CLOSED unknown" });
+});
+
+test("every call takes a timeout, which replaces the client's", async () => {
+  const { books, ends, watch, resume } = await stalled();
+  await watch("sent", books.post("sent", entry, { timeoutMs: 50 }), 0);
+  const callsWith = (options: { timeoutMs: number }): Promise<unknown>[] => [
+    books.post(`post ${options.timeoutMs}`, entry, options),
+    books.postMany(pair(`${options.timeoutMs}`), options),
+    books.define({ currencies: { EUR: 2 } }, options),
+    books.update(ada, { title: "Ada" }, options),
+    books.lock({ through: "2024-01-01" }, options),
+    books.chart(options),
+    books.entry("sent", options),
+    books.account(ada, options),
+    books.locate(ada, "USD", options),
+    books.balance(ada, "USD", options),
+    books.report("income", "USD", options),
+    books.statement(ada, "USD").page(options),
+    books.findEntries({ text: "x", ...options }).page(),
+    all(books.balances("USD", options)),
+    all(books.records(options)),
+  ];
+  const short = callsWith({ timeoutMs: 50 });
+  const long = Promise.all(callsWith({ timeoutMs: 60_000 }));
+  await Promise.all(short.map((call, index) => watch(`${index}`, call, 0)));
+  await watch("long", long, 5000);
+  const none = Object.fromEntries(short.map((_, index) => [index, "ERR_TIMEOUT none"]));
+  expect(ends).toEqual({ ...none, sent: "ERR_TIMEOUT unknown" });
+  expect(await resume()).toEqual(["sent", "post 60000", "60000-a", "60000-b", "last"]);
+  await long;
+});
+
+test("thousands of calls share one listener, and remove it when they end", async () => {
+  const { books, resume } = await stalled();
+  const [stop, kept] = [new AbortController(), new AbortController()];
+  const first = books.post("first", entry, { signal: kept.signal, timeoutMs: 9000 });
+  await turn();
+  const calls = Array.from({ length: 3000 }, (_, index) =>
+    books.post(`${index}`, entry, { signal: index === 2000 ? kept.signal : stop.signal }),
+  );
+  expect(getEventListeners(stop.signal, "abort")).toHaveLength(1);
+  stop.abort();
+  const ended = Promise.allSettled([first, ...calls]);
+  expect(await resume()).toEqual(["first", "2000", "last"]);
+  await ended;
+  for (const { signal } of [stop, kept]) expect(getEventListeners(signal, "abort")).toEqual([]);
+});
+
+test("a signal ends a loop between two items, and wrong options are refused", async () => {
+  const { books } = await openShop();
+  await books.post("second", entry);
+  const stop = new AbortController();
+  const entries = books.entries({ signal: stop.signal })[Symbol.asyncIterator]();
+  await entries.next();
+  stop.abort();
+  await expect(entries.next()).rejects.toMatchObject({ code: "ERR_ABORTED", outcome: "none" });
+  for (const options of [{ signal: 1 }, { timeoutMs: -1 }, { timeoutMs: "5" }] as never[]) {
+    const calls = [
+      books.post("key", entry, options),
+      books.chart(options),
+      all(books.entries(options)),
+    ];
+    expect(await Promise.all(calls.map(codeOf))).toEqual(new Array(3).fill("malformed"));
+  }
+  expect(await codeOf(books.balance(ada, "USD", { signal: null, timeoutMs: undefined }))).toBe(
+    "ok",
+  );
 });

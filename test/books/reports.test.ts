@@ -188,7 +188,7 @@ test("wrong options and those beyond a limit are refused", async () => {
   const { books } = await openCompany();
   const outcome = (options: object) => codeOf(books.report("balance-sheet", "USD", options));
   for (const options of [
-    ...[{ columns: "week" }, { previousYear: 1 }, { limit: 0 }, { after: "1" }, { signal: null }],
+    ...[{ columns: "week" }, { previousYear: 1 }, { limit: 0 }, { after: "1" }, { signal: 1 }],
     ...[{ excludeTags: "closing" }, { excludeTags: { closing: [1] } }, { titles: "yes" }],
     { from: "9999-12-31", columns: "year" },
   ])

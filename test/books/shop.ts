@@ -1,6 +1,7 @@
 /** A small book for tests, and shorthands for lines and refusals. */
 import { onTestFinished } from "vitest";
 import { type Chart, openBooks, Refused } from "../../src/books/index.ts";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 
 export const chart: Chart = {
@@ -42,4 +43,18 @@ export async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
   const items: T[] = [];
   for await (const item of list) items.push(item);
   return items;
+}
+
+/** Books over a ledger that can be exchanged, as a restore or a restart does. `sent` has the operation of each request. */
+export async function watchedBooks(ledger: object) {
+  const world = { ledger, sent: [] as number[] };
+  const send: SendRequest = (request, onQueued) => {
+    world.sent.push(request.operation);
+    return senderOf(world.ledger)!(request, onQueued);
+  };
+  const { levelSeen } = senderOf(ledger)!;
+  const books = await openBooks(withSender(Object.assign(send, { levelSeen }), {}));
+  await books.post("warm-up", { lines: [] });
+  world.sent = [];
+  return { books, world };
 }

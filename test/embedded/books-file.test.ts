@@ -175,6 +175,10 @@ test("a backup returns plain data, and close waits for it", async () => {
   const books = await openBooks(path);
   const { recorded } = await pay(books, "dues");
   await expect(books.backup(folder, { keep: "soon" })).rejects.toThrow("keep must be");
+  const stop = new AbortController();
+  const stopped = books.backup(folder, { signal: stop.signal });
+  stop.abort();
+  await expect(stopped).rejects.toMatchObject({ code: "ERR_ABORTED" });
   const [result] = await Promise.all([books.backup(folder, { keep: "30d" }), books.close()]);
   expect(JSON.parse(JSON.stringify(result))).toEqual(result);
   expect(result.timestamp >= recorded).toBe(true);

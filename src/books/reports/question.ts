@@ -25,7 +25,7 @@ export const reportTypes: Readonly<Record<ReportKind, readonly AccountType[]>> =
 const fields = [
   ...periodFields,
   ...["under", "depth", "columns", "previousYear", "excludeTags", "hideZeros"],
-  ...["titles", "otherCurrencies", "limit", "after", "signal"],
+  ...["titles", "otherCurrencies", "limit", "after"],
 ];
 
 export type Question = Readonly<ReturnType<typeof questionOf>>;
@@ -33,10 +33,8 @@ export type Question = Readonly<ReturnType<typeof questionOf>>;
 export function questionOf(kind: ReportKind, code: string, options: ReportOptions = {}) {
   checkWord("the kind", kind, reportTypes);
   checkFields("the options", options, fields);
-  const { under, depth, columns, titles, otherCurrencies = true, limit, after, signal } = options;
+  const { under, depth, columns, titles, otherCurrencies = true, limit, after } = options;
   if (columns !== undefined) checkWord("columns", columns, monthsIn);
-  if (signal !== undefined && typeof signal?.throwIfAborted !== "function")
-    throw malformed("signal", "an AbortSignal", signal);
   return {
     kind,
     code,
@@ -53,7 +51,6 @@ export function questionOf(kind: ReportKind, code: string, options: ReportOption
     otherCurrencies: flagOf("otherCurrencies", otherCurrencies),
     limit: limit === undefined ? undefined : integerOf("limit", limit, reportLimits.pageRows),
     after: after === undefined ? undefined : parseCursor(after),
-    signal,
   };
 }
 
@@ -95,7 +92,7 @@ const placeText = ({ knownAt, key }: Place): string =>
   `${knownAt}.${Buffer.from(key).toString("base64url")}`;
 
 function questionCheck(question: Question, book: string, place: Place): string {
-  const { knownAt, titles, otherCurrencies, limit, after, signal, ...decisive } = question;
+  const { knownAt, titles, otherCurrencies, limit, after, ...decisive } = question;
   return checkOf([placeText(place), book, decisive]);
 }
 

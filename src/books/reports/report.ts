@@ -49,14 +49,13 @@ export async function streamReport(
   question: Question,
   later: Later,
 ): Promise<ReportStream> {
-  const { code, under, after, limit, signal } = question;
-  signal?.throwIfAborted();
+  const { code, under, after, limit } = question;
   let history = (after ?? limit) === undefined ? "" : await channel.historyName();
   await channel.withChart((chart) => chart.currency(code));
   await checkBranch(channel, under);
   checkCursor(question, channel.book, history);
   const assumed = channel.chart!;
-  const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt, signal);
+  const snapshot = new Snapshot(channel, after?.knownAt ?? question.knownAt);
   let pass = await firstPass(snapshot, assumed, question);
   const { moment, chart } = await snapshot.fixed;
   if (after !== undefined && isLater(after.knownAt, moment)) throw listChanged();
@@ -131,7 +130,7 @@ class Rows {
   ) {}
 
   async *pages(): AsyncGenerator<Row[]> {
-    const { limit = Number.POSITIVE_INFINITY, signal } = this.source.question;
+    const { limit = Number.POSITIVE_INFINITY } = this.source.question;
     const page: Row[] = [];
     let seen = 0;
     let shown = 0;
@@ -139,7 +138,7 @@ class Rows {
       for (const row of this.tally.window.rows()) {
         seen += 1;
         if (seen % turnRows === 0) await setImmediate();
-        signal?.throwIfAborted();
+        this.source.channel.calls.throwIfAborted();
         if (!this.tally.shows(row[1])) continue;
         shown += 1;
         if (shown > limit) this.omit(row[0]);

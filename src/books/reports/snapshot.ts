@@ -18,7 +18,6 @@ export class Snapshot {
   constructor(
     readonly channel: ReadChannel,
     private knownAt: bigint,
-    private readonly signal: AbortSignal | undefined,
   ) {
     // No account has the empty name.
     const first = channel.read({ kind: ItemKind.listTotals, flags: QueryFlag.exact, knownAt });
@@ -31,7 +30,6 @@ export class Snapshot {
   }
 
   async read(query: Query): Promise<Page> {
-    this.signal?.throwIfAborted();
     const { channel, knownAt } = this;
     const page = await channel.read({ ...query, knownAt });
     await this.fixed;
