@@ -41,6 +41,7 @@ async function saveDropped(
 const headings: Readonly<Record<Change["change"], { plain?: string; books?: string }>> = {
   removed: { plain: "transfers to remove", books: "entries to remove, whose keys stay used" },
   removed_with_chain: { plain: "linked to them, and removed too" },
+  removed_with_list: { books: "booked with them as all or none, and removed too" },
   now_fails: {
     plain: "transfers that were booked and now fail",
     books: "entries and changes of books that now fail, whose keys stay used",

@@ -8,15 +8,17 @@ import { findEntry } from "../../../books/entries.ts";
 import { forEachAccount } from "../../../books/totals.ts";
 import { assert } from "../../../core/assert.ts";
 import { formatCount } from "../../../core/count-text.ts";
-import type { Movements } from "../../../protocol/books/entry.ts";
+import { EntryView, type Movements } from "../../../protocol/books/entry.ts";
+import { entryAt, itemEnd } from "../../../protocol/books/envelope.ts";
 import { ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";
 import { dayText, momentText } from "../../../protocol/books/texts.ts";
 import type { BookRecord, Day, Line } from "../../../protocol/books/values.ts";
 import { textAt, type Words } from "../../../protocol/books/words.ts";
 import { statusName } from "../../../protocol/status.ts";
-import { consultedAccounts, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
+import { isRefusal, keyOf, type RemovedEntries, settingsNameOf } from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
+import { type Consulted, consultedBy } from "./consulted.ts";
 import type { Findings } from "./findings.ts";
 import { GroupSides } from "./group-sides.ts";
 import { entryId, entryOfId } from "./id-set.ts";
@@ -35,12 +37,23 @@ const contentOf = ({
     ? `${action} of ${linesText(differences)}`
     : linesText(lines);
 
-const accountId = (book: string, moves: Movements, account: number): string =>
-  JSON.stringify([book, moves.currency(account), textAt(moves.memory, moves.nameAt(account))]);
+const partsOf = (moves: Movements, account: number): string[] =>
+  textAt(moves.memory, moves.nameAt(account)).split(":");
+
+/** With `parts`, that of a branch above the account. */
+const accountId = (book: string, moves: Movements, account: number, parts?: number): string =>
+  JSON.stringify([
+    book,
+    moves.currency(account),
+    partsOf(moves, account).slice(0, parts).join(":"),
+  ]);
 
 export class BookComparison {
   /** The `accountId`s of the entries that differ. */
   private readonly touched = new Set<string>();
+  /** Those of the names above them. */
+  private readonly touchedBranches = new Set<string>();
+  private readonly sent = new EntryView();
   /** By book and date: how many entries differ. A lock may follow them, so only the end tells which are locked. */
   private readonly dates = new Map<string, Map<Day, number>>();
   /** The `entryId`s of the holds that have lost a part, or the entry that ended them. */
@@ -53,16 +66,17 @@ export class BookComparison {
     private readonly findings: Findings,
   ) {}
 
-  /** After an op of a rewrite that keeps refusals. @param removed - The times of its named entries. */
-  async compareItems(logged: Words, removed: ReadonlySet<bigint>): Promise<void> {
+  /** After an op of a rewrite that keeps refusals. */
+  async compareItems(logged: Words, removed: RemovedEntries): Promise<void> {
     const { findings } = this;
     if (findings.areNew) return;
     for (const [index, old] of this.before.items.entries()) {
       const now = this.after.items[index]!;
       if (!hadEffect(old)) continue;
       if (!hadEffect(now)) this.listFailedChange(logged, old, now);
-      else if (removed.has(old.time) || findings.dropped.has(old.time)) await this.listEmptied(old);
-      else if (isEntry(old.kind)) await this.listIfStale(old);
+      else if (removed.has(old.time) || findings.dropped.has(old.time))
+        await this.listEmptied(logged, old, removed);
+      else if (isEntry(old.kind)) await this.listIfStale(logged, old);
     }
   }
 
@@ -75,7 +89,17 @@ export class BookComparison {
     this.list.add({ change: "now_fails", timestamp, book, content, status: statusOf(now) });
   }
 
-  private async listEmptied(item: Item): Promise<void> {
+  /** The booked entry with its marks. Valid until the next call. */
+  private asSent(logged: Words, { at }: Item): EntryView {
+    const { words } = logged;
+    assert(
+      this.sent.open(logged, entryAt(words, at), itemEnd(words, at)),
+      "a booked entry is sound",
+    );
+    return this.sent;
+  }
+
+  private async listEmptied(logged: Words, item: Item, removed: RemovedEntries): Promise<void> {
     const { book, time } = item;
     assert(this.after.open(time).moves.accounts === 0, "an emptied entry moves nothing");
     const record = await this.before.entryOf(item);
@@ -83,17 +107,20 @@ export class BookComparison {
     this.noteDifference(item, date);
     if (entry.settles !== undefined) this.unsettled.add(entryId(book, entry.settles));
     const row = { timestamp: time, book, key, date, content: contentOf(record) };
-    const status = this.findings.dropped.get(time);
-    if (status === undefined) return this.list.add({ ...row, change: "removed" });
-    this.list.add({ ...row, change: "now_fails", status });
-    this.list.dropped.addEntry(book, record);
+    const change = removed.get(time);
+    if (change !== undefined) return this.list.add({ ...row, change });
+    this.list.add({ ...row, change: "now_fails", status: this.findings.dropped.get(time)! });
+    this.list.dropped.addEntry(book, record, this.asSent(logged, item));
   }
 
-  private async listIfStale(item: Item): Promise<void> {
+  private async listIfStale(logged: Words, item: Item): Promise<void> {
     const { book, time: timestamp } = item;
-    const old = this.before.open(timestamp);
-    const isTouched = (account: number) => this.touched.has(accountId(book, old.moves, account));
-    if (!consultedAccounts(old).some(isTouched)) return;
+    const sent = this.asSent(logged, item);
+    const isTouched = ({ account, parts }: Consulted): boolean => {
+      const id = accountId(book, sent.moves, account, parts || undefined);
+      return this.touched.has(id) || (parts > 0 && this.touchedBranches.has(id));
+    };
+    if (!consultedBy(sent).some(isTouched)) return;
     const record = await this.before.entryOf(item);
     const { key, date } = record;
     const content = contentOf(record);
@@ -103,8 +130,11 @@ export class BookComparison {
   private noteDifference({ book, time }: Item, date: Day): void {
     const { moves } = this.before.open(time);
     if (moves.accounts === 0) return;
-    for (let account = 0; account < moves.accounts; account += 1)
+    for (let account = 0; account < moves.accounts; account += 1) {
       this.touched.add(accountId(book, moves, account));
+      for (let parts = partsOf(moves, account).length - 1; parts > 0; parts -= 1)
+        this.touchedBranches.add(accountId(book, moves, account, parts));
+    }
     const dates = this.dates.get(book) ?? new Map<Day, number>();
     this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));
   }

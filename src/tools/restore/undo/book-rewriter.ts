@@ -2,14 +2,14 @@
  * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
  * that must have no effect only gets a kind that does not exist. That holds for every item that had changed nothing.
  * A named entry becomes an undone one (protocol/books/undone.ts), padded to its size, and so does one that is dropped
- * (entry-judge.ts). Its key thus stays used, and no retry books it again.
+ * (entry-judge.ts). Its key thus stays used, and no retry books it again. A list of entries stays or goes as a whole.
  *
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
  * later settings must name another version. It has also set the versions of its accounts. An entry that expected a
  * version becomes a copy, whose versions the ledger ignores: otherwise it would fail, and take the next one with it.
  *
  * An entry whose amounts the ledger has worked out becomes a copy too, with those amounts in its lines. A payout of "all"
- * has left the bank with its amount, so it books that again or fails.
+ * has left the bank with its amount, so it books that again or fails. A copy keeps its marks, which its record lacks.
  */
 
 import { BackupError } from "../../../backup/backup-error.ts";
@@ -17,12 +17,7 @@ import { readU64 } from "../../../backup/prepares.ts";
 import { readSettings } from "../../../books/channel.ts";
 import { assert } from "../../../core/assert.ts";
 import { recordConstants } from "../../../ledger/record-constants.ts";
-import {
-  type EntryView,
-  entryDateWord,
-  entryKeyWord,
-  expectWords,
-} from "../../../protocol/books/entry.ts";
+import { type EntryView, entryDateWord, entryKeyWord } from "../../../protocol/books/entry.ts";
 import {
   entryAt,
   isPadded,
@@ -32,21 +27,20 @@ import {
   paddingShift,
   roomMax,
 } from "../../../protocol/books/envelope.ts";
-import { Ask, absent, upToFlags } from "../../../protocol/books/extensions.ts";
 import {
   BookStatus,
   bookLimits,
   EntryFlag,
-  ExpectFlag,
-  expectLayout,
   ItemKind,
   linkFlags,
 } from "../../../protocol/books/format.ts";
 import { changeHead } from "../../../protocol/books/items.ts";
+import { listBits } from "../../../protocol/books/marks.ts";
 import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
 import { writeUndone } from "../../../protocol/books/undone.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
 import { headerOp } from "../../../wal/headers.ts";
+import { consultedBy } from "./consulted.ts";
 import { EntryJudge } from "./entry-judge.ts";
 import type { Findings } from "./findings.ts";
 import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
@@ -68,34 +62,12 @@ export const keyOf = (prepare: Words, { at }: Item): string =>
 export const settingsNameOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, at + itemHeadWords + changeHead.words);
 
-/** The positions of the accounts whose versions an entry expects. */
-function versionedAccounts({ memory, expectationsAt, expectationsEnd }: EntryView): number[] {
-  const { flags, account } = expectLayout.word;
-  const accounts: number[] = [];
-  for (let at = expectationsAt; at < expectationsEnd; at += expectWords) {
-    if ((memory.words[at + flags]! & ExpectFlag.version) !== 0)
-      accounts.push(memory.words[at + account]!);
-  }
-  return accounts;
-}
-
-/** The positions of the accounts from whose balances an entry's amounts may have been worked out. */
-export function consultedAccounts(entry: EntryView): number[] {
-  const { extensions, moves } = entry;
-  const accounts = versionedAccounts(entry);
-  for (let line = 0; line < moves.lines; line += 1) {
-    const upTo = extensions.askOf(line) & upToFlags;
-    if (upTo !== 0) accounts.push(upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line));
-  }
-  return accounts;
-}
-
 /** @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts. */
 function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number): void {
-  if (stored.extensions.asksAt === absent && versionedAccounts(stored).length === 0) return;
+  if (consultedBy(stored).length === 0) return;
   const first = entryAt(words, at);
   assert(stored.end - stored.at === itemEnd(words, at) - first, "a record has its item's content");
-  words.set(stored.memory.words.subarray(stored.at, stored.end), first);
+  words.set(stored.memory.words.subarray(stored.at + 1, stored.expectationsAt), first + 1);
   words[first]! |= EntryFlag.copied;
   // A lock may have moved a release to a later day, and moves no copy.
   if (stored.date !== 0) words[first + entryDateWord] = day;
@@ -108,6 +80,8 @@ function makeUndone(words: Uint32Array, at: number): void {
   writeUndone(writer, words[from + entryDateWord]!, words, from + entryKeyWord);
   const first = at + itemHeadWords;
   const end = itemEnd(words, at);
+  // The other entries of its list leave it too.
+  words[from]! &= ~listBits;
   // An entry that has only a key and a date has no room for the mark, and nothing to undo.
   if (writer.at > end - from) return;
   const padding = end - first - writer.at;
@@ -120,11 +94,14 @@ function makeUndone(words: Uint32Array, at: number): void {
     .set(empty.words.subarray(0, writer.at), first + padding);
 }
 
+/** By time: the named entries of an op, and the others of their lists. */
+export type RemovedEntries = ReadonlyMap<bigint, "removed" | "removed_with_list">;
+
 export class BookRewriter {
   /** The `entryId`s so far. */
   readonly removed = new Set<string>();
-  /** The times of those in the last op. */
-  readonly removedTimes = new Set<bigint>();
+  /** Those in the last op. */
+  readonly removedTimes = new Map<bigint, "removed" | "removed_with_list">();
   /** Null unless the rewrite keeps refusals. */
   private readonly judge: EntryJudge | null;
 
@@ -162,13 +139,19 @@ export class BookRewriter {
     let found = named.length;
     for (const item of items) {
       if (!records.has(item.time)) continue;
-      const id = entryId(item.book, keyOf(this.prepare, item));
-      if (this.ids.entries.has(id)) found += 1;
+      if (this.ids.entries.has(this.idOf(item))) found += 1;
       else if (!times.has(item.time)) continue;
-      this.removed.add(id);
-      this.removedTimes.add(item.time);
+      for (const each of this.removedTimes.has(item.time) ? [] : before.books.listOf(item)) {
+        this.removed.add(this.idOf(each));
+        this.removedTimes.set(each.time, "removed_with_list");
+      }
+      this.removedTimes.set(item.time, "removed");
     }
     return found;
+  }
+
+  private idOf(item: Item): string {
+    return entryId(item.book, keyOf(this.prepare, item));
   }
 
   private async checkExpiry(id: bigint, time: bigint): Promise<void> {

@@ -14,6 +14,7 @@ export interface Change {
   readonly change:
     | "removed"
     | "removed_with_chain"
+    | "removed_with_list"
     | "now_fails"
     | "amount_differs"
     | "saw_other_balance"
@@ -87,7 +88,7 @@ type Kinds = Map<Change["change"], { count: number; readonly examples: Change[] 
 export class ChangeList {
   readonly kinds: Kinds = new Map();
   readonly bookKinds: Kinds = new Map();
-  /** The rows other than the named transfers and their chains. */
+  /** The rows other than the named transfers and entries, with their chains and lists. */
   differences = 0;
   /** They are no rows, because no event has another result. */
   readonly turnedGroups: TurnedGroup[] = [];

@@ -4,7 +4,7 @@
  *
  * Invariant: every event and item keeps its order and its time. An item's time counts back from the end of its request,
  * so a part that ends at the time of its last item gives each of them the old one. An item whose span has shrunk begins
- * a part, so that no other counts back over it.
+ * a part, so that no other counts back over it. No part ends within a list of entries.
  */
 import { readU64 } from "../../../backup/prepares.ts";
 import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
@@ -15,9 +15,10 @@ import { envelopeOf } from "../../../protocol/body.ts";
 import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
 import { cellWords } from "../../../protocol/books/format.ts";
 import { wordsOf } from "../../../protocol/books/integers.ts";
+import { listPosition } from "../../../protocol/books/marks.ts";
 import type { Memory } from "../../../wal/headers.ts";
 import { frame, prepareHeader } from "../../../wire/header.ts";
-import { writesBook } from "./watched-books.ts";
+import { listWordAt, writesBook } from "./watched-books.ts";
 
 const { word, at: byte } = prepareHeader;
 
@@ -62,7 +63,8 @@ function* divideWrite(
   do {
     const first = at;
     let count = 0;
-    for (; count < Math.min(left, itemsMax); count += 1, at = itemEnd(words, at)) {
+    for (; count < left; count += 1, at = itemEnd(words, at)) {
+      if (count >= itemsMax && listPosition(listWordAt(words, at)) === 0) break;
       const loggedSpan = itemSpan(logged.words, at);
       if (count > 0 && loggedSpan !== itemSpan(words, at)) break;
       time += BigInt(loggedSpan);

@@ -7,7 +7,9 @@
  */
 import { createHash } from "node:crypto";
 import { formatSummary } from "../../../formats/tables/summary.ts";
+import type { EntryView } from "../../../protocol/books/entry.ts";
 import { bookLimits } from "../../../protocol/books/format.ts";
+import { Mark } from "../../../protocol/books/marks.ts";
 import type { BookRecord, Expectation } from "../../../protocol/books/values.ts";
 import { entryId } from "./id-set.ts";
 import { Spool } from "./spool.ts";
@@ -18,11 +20,13 @@ function newKey(key: string, recorded: string): string {
   return key.slice(0, new TextEncoder().encodeInto(key, room).read) + suffix;
 }
 
-/** A version of the old ledger could never match again. A stored bound is that of one account. */
-function boundsOf(expect: readonly Expectation[]): Expectation[] {
+/** A version of the old ledger could never match again. */
+function boundsOf(expect: readonly Expectation[], sent: EntryView): Expectation[] {
+  // An import no longer knew which were about a branch.
+  const isExact = (at: number) => (sent.marks & Mark.unguarded) === 0 && !sent.guardsBranch(at);
   return expect
-    .filter(({ min, max }) => min !== undefined || max !== undefined)
-    .map((each) => ({ ...each, version: undefined, exact: true }));
+    .map((each, at) => ({ ...each, version: undefined, exact: isExact(at) || undefined }))
+    .filter(({ min, max }) => min !== undefined || max !== undefined);
 }
 
 export class DroppedEntries {
@@ -44,7 +48,8 @@ export class DroppedEntries {
     return this.hash.copy().digest("hex").slice(0, 32);
   }
 
-  addEntry(book: string, record: BookRecord & { type: "entry" }): void {
+  /** @param sent - Its item, which has the marks. */
+  addEntry(book: string, record: BookRecord & { type: "entry" }, sent: EntryView): void {
     const entry = { ...record.entry, date: record.date };
     // It has happened with these amounts. A program that posts it must not get others worked out.
     const isWorkedOut = entry.lines?.some(({ upTo }) => upTo !== undefined) ?? true;
@@ -53,7 +58,7 @@ export class DroppedEntries {
       const target = entry[link];
       if (target !== undefined) entry[link] = this.newKeys.get(entryId(book, target)) ?? target;
     }
-    const bounds = boundsOf(entry.expect ?? []);
+    const bounds = boundsOf(entry.expect ?? [], sent);
     entry.expect = bounds.length > 0 ? bounds : undefined;
     const key = newKey(record.key, record.recorded);
     this.newKeys.set(entryId(book, record.key), key);

@@ -1,6 +1,6 @@
 /**
  * Finds the entries that an undo must drop although nobody named them (findings.ts): those that a rule now refuses, and
- * those that would now book other amounts.
+ * those that would now book other amounts. Either takes its whole list with it.
  *
  * Only an entry that takes all that is left of another, its *target*, can do the latter. It cannot be given its old
  * amounts, because its item has no room for lines, and its retries must still match. The ledger does not refuse it, and
@@ -11,9 +11,10 @@ import { findEntry } from "../../../books/entries.ts";
 import { assert } from "../../../core/assert.ts";
 import { u128IsZero } from "../../../core/u128.ts";
 import type { Movements } from "../../../protocol/books/entry.ts";
-import { EntryFlag, linkFlags } from "../../../protocol/books/format.ts";
+import { BookStatus, EntryFlag, linkFlags } from "../../../protocol/books/format.ts";
 import type { Line } from "../../../protocol/books/values.ts";
 import { textAt } from "../../../protocol/books/words.ts";
+import { statusName } from "../../../protocol/status.ts";
 import type { Findings } from "./findings.ts";
 import { entryId } from "./id-set.ts";
 import {
@@ -26,6 +27,7 @@ import {
 } from "./watched-books.ts";
 
 const amountDiffers = "amount_differs";
+const otherRefused = statusName(BookStatus, BookStatus.otherRefused)!;
 
 const bytesOf = ({ memory, at, end }: Movements): Uint8Array =>
   memory.bytes.subarray(4 * at, 4 * end);
@@ -40,12 +42,12 @@ export class EntryJudge {
   /** The `entryId`s of the targets that have lost a part or a reversal. */
   private readonly shaken = new Set<string>();
 
-  /** @param removed - The times of the named entries in the current op. */
+  /** @param removed - By time, the entries that the current op loses because they are named. */
   constructor(
     private readonly before: WatchedBooks,
     private readonly after: WatchedBooks,
     private readonly findings: Findings,
-    private readonly removed: ReadonlySet<bigint>,
+    private readonly removed: ReadonlyMap<bigint, unknown>,
   ) {}
 
   /** Drops and returns those of the next items that would book other amounts. It may miss some. */
@@ -56,14 +58,15 @@ export class EntryJudge {
     /** The targets that one of these items may change first. */
     const busy = new Set<string>();
     const dropped: Item[] = [];
-    for (const item of before.items.slice(next, next + count)) {
+    const end = before.items[next + count - 1]?.end;
+    for (const item of before.items.slice(next, end)) {
       const target = this.targetOf(item);
       if (target === null) continue;
       const takesAll = !before.open(item.time).has(EntryFlag.hasLines);
       if (this.isEmptied(item)) this.noteLoss(item);
       else if (takesAll && shaken.has(target) && !busy.has(target) && (await this.differs(item))) {
-        findings.drop(item.time, amountDiffers);
-        dropped.push(item);
+        this.dropForAmounts(item);
+        dropped.push(...before.listOf(item));
       } else busy.add(target);
     }
     return dropped;
@@ -82,7 +85,7 @@ export class EntryJudge {
         if (!isEntry(old.kind) || this.isEmptied(old)) continue;
         const moves = bytesOf(before.open(time).moves);
         if (Buffer.compare(moves, bytesOf(after.open(time).moves)) === 0) continue;
-        if (findings.areSound) findings.drop(time, amountDiffers);
+        if (findings.areSound) this.dropForAmounts(old);
         // In a smaller op, `lookAhead` sees more.
         findings.divide(op, count);
       } else {
@@ -93,6 +96,13 @@ export class EntryJudge {
         findings.drop(time, statusOf(now));
         this.noteLoss(old);
       }
+    }
+  }
+
+  private dropForAmounts(item: Item): void {
+    for (const each of this.before.listOf(item)) {
+      this.findings.drop(each.time, each === item ? amountDiffers : otherRefused);
+      this.noteLoss(each);
     }
   }
 

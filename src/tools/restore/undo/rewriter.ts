@@ -36,7 +36,7 @@ import { headerMessageSize, headerOp, type Memory, scratchMemory } from "../../.
 import { sealHeader } from "../../../wire/build.ts";
 import { frame, prepareHeader } from "../../../wire/header.ts";
 import { prepareLevel } from "../../../wire/upgrade.ts";
-import { BookRewriter, isRefusal } from "./book-rewriter.ts";
+import { BookRewriter, isRefusal, type RemovedEntries } from "./book-rewriter.ts";
 import { divideOp } from "./divide-op.ts";
 import type { Findings } from "./findings.ts";
 import type { IdSet } from "./id-set.ts";
@@ -51,8 +51,7 @@ export const Removal = { none: 0, named: 1, linked: 2 } as const;
 export interface Removals {
   /** A `Removal` for each event. */
   readonly events: Uint8Array;
-  /** The times of its named entries. */
-  readonly entries: ReadonlySet<bigint>;
+  readonly entries: RemovedEntries;
 }
 
 interface RewriterOptions extends Ledgers {

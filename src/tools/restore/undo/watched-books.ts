@@ -8,9 +8,9 @@ import { assert } from "../../../core/assert.ts";
 import { headerWords } from "../../../core/limits.ts";
 import { cellsFor } from "../../../ledger/books/records.ts";
 import { envelopeOf } from "../../../protocol/body.ts";
-import { recordAt } from "../../../protocol/books/decode.ts";
+import { placedRecordAt } from "../../../protocol/books/decode.ts";
 import { EntryView } from "../../../protocol/books/entry.ts";
-import { isPadded, itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
+import { entryAt, isPadded, itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
 import {
   BookStatus,
   cellWords,
@@ -18,6 +18,7 @@ import {
   RecordKind,
   recordLayout,
 } from "../../../protocol/books/format.ts";
+import { listPosition, listSize } from "../../../protocol/books/marks.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { allocateWords, textAt } from "../../../protocol/books/words.ts";
 import { Operation } from "../../../protocol/operations.ts";
@@ -39,12 +40,21 @@ export interface Item {
   readonly kind: number;
   readonly time: bigint;
   readonly status: number;
+  /** The indexes in `items` of its list, or else of the item alone. Only a booked entry counts as part of a list. */
+  readonly first: number;
+  readonly end: number;
 }
 
 export const isEntry = (kind: number): boolean => kind === ItemKind.entry || isPadded(kind);
 
 export const hadEffect = ({ kind, status }: Item): boolean =>
   kind !== ItemKind.dryRun && status === BookStatus.ok;
+
+/** The word with the list's bits of the item at words[at], which may be malformed. */
+export function listWordAt(words: Uint32Array, at: number): number {
+  const flagsAt = entryAt(words, at);
+  return isEntry(words[at]!) && flagsAt < itemEnd(words, at) ? words[flagsAt]! : 0;
+}
 
 export const statusOf = ({ status }: Item): string =>
   status === unexecuted ? "no_room" : statusName(BookStatus, status)!;
@@ -83,8 +93,16 @@ export class WatchedBooks {
       const status = index < reply.words[headerWords]! ? reply.words[result]! : unexecuted;
       if (status !== unexecuted) result = itemEnd(reply.words, result);
       time += BigInt(itemSpan(words, at));
-      this.items.push({ book, at, kind: words[at]!, time, status });
+      const list = status === BookStatus.ok ? listWordAt(words, at) : 0;
+      const first = this.items.length - listPosition(list);
+      const end = first + Math.max(1, listSize(list));
+      this.items.push({ book, at, kind: words[at]!, time, status, first, end });
     }
+  }
+
+  /** The items that were booked with this one, all or none. It is among them. */
+  listOf({ first, end }: Item): Item[] {
+    return this.items.slice(first, end);
   }
 
   /** The cells that an op has added. The parts of a divided op may add more than one op can. */
@@ -127,7 +145,7 @@ export class WatchedBooks {
   /** The one of `records` that an item has made. */
   async entryOf({ book, time }: Item): Promise<BookRecord & { type: "entry" }> {
     const record = await this.channel(book).withChart((chart) =>
-      recordAt(this.cells, this.records.get(time)!, chart),
+      placedRecordAt(this.cells, this.records.get(time)!, chart),
     );
     assert(record.type === "entry", "an item records no expiry");
     return record;
