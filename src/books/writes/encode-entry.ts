@@ -95,14 +95,18 @@ function flagsOf({ lines, hold, settles, reverses }: NewEntry, action: number): 
   );
 }
 
-function marksOf(moves: Moves, branchLines: number, isCopy: boolean): number {
-  if (isCopy) return moves.hasExpectations ? Mark.unguarded : 0;
+/** A record never says `exact`. The expectations of a copy are judged again only if a tool has decided that for each. */
+const isUnguarded = ({ expect }: NewEntry): boolean =>
+  expect?.some(({ exact }) => exact === undefined) ?? false;
+
+function marksOf(entry: NewEntry, branchLines: number, isCopy: boolean): number {
+  if (isCopy) return isUnguarded(entry) ? Mark.unguarded : 0;
   return branchLines > 0 ? Mark.onBranches : 0;
 }
 
 /**
  * @param booked - Makes it a copy of an entry that has booked these lines.
- * @param mayMark - The ledger is to judge its branches, or for a copy none of its expectations.
+ * @param mayMark - The ledger is to judge its branches, or none of the expectations of a copy: see `isUnguarded`.
  */
 export function encodeEntry(
   givenKey: string,
@@ -150,8 +154,8 @@ export function encodeEntry(
       bookLimits.branches,
       "limits over a branch, in expect and upTo together",
     );
-  const guardsBranches = mayMark && booked === undefined && guards.length > 0;
-  const marks = mayMark ? marksOf(moves, branchLines, booked !== undefined) : 0;
+  const marks = mayMark ? marksOf(entry, branchLines, booked !== undefined) : 0;
+  const guardsBranches = mayMark && marks !== Mark.unguarded && guards.length > 0;
   const content = contentOf(bookLimits.entryBytes, (writer) => {
     writer.word(flags | marks);
     writer.word(date);

@@ -84,10 +84,6 @@ export class Moves {
     return this.names.slice(0, this.named);
   }
 
-  get hasExpectations(): boolean {
-    return this.expectations.length > 0;
-  }
-
   get askedOfLines(): Asked[] {
     return this.asked.slice(0, this.lines);
   }

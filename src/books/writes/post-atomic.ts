@@ -11,6 +11,7 @@ import { itemHeadWords } from "../../protocol/books/envelope.ts";
 import { BookStatus, bookLimits } from "../../protocol/books/format.ts";
 import { listMark } from "../../protocol/books/marks.ts";
 import { Refused } from "../../protocol/books/refused.ts";
+import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Item, itemWordsMax, type Result } from "../lane.ts";
 import type { KeyedEntry, PostResult } from "../types.ts";
@@ -30,17 +31,21 @@ const listTooLarge: Refusal = {
     "an atomic list must fit one request, and this one no longer does at this entry; divide it",
 };
 
-/** @param given - At least two. */
+/** `booked` makes it a copy, as in `post`. */
+type Given = KeyedEntry & { readonly booked?: readonly Line[] };
+
+/** @param given - At least two. @param by - The poster of copies, as in `post`. */
 export async function postAtomic(
   channel: WriteChannel,
-  given: readonly KeyedEntry[],
+  given: readonly Given[],
+  by?: string,
 ): Promise<PostResult[]> {
   const data = given.map(({ entry }) => entry?.data);
   const turn = channel.inTurn(prepareAll(channel, given));
   const prepared = turn instanceof Promise ? await turn : turn;
   const faults = faultsOf(prepared);
   if (faults.some((fault) => fault !== null)) return refused(given, faults);
-  const parts = prepared.filter(isEncoded).map((entry) => new EntryItem(entry, false));
+  const parts = prepared.filter(isEncoded).map((entry) => new EntryItem(entry, false, by));
   let results: readonly Result[];
   try {
     results = (await channel.write(listItem(parts))).parts!;
@@ -71,14 +76,14 @@ export async function postAtomic(
 
 function prepareAll(
   channel: WriteChannel,
-  given: readonly KeyedEntry[],
+  given: readonly Given[],
 ): Prepared[] | Promise<Prepared[]> {
   const how = { channel, isInList: true };
   const refusal = (error: unknown): Refusal | Promise<never> =>
     ownRefusal(error, 0) ?? Promise.reject(error);
-  const all = given.map(({ key, entry }) => {
+  const all = given.map(({ key, entry, booked }) => {
     try {
-      const ready = prepareEntry(how, key, entry);
+      const ready = prepareEntry(how, key, entry, booked);
       return ready instanceof Promise ? ready.catch(refusal) : ready;
     } catch (error) {
       return refusal(error);

@@ -8,7 +8,7 @@ import { listBooks } from "../../../books/list-books.ts";
 import { senderOf } from "../../../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../../../core/request-error.ts";
 import type { Source } from "../history/snapshot.ts";
-import { exportBooks } from "./export-books.ts";
+import { exportBooks, outsideLists } from "./export-books.ts";
 import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
 
 export interface AnyExport extends Omit<ExportOptions, "what" | "booksLatest"> {
@@ -21,15 +21,24 @@ export async function exportAny(
   { what, ...options }: AnyExport,
 ): Promise<Exported> {
   if (what === "books") return exportBooks(source, options);
-  const booksLatest = what === "balances" ? 0n : await latestOfBooks(source);
-  return exportFile(source, { ...options, what, booksLatest });
+  const { names, latest } = await booksOf(source);
+  let { until } = options;
+  if (until !== undefined && until < latest)
+    until = await outsideLists(senderOf(source)!, names, until);
+  return exportFile(source, {
+    ...options,
+    until,
+    what,
+    booksLatest: what === "balances" ? 0n : latest,
+  });
 }
 
-async function latestOfBooks(source: Source): Promise<bigint> {
+async function booksOf(source: Source): ReturnType<typeof listBooks> {
   try {
-    return (await listBooks(senderOf(source)!)).latest;
+    return await listBooks(senderOf(source)!);
   } catch (error) {
-    if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL) return 0n;
+    if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL)
+      return { names: [], latest: 0n };
     throw error;
   }
 }

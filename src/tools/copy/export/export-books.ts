@@ -2,15 +2,18 @@
  * The export of books: JSON Lines with what `books.records()` returns, and the field `book`. Books follow each other.
  * The last line is a summary (formats/tables/summary.ts), whose digest covers the lines without their ends.
  * A file that lacks the earlier records also notes what each chart, lock or settings changed (../record-changes.ts).
+ *
+ * Invariant: a file has all entries of a list that was booked all or none, or none of them.
  */
 import { createHash } from "node:crypto";
 import { momentOf } from "../../../books/calendar.ts";
 import { Channel } from "../../../books/channel.ts";
 import { listBooks } from "../../../books/list-books.ts";
-import { pagesOf, recordSource } from "../../../books/lists.ts";
-import { senderOf } from "../../../client/raw-requests.ts";
+import { backwards, pagesOf, recordSource } from "../../../books/lists.ts";
+import { type SendRequest, senderOf } from "../../../client/raw-requests.ts";
 import { writeOutput } from "../../../formats/output-file.ts";
 import { formatSummary } from "../../../formats/tables/summary.ts";
+import { placedRecordAt } from "../../../protocol/books/decode.ts";
 import { momentText } from "../../../protocol/books/texts.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { latestTimestamp, type Source } from "../history/snapshot.ts";
@@ -21,15 +24,38 @@ export type Written = Exclude<BookRecord, { type: "account" }>;
 
 const chunkSize = 2 ** 20;
 
+/** A read at a moment within a list of entries sees all of it. @param from - A row, or backwards from the end. */
+function recordsAt(channel: Channel, until: bigint | undefined, from: number | "newest") {
+  const at = until === undefined ? {} : { knownAt: momentText(until) };
+  return pagesOf(channel, async () => {
+    const { query, ...source } = await recordSource(at, placedRecordAt);
+    return { ...source, query: from === "newest" ? backwards(query) : { ...query, row: from } };
+  });
+}
+
+/** Moves a timestamp back until it splits no list of entries. @param names - Of all books. */
+export async function outsideLists(
+  send: SendRequest,
+  names: readonly string[],
+  timestamp: bigint,
+): Promise<bigint> {
+  for (const book of timestamp > 0n ? names : []) {
+    const newest = recordsAt(new Channel(send, book, ""), timestamp, "newest");
+    const [last] = (await newest.page({ limit: 1 })).items;
+    if (last === undefined || momentOf("recorded", last.recorded) <= timestamp) continue;
+    for await (const { list, recorded } of newest)
+      if (list?.position === 0) return momentOf("recorded", recorded) - 1n;
+  }
+  return timestamp;
+}
+
 /** A book's records in a range of time, without those that only note the first use of a name. */
 export async function* recordsOf(
   channel: Channel,
   since = 0n,
   until?: bigint,
 ): AsyncGenerator<Written> {
-  const source = await recordSource(until === undefined ? {} : { knownAt: momentText(until) });
-  const from = (row: number) =>
-    pagesOf(channel, async () => ({ ...source, query: { ...source.query, row } }));
+  const from = (row: number) => recordsAt(channel, until, row);
   // Times rise with the rows.
   let first = 0;
   for (let end = since === 0n ? 0 : 2 ** 46; first < end; ) {
@@ -53,14 +79,16 @@ export async function exportBooks(
   source: Source,
   options: Pick<ExportOptions, "path" | "since" | "until">,
 ): Promise<Exported> {
-  const { path, since = 0n } = options;
+  const { path } = options;
   const send = senderOf(source)!;
   // In this order, no book that is older than the snapshot can be missing.
   const plain = await latestTimestamp(source);
   const { names, latest } = await listBooks(send);
   let until = plain;
   if (latest > until) until = latest;
-  if (options.until !== undefined && options.until < until) until = options.until;
+  if (options.until !== undefined && options.until < until)
+    until = await outsideLists(send, names, options.until);
+  const since = options.since ? (await outsideLists(send, names, options.since - 1n)) + 1n : 0n;
   return writeOutput(path, async (file) => {
     const hash = createHash("sha256");
     let rows = 0;

@@ -38,7 +38,7 @@ export interface ExportOptions {
 
 export interface Exported {
   readonly rows: number;
-  /** The snapshot's timestamp: `options.until`, unless that is inside a linked chain or after the newest record. */
+  /** The snapshot's timestamp: `options.until`, unless that is inside a linked chain or a list, or after the newest record. */
   readonly until: bigint;
   /** The file has accounts or lines of books. Always false for balances. */
   readonly hasBookRows: boolean;

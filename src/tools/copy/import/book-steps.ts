@@ -4,6 +4,8 @@
  *
  * - An entry states its date. It is posted as a copy, so a retry of the original still matches it.
  *   The copy books the amounts that the ledger had worked out for the original.
+ * - An import does not judge expectations again. A part of a file meets other balances, so its bounds are judged. A
+ *   record does not say whether one was about a branch, so that is assumed unless its line says `exact`.
  * - A hold that ends within the file has no deadline, or it could expire before its capture is imported.
  * - Any other hold keeps its deadline in an import (deadlines.ts). In a part of a file, its time starts again.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
@@ -20,6 +22,7 @@ import {
   refuseFault,
   textOf,
 } from "../../../books/input.ts";
+import { type FormatLevel, levelOfExtensions, levelOfMarks } from "../../../core/format-level.ts";
 import type { Summary } from "../../../formats/tables/summary.ts";
 import { errorAt } from "../../../formats/tables/table.ts";
 import { isObject } from "../../../protocol/books/chart.ts";
@@ -27,11 +30,12 @@ import { notedChartFault } from "../../../protocol/books/chart-notes.ts";
 import { actionNames } from "../../../protocol/books/extensions.ts";
 import { bookLimits } from "../../../protocol/books/format.ts";
 import { Refused } from "../../../protocol/books/refused.ts";
+import { Rules } from "../../../protocol/books/rules.ts";
 import { dayText } from "../../../protocol/books/texts.ts";
 import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
-import { type Extension, extensionIn } from "./needed-level.ts";
+import { extensionIn, markIn, type Needs } from "./needed-level.ts";
 
 export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly line: number;
@@ -70,7 +74,7 @@ export interface CheckedBooks {
   readonly timedHolds: ReadonlyMap<string, number>;
   /** The entries that settle a hold which the file lacks. */
   readonly earlierHolds: readonly { book: string; key: string; hold: string; line: number }[];
-  readonly extension: Extension | null;
+  readonly needs: Needs;
 }
 
 /** Reads the whole file. @throws {UserError} */
@@ -86,10 +90,11 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
     lines: 0,
     totals: new Map<string, BookTotals>(),
     earlierHolds: [] as CheckedBooks["earlierHolds"][number][],
-    extension: null as Extension | null,
+    needs: new Map<FormatLevel, { line: number; feature: string }>(),
   };
   const holds = new Map<string, OpenHold>();
   const locks = new Map<string, string>();
+  const charts = new Map<string, Rules>();
   /** By account: the last line that expects a maximum of it. */
   const bounded = new Map<string, number>();
   const onEnd = ({ since, until }: Summary, isEdited: boolean): void => {
@@ -99,16 +104,21 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
     const { book } = record;
     if (!isPart && !checked.names.has(book)) checked.totals.set(book, new BookTotals());
     checked.names.add(book);
+    const need = (level: FormatLevel, feature: string | undefined): void => {
+      if (feature && !checked.needs.has(level)) checked.needs.set(level, { line, feature });
+    };
     try {
       checkValues(record);
-      checked.totals.get(book)?.add(record);
+      if (record.type === "chart") charts.set(book, new Rules(record.chart));
+      const [totals, rules] = [checked.totals.get(book), charts.get(book)];
+      totals?.add(record);
+      need(levelOfMarks, markIn(record, totals && rules && { totals, rules }));
     } catch (error) {
       throw error instanceof Refused
         ? errorAt({ path, unit: "line" }, line, null, `${error.message}; export again.`)
         : error;
     }
-    const feature = extensionIn(record, locks.get(book) ?? "");
-    if (feature !== undefined) checked.extension ??= { line, feature };
+    need(levelOfExtensions, extensionIn(record, locks.get(book) ?? ""));
     if (record.type === "lock") locks.set(book, record.through);
     if (record.type === "expiry") holds.delete(`${book} ${record.key}`);
     if (record.type !== "entry") continue;
@@ -149,6 +159,11 @@ function checkEntry({ recorded, entry, lines, undone }: FileRecord & { type: "en
   for (const list of [lines, asked, expect, force, hold === undefined ? [] : [hold]]) {
     if (!Array.isArray(list) || !list.every(isObject))
       throw malformed("each line, expectation, force and hold", "an object", list);
+  }
+  for (const { account, min = "", max = "" } of expect) {
+    nameOf("the account of an expectation", account);
+    for (const bound of [min, max])
+      if (typeof bound !== "string") throw malformed("min and max", "an amount", bound);
   }
   if (settles !== undefined || action !== undefined) keyOf("settles", settles);
   if (action !== undefined && !actionNames.includes(action))
@@ -195,6 +210,8 @@ export async function* stepsOf(
     const { book, recorded, by, verified } = record;
     if (record.type === "entry") {
       const entry = { ...record.entry, date: record.date };
+      if (isPart && entry.expect?.some(({ min, max }) => (min ?? max) !== undefined))
+        entry.expect = entry.expect.map((each) => ({ ...each, exact: each.exact ?? false }));
       const secondsMin = entry.hold && timedHolds.get(`${book} ${record.key}`);
       if (entry.hold !== undefined && secondsMin === undefined) entry.hold = {};
       yield { ...record, entry, line, ...(secondsMin !== undefined && !isPart && { secondsMin }) };

@@ -4,10 +4,11 @@
  */
 import type { Channel } from "../../../books/channel.ts";
 import { forEachAccount, signOf } from "../../../books/totals.ts";
+import type { Rule } from "../../../protocol/books/chart.ts";
 import { unitsAt } from "../../../protocol/books/integers.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";
 import { Refused } from "../../../protocol/books/refused.ts";
-import type { Line, NewEntry } from "../../../protocol/books/values.ts";
+import type { Expectation, Line, NewEntry } from "../../../protocol/books/values.ts";
 import type { Written } from "../export/export-books.ts";
 import { type Balances, balanceNames } from "../history/balances.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
@@ -32,6 +33,23 @@ interface Hold {
 /** An export writes all decimals of a currency, so the digits are its smallest units. */
 const amountPattern = /^(\d{1,40})(?:\.(\d{1,18}))? (\S{1,24})$/;
 
+const incomplete = "a line lacks its accounts or its amount";
+
+function amountIn(amount: unknown): { code: string; units: bigint } {
+  const match = typeof amount === "string" ? amountPattern.exec(amount) : null;
+  if (match === null) throw new Refused("malformed", incomplete);
+  const [, whole, decimals = "", code] = match;
+  return { code: code!, units: BigInt(whole + decimals) };
+}
+
+const noTotals = (): Totals => ({
+  debits_pending: 0n,
+  debits_posted: 0n,
+  credits_pending: 0n,
+  credits_posted: 0n,
+  timedHolds: 0,
+});
+
 export class BookTotals {
   /** By currency, space, name. */
   readonly accounts = new Map<string, Totals>();
@@ -55,6 +73,19 @@ export class BookTotals {
     const timed = hold.seconds === undefined ? 0 : 1;
     this.holds.set(record.key, { moves, timed });
     reserve(moves, 1, timed);
+  }
+
+  /** Whether the account alone is within the bounds. @throws {Refused} */
+  meets({ account, min, max }: Expectation, type: Rule["type"]): boolean {
+    const surplus = (bound: string): bigint => {
+      const { code, units } = amountIn(bound.replace(/^-/, ""));
+      const totals = this.accounts.get(`${code} ${account}`) ?? noTotals();
+      const debits = totals.debits_posted - totals.credits_posted;
+      const available =
+        signOf(type) > 0n ? debits - totals.credits_pending : -debits - totals.debits_pending;
+      return available - (bound.startsWith("-") ? -units : units);
+    };
+    return (min === undefined || surplus(min) >= 0n) && (max === undefined || surplus(max) <= 0n);
   }
 
   /** The first name whose balances in the cluster are others, or null. @param channel - It has the newest chart. */
@@ -101,27 +132,20 @@ export class BookTotals {
   }
 
   private moveOf({ debit, credit, amount }: Line): Move {
-    const match = typeof amount === "string" ? amountPattern.exec(amount) : null;
-    if (match === null || typeof debit !== "string" || typeof credit !== "string")
-      throw new Refused("malformed", "a line lacks its accounts or its amount");
-    const [, whole, decimals = "", code] = match;
+    if (typeof debit !== "string" || typeof credit !== "string")
+      throw new Refused("malformed", incomplete);
+    const { code, units } = amountIn(amount);
     return {
       debit: this.totalsOf(`${code} ${debit}`),
       credit: this.totalsOf(`${code} ${credit}`),
-      units: BigInt(whole + decimals),
+      units,
     };
   }
 
   private totalsOf(id: string): Totals {
     const known = this.accounts.get(id);
     if (known !== undefined) return known;
-    const totals = {
-      debits_pending: 0n,
-      debits_posted: 0n,
-      credits_pending: 0n,
-      credits_posted: 0n,
-      timedHolds: 0,
-    };
+    const totals = noTotals();
     this.accounts.set(id, totals);
     return totals;
   }

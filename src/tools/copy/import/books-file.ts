@@ -8,6 +8,7 @@ import { errorAt } from "../../../formats/tables/table.ts";
 import { bookNamePattern, isObject } from "../../../protocol/books/chart.ts";
 import type { Written } from "../export/export-books.ts";
 import { type ChangeNote, isChangeNote } from "../record-changes.ts";
+import { keepsListsWhole, listContinues } from "./entry-lists.ts";
 
 export type FileRecord = Written & ChangeNote & { readonly book: string };
 
@@ -15,6 +16,9 @@ export type FileRecord = Written & ChangeNote & { readonly book: string };
 const lineSizeMax = 4 * 2 ** 20;
 
 const advice = "use the unchanged file of 'pacioli export --what=books'.";
+
+const brokenList =
+  'a list of entries that were booked all or none lacks a line here; keep or delete a list as a whole, or remove the field "list" from all its lines to post them one by one.';
 
 async function* linesOf(path: string): AsyncGenerator<string> {
   let rest = "";
@@ -71,6 +75,8 @@ export async function* readBooks(
   const hash = createHash("sha256");
   let summary: Summary | undefined;
   let line = 0;
+  let last: { record: FileRecord; line: number } | undefined;
+  const errorIn = (at: number, text: string) => errorAt({ path, unit: "line" }, at, null, text);
   for await (const whole of linesOf(path)) {
     const text = whole.trim();
     line += 1;
@@ -80,10 +86,13 @@ export async function* readBooks(
       summary = parseSummary(value["summary"]);
       continue;
     }
-    if (!isRecord(value))
-      throw errorAt({ path, unit: "line" }, line, null, `this is no record of a book; ${advice}`);
+    if (!isRecord(value)) throw errorIn(line, `this is no record of a book; ${advice}`);
     hash.update(text);
-    yield { record: value as unknown as FileRecord, line };
+    const record = value as unknown as FileRecord;
+    if (!keepsListsWhole(last?.record, record))
+      throw errorIn(line, isPart ? brokenList : `a list of entries lacks a line here; ${advice}`);
+    last = { record, line };
+    yield last;
   }
   if (isPart && summary === undefined) {
     throw new UserError(
@@ -93,6 +102,7 @@ export async function* readBooks(
   const isEdited = summary?.digest !== hash.digest("hex").slice(0, 32);
   if (summary === undefined || (isEdited && !isPart))
     throw new UserError(`'${path}' was cut short or changed; ${advice}`);
+  if (last !== undefined && listContinues(last.record)) throw errorIn(last.line, brokenList);
   if (summary.since > 0n && !isPart)
     throw new UserError(`'${path}' lacks the earlier records; export it without --since.`);
   onEnd?.(summary, isEdited);

@@ -1,16 +1,16 @@
-/** Finds the records of a file that need format level 5, so that a cluster below it is refused before any write. */
+/** Finds the records of a file that need format level 5 or 6, so that a cluster below it is refused before any write. */
 import { listBooks } from "../../../books/list-books.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
-import { formatLevel, levelOfExtensions } from "../../../core/format-level.ts";
+import { type FormatLevel, formatLevel } from "../../../core/format-level.ts";
+import { oneLine } from "../../../formats/sheets/text-forms.ts";
 import { errorAt } from "../../../formats/tables/table.ts";
+import type { Rules } from "../../../protocol/books/rules.ts";
 import type { Day } from "../../../protocol/books/values.ts";
 import type { Written } from "../export/export-books.ts";
+import type { BookTotals } from "./book-totals.ts";
 
-/** The first line of a file that needs the level, and for what. */
-export interface Extension {
-  readonly line: number;
-  readonly feature: string;
-}
+/** The first line of a file that needs each level, and for what. */
+export type Needs = ReadonlyMap<FormatLevel, { readonly line: number; readonly feature: string }>;
 
 /** @param lockedThrough - Of the record's book, or "". */
 export function extensionIn(record: Written, lockedThrough: Day): string | undefined {
@@ -26,21 +26,41 @@ export function extensionIn(record: Written, lockedThrough: Day): string | undef
   return `${settles === undefined ? "an empty entry" : "a release"} in a locked period`;
 }
 
+/**
+ * Below level 6, the ledger judges each expectation of a copy again, and on one account. That can refuse what was a guard
+ * over a branch. A part of a file lacks the balances to tell, but must not lose its lists.
+ * @param book - After the record. Undefined for a part.
+ */
+export function markIn(
+  record: Written,
+  book: { readonly rules: Rules; readonly totals: BookTotals } | undefined,
+): string | undefined {
+  if (record.type !== "entry") return undefined;
+  if (book === undefined) return record.list && "a list of entries that are booked all or none";
+  const failing = record.entry.expect?.find((expectation) => {
+    const rule = book.rules.of(expectation.account);
+    return rule === null || !book.totals.meets(expectation, rule.type);
+  });
+  return failing && `the expectation on ${oneLine(failing.account)} and the accounts below it`;
+}
+
 /** @throws {UserError | RequestError} */
 export async function checkLevel(
   send: SendRequest,
-  { path, extension }: { readonly path: string; readonly extension: Extension | null },
+  { path, needs }: { readonly path: string; readonly needs: Needs },
 ): Promise<void> {
-  if (extension === null || send.levelSeen === undefined) return;
+  if (needs.size === 0 || send.levelSeen === undefined) return;
   await listBooks(send);
   const level = send.levelSeen();
+  const highest = [...needs.keys()].sort((a, b) => b.number - a.number)[0]!;
+  const { number } = highest;
   // A level that this release does not know is a later one.
-  if (formatLevel(level)?.extendsEntries !== false) return;
-  const { number } = levelOfExtensions;
+  if (formatLevel(level) === null || level >= number) return;
+  const { line, feature } = needs.get(highest)!;
   throw errorAt(
     { path, unit: "line" },
-    extension.line,
+    line,
     null,
-    `${extension.feature} needs format level ${number}, and the cluster has level ${level}, so nothing was written; upgrade every replica and restart it with --level-max=${number}, after which earlier releases cannot open the ledger.`,
+    `${feature} needs format level ${number}, and the cluster has level ${level}, so nothing was written; upgrade every replica and restart it with --level-max=${number}, after which earlier releases cannot open the ledger.`,
   );
 }

@@ -37,9 +37,10 @@ async function* writtenTo(send: SendRequest, book: string): AsyncGenerator<Writt
 }
 
 function isWrittenAs(record: Written, step: Step): boolean {
-  const { book, line, secondsMin, expires, reopen, ...wanted } = step;
+  // Below level 6, the entries of a list are booked one by one.
+  const { book, line, secondsMin, expires, reopen, list, ...wanted } = step;
   const { recorded, by, verified } = wanted;
-  const found = { ...record, recorded, by, verified };
+  const { list: _, ...found } = { ...record, recorded, by, verified };
   // Its seconds depend on when it was imported.
   if (found.type === "entry" && step.type === "entry" && secondsMin && found.entry.hold?.seconds)
     found.entry = { ...found.entry, hold: step.entry.hold };
