@@ -1,10 +1,12 @@
 /**
  * The library, gateway and feed of 29dae8f3 (0.2.0) against a current server. Each feature of level 5 has a book of
  * its own. An old program must show what today's library shows, or fail with `ERR_INVALID_REPLY`.
+ *
+ * The programs of 0514db22 (0.3.0) must read everything of level 6.
  */
 
-import { afterAll, beforeAll, expect, test } from "vitest";
-import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { type BookRecord, type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
@@ -23,13 +25,14 @@ const invalid = "ERR_INVALID_REPLY";
 const stopped = { code: 1, stderr: expect.stringContaining("reply does not match the call") };
 const promo = `${ada}:promo`;
 
+let port: number;
 let address: string;
 let gatewayUrl: string;
 let client: ExtendedClient;
 let oldClient: ExtendedClient;
 
 beforeAll(async () => {
-  const { port } = (await startFresh()).server;
+  ({ port } = (await startFresh()).server);
   await untilLevel([port], levelLatest.number);
   address = `--addresses=${port}`;
   client = createClient({ cluster_id: 0n, replica_addresses: [port] });
@@ -205,4 +208,42 @@ test("the old library is refused in a frozen branch, and its update does not tha
   const pay = old.post("pay", { lines: [line(promo, bob, 1)] });
   expect(await outcomeOf(pay)).toBe("account_frozen");
   expect(await all(old.records())).toEqual(await all(books.records()));
+});
+
+test("0.3.0 shows the amounts of lists and of limits over a branch, and its retries match", async () => {
+  const book = "level-6";
+  const previous = releasedLibrary("0514db22");
+  const main = releasedMain("0514db22");
+  const oldClient = previous.createClient({ cluster_id: 0n, replica_addresses: [port] });
+  onTestFinished(() => oldClient.destroy());
+  const [{ books }, old] = [await openBoth(book), await previous.openBooks(oldClient, { book })];
+  const own = { lines: [line(ada, bob, 1)], expect: [{ account: bob, min: "1 USD" }] };
+  await old.post("own", own);
+  const list: Record<string, NewEntry> = {
+    capture: { settles: "card" },
+    guarded: { lines: [line(promo, bob, 2)], expect: [{ account: "wallets", min: "0 USD" }] },
+  };
+  const entries = Object.entries(list).map(([key, entry]) => ({ key, entry }));
+  await books.postMany(entries, { atomic: true });
+  const payout = { ...line(promo, "bank", "all USD"), upTo: ada, floor: "49 USD" };
+  expect((await books.post("payout", { lines: [payout] })).lines).toEqual([line(promo, "bank", 3)]);
+
+  const { url } = await serveHttp(["gateway", address, "--listen=127.0.0.1:0"], main);
+  const questions = { ...figures, entries: details["entries"]! };
+  for (const [path, ask] of Object.entries(questions)) {
+    const shown = JSON.parse(JSON.stringify(await ask(old)));
+    expect(await ask(books), path).toMatchObject(shown);
+    const response = await fetch(`${url}/v1/books/${book}/${path}`);
+    expect(await response.json(), path).toMatchObject(shown);
+  }
+  const amounts = (records: readonly BookRecord[]) =>
+    records.flatMap((record) => (record.type === "entry" ? [[record.key, record.lines]] : []));
+  const right = amounts(await all(books.records()));
+  expect(amounts(await all(old.records()))).toEqual(right);
+  expect(amounts((await runFeed(main, `--book=${book}`)).records)).toEqual(right);
+
+  for (const { key, entry } of entries)
+    expect(await old.post(key, entry), key).toMatchObject({ replayed: true });
+  expect(await books.post("own", own)).toMatchObject({ replayed: true });
+  await expect(old.post("payout", { lines: [payout] })).rejects.toThrow("upTo must be");
 });
