@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
 import { Deadlines } from "./checks/deadlines.ts";
-import type { Call } from "./model/calls.ts";
+import { byList, type Call } from "./model/calls.ts";
 import { Model } from "./model/model.ts";
 import type { Situation } from "./situations.ts";
 import { Application } from "./world/application.ts";
@@ -153,8 +153,13 @@ export class Life {
   /** Sends the calls at once, and compares their answers with the model's. */
   async perform(calls: readonly Call[], application: Application = this.posters[0]): Promise<void> {
     const answers = await application.send(calls);
+    const outcomes = byList(calls, (call) => call).flatMap((group) =>
+      this.model.callTogether(group),
+    );
     for (const [index, call] of calls.entries()) {
-      const { status, moved } = this.model.call(call);
+      const { status, moved } = outcomes[index]!;
+      this.reach("a list is refused", status === "other_refused");
+      this.reach("a branch refuses an entry", status === "expectation_failed");
       if (index < 3) this.note(`    ${callText(call)}: ${status}`);
       const answer = answers[index]!;
       this.checkEqual(answer.status, status, "a call gets the model's answer");

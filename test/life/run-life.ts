@@ -71,7 +71,7 @@ async function live(life: Life, given: readonly string[] | undefined): Promise<v
   life.level = isOld ? random.range(1, given?.includes("raise") ? latest - 1 : latest) : latest;
   // Some books are from before the latest level.
   if (given === undefined ? !isOld && random.chance(0.2) : given[0] === "books")
-    life.level = booksLevel;
+    life.level = given === undefined ? random.range(booksLevel, latest - 1) : booksLevel;
   life.note(`begin at level ${life.level}`);
   await life.adopt(await life.emptyCluster(life.level), life.model);
   await openAccounts(life, 4);

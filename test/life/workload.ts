@@ -16,10 +16,12 @@ import {
   decimals,
   guests,
   type Line,
+  listsLevel,
   type Post,
   paymentsLevel,
   type Settings,
   secondsOf,
+  sellers,
   walletBranch,
   wallets,
 } from "./model/calls.ts";
@@ -111,6 +113,14 @@ export class Caller {
     return post;
   }
 
+  /** All or none. */
+  async postList(entries: readonly Partial<Post>[]): Promise<Post[]> {
+    const list = { size: entries.length };
+    const posts = entries.map((fields) => this.entry({ ...fields, list }));
+    await this.life.perform(posts, this.application);
+    return posts;
+  }
+
   update(settings: Settings, account = this.wallet): Promise<void> {
     const { life, name: book, application } = this;
     return life.perform([{ kind: "update", book, account, settings }], application);
@@ -138,6 +148,10 @@ const ofBooks = (name: string, weight: number, run: Kind["run"]): Kind => ({
 const ofPayments = (name: string, weight: number, run: Kind["run"]): Kind => ({
   ...ofBooks(name, weight, run),
   level: paymentsLevel,
+});
+const ofLists = (name: string, weight: number, run: Kind["run"]): Kind => ({
+  ...ofBooks(name, weight, run),
+  level: listsLevel,
 });
 const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): Kind => ({
   name,
@@ -224,6 +238,16 @@ async function purchase(caller: Caller, amount: number): Promise<void> {
   else if (end === "refund") await caller.other().post({ reverses: key });
   else if (end !== "none")
     await caller.other().post({ settles: key, ...(end === "release" && { lines: [] }) });
+}
+
+/** A seller earns on one account, and may get a chargeback on the other. Returns a payout from the first. */
+async function earn(caller: Caller): Promise<{ branch: string; payout: Line }> {
+  const { life } = caller;
+  const branch = life.pick(sellers);
+  await caller.post({ lines: [caller.line("bank", `${branch}:transfers`, 90)] });
+  if (life.random.chance(0.7))
+    await caller.post({ lines: [caller.line(`${branch}:cards`, "bank", 40)] });
+  return { branch, payout: caller.line(`${branch}:transfers`, "bank", 50) };
 }
 
 /** The kinds that change a book's rules. A later change often takes back an earlier one. */
@@ -345,6 +369,37 @@ export const kinds: readonly Kind[] = [
     await chargeback(caller);
     await caller.update({ frozenBelow: false }, branch);
   }),
+  ofLists("list that spends its own top-up", 8, (caller) => {
+    const { life, wallet } = caller;
+    const hold = life.random.chance(0.3) && holdOf(life);
+    return caller.postList([
+      { lines: [caller.line("bank", wallet, 60)] },
+      { lines: caller.spending(), ...(hold && { hold }) },
+      ...(life.random.chance(0.5) ? [{ lines: caller.spending() }] : []),
+    ]);
+  }),
+  ofLists("list that ends two holds", 4, async (caller) => {
+    const { life, wallet } = caller;
+    const hold = () => ({ lines: [caller.line("bank", wallet, 30)], hold: holdOf(life) });
+    const holds = await caller.postList([hold(), hold()]);
+    if (life.random.chance(0.2)) await life.wait(2);
+    const actions = ["capture", "capture", "release"] as const;
+    await caller
+      .other()
+      .postList(holds.map(({ key }) => ({ settles: key, action: life.pick(actions) })));
+  }),
+  ofLists("payout that a branch must cover", 5, async (caller) => {
+    const { life, currency } = caller;
+    const { branch, payout } = await earn(caller);
+    const guarded = { lines: [payout], bound: { branch, currency, min: life.pick([0, 0, 10]) } };
+    if (life.random.chance(0.5)) await caller.post(guarded);
+    else await caller.postList([{ lines: [caller.line(`${branch}:cards`, "sales", 5)] }, guarded]);
+  }),
+  ofLists("payout of all that a branch has", 4, async (caller) => {
+    const { branch, payout } = await earn(caller);
+    const floor = caller.life.pick([0, 0, 10]);
+    await caller.post({ lines: [{ ...payout, asks: "all", floor, branch }] });
+  }),
   plain("transfer", 6, (life) => [transfer(life)]),
   {
     name: "transfer that is spent at once",
@@ -418,6 +473,23 @@ export async function windfall(life: Life): Promise<Post | null> {
   const post = await caller.post({ lines });
   for (let made = 0; made < count; made += 1) await purchase(caller, price);
   return caller.book.entries.has(post.key) ? post : null;
+}
+
+/** A seller's payout, in a list, that only an earlier sale on the seller's other account covers. Returns that sale. */
+export async function coveredPayout(life: Life): Promise<Post | null> {
+  const caller = new Caller(life);
+  const { currency } = caller;
+  const branch = life.pick(sellers);
+  const amount = 500 + Math.abs(caller.book.available(branch, currency));
+  const sale = await caller.post({
+    lines: [{ debit: "bank", credit: `${branch}:cards`, amount: 2 * amount, currency }],
+  });
+  const lines = [{ debit: `${branch}:transfers`, credit: "bank", amount, currency }];
+  await caller.postList([
+    { lines: [caller.line("bank", "sales", 5)] },
+    { lines, bound: { branch, currency, min: 0 } },
+  ]);
+  return caller.book.entries.has(sale.key) ? sale : null;
 }
 
 /**

@@ -9,6 +9,8 @@ import { checkDeadlines } from "./deadlines.ts";
 import { checkFeeds } from "./feeds.ts";
 import { checkCharts, checkGroups } from "./groups.ts";
 import { checkKeys } from "./keys.ts";
+import { checkLists } from "./lists.ts";
+import { checkQuestions } from "./questions.ts";
 import { checkBalances, checkRecords } from "./state.ts";
 
 /** Keys come before balances, which then show whether a repeated call has moved money. */
@@ -20,4 +22,6 @@ export const checks: readonly ((life: Life) => Promise<void>)[] = [
   checkGroups,
   checkCharts,
   checkFeeds,
+  checkLists,
+  checkQuestions,
 ];

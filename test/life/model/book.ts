@@ -35,10 +35,12 @@ export interface Entry {
   state: string;
   /** Of each line, what no reversal has taken back, or what a hold still holds. */
   left: number[];
+  /** Of the accounts that it has moved, right after it. By name, space, currency. */
+  readonly balances: ReadonlyMap<string, Balance>;
 }
 
 /** Credits count as positive. */
-interface Balance {
+export interface Balance {
   posted: number;
   /** The sum of its posted debits. */
   debits: number;
@@ -61,7 +63,8 @@ export class Book {
   readonly entries = new Map<string, Entry>();
   readonly settings = new Map<string, Settings>();
   lockedThrough = "";
-  private readonly balances = new Map<string, Balance>();
+  /** By name, space, currency. */
+  readonly balances = new Map<string, Balance>();
 
   apply(event: BookCall | BookEffect, hour: number, level: number): Outcome {
     switch (event.kind) {
@@ -80,12 +83,26 @@ export class Book {
         return { ...ok, recorded: this.lockedThrough !== before };
       }
       case "spend-key":
-        this.entries.set(event.key, { post: null, ...booked([], undefined, "posted") });
+        this.entries.set(event.key, { post: null, ...booked([], undefined, "posted", new Map()) });
         return ok;
       case "end-hold":
         if (this.entries.get(event.key)?.state === "held") this.expire(event.key);
         return ok;
     }
+  }
+
+  /** The status that each entry of a list gets, or null if all are booked. It changes nothing. */
+  refusalsOf(list: readonly Post[], hour: number, level: number): string[] | null {
+    const trial = Object.assign(new Book(), {
+      ...this,
+      entries: new Map([...this.entries].map(([key, entry]) => [key, { ...entry }])),
+      balances: new Map(this.balances),
+    });
+    for (const post of list) {
+      const { status } = trial.post(post, hour, level);
+      if (status !== "ok") return list.map((each) => (each === post ? status : "other_refused"));
+    }
+    return null;
   }
 
   /** Returns the keys of the holds that expire. */
@@ -115,6 +132,7 @@ export class Book {
   }
 
   private post(post: Post, hour: number, level: number): Outcome {
+    if (post.refused !== undefined) return { status: post.refused };
     if (this.entries.has(post.key)) return { status: "key_reused" };
     if (post.action === "capture" && post.lines?.length === 0) return { status: "malformed" };
     const releases =
@@ -141,6 +159,9 @@ export class Book {
     const limited = [...after].filter(([id]) => !passes(id.split(" ")[0]!, "limits"));
     if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
+    const { bound } = post;
+    if (bound && this.available(bound.branch, bound.currency, after) < bound.min)
+      return { status: "expectation_failed" };
 
     this.commit(after);
     if (target !== undefined) {
@@ -152,7 +173,10 @@ export class Book {
     // Only a release gets here with a locked day. No life locks today.
     const isMoved = post.date <= this.lockedThrough && !post.copied;
     const date = isMoved ? dayAfter(this.lockedThrough) : post.date;
-    this.entries.set(post.key, { post: { ...post, date }, ...booked(lines, deadline, state) });
+    this.entries.set(post.key, {
+      post: { ...post, date },
+      ...booked(lines, deadline, state, after),
+    });
     return { ...ok, moved: [linesText(lines)], date, lines };
   }
 
@@ -166,18 +190,22 @@ export class Book {
   private workOut(post: Post, asked: readonly AskedLine[], released: readonly Line[]): Line[] {
     const lines: Line[] = [];
     let rest = 0;
-    for (const { debit, credit, currency, amount: stated, floor, asks } of asked) {
+    for (const { debit, credit, currency, amount: stated, floor, branch, asks } of asked) {
       let amount = stated;
       if (!post.copied) {
         const wanted = asks === "all" ? Number.POSITIVE_INFINITY : asks === "rest" ? rest : stated;
         amount = wanted;
         if (floor !== undefined) {
-          const id = `${debit} ${currency}`;
           const soFar = post.hold
             ? this.balancesAfter([], lines, released)
             : this.balancesAfter(lines, [], released);
-          const { posted, debitsHeld } = soFar.get(id) ?? this.balances.get(id) ?? none;
-          amount = Math.min(wanted, Math.max(0, posted - debitsHeld - floor));
+          const above = (name: string, least: number): number =>
+            Math.max(0, this.available(name, currency, soFar) - least);
+          amount = Math.min(
+            wanted,
+            above(branch ?? debit, floor),
+            above(debit, Math.min(0, floor)),
+          );
         }
         rest = wanted - amount;
       }
@@ -238,10 +266,14 @@ export class Book {
     for (const [id, balance] of after) this.balances.set(id, balance);
   }
 
-  /** What a wallet can pay without an overdraft. */
-  available(wallet: string, currency: Currency): number {
-    const { posted, debitsHeld } = this.balances.get(`${wallet} ${currency}`) ?? none;
-    return posted - debitsHeld;
+  /** What a liability, with the accounts below it, can pay without an overdraft. */
+  available(name: string, currency: Currency, changed = new Map<string, Balance>()): number {
+    let sum = 0;
+    for (const [id, { posted, debitsHeld }] of new Map([...this.balances, ...changed])) {
+      const [account, code] = id.split(" ");
+      if (code === currency && `${account}:`.startsWith(`${name}:`)) sum += posted - debitsHeld;
+    }
+    return sum;
   }
 
   addBalances(book: string, facts: Facts): void {
@@ -266,8 +298,13 @@ export class Book {
   }
 }
 
-function booked(lines: readonly Line[], deadline: number | undefined, state: string) {
-  return { lines, deadline, state, left: lines.map(({ amount }) => amount) };
+function booked(
+  lines: readonly Line[],
+  deadline: number | undefined,
+  state: string,
+  balances: Entry["balances"],
+) {
+  return { lines, deadline, state, balances, left: lines.map(({ amount }) => amount) };
 }
 
 const linesLeft = ({ lines, left }: Entry): Line[] =>

@@ -32,6 +32,7 @@ export const accountRules = {
   "guests:*:credit": { type: "liability" },
   "guests:*:unpaid": { type: "asset" },
   "sales:*": { type: "income" },
+  "sellers:*:*": { type: "liability" },
 } as const;
 /** Groups without a type of their own, whose accounts are on both sides. */
 export const guests = ["guests:ines", "guests:tom"] as const;
@@ -43,9 +44,13 @@ export const minByRule = (name: string): string | null =>
   name.startsWith("wallets:") ? "0" : null;
 /** The name above the other wallets. It has no rule of its own. */
 export const walletBranch = "wallets";
+/** Branches without a rule of their own. Each has the accounts `cards` and `transfers`, which may be overdrawn. */
+export const sellers = ["sellers:sam", "sellers:sue"] as const;
 export const plainLedger = 1;
 /** The lowest level with asked amounts, parts of holds, force and frozen branches. */
 export const paymentsLevel = 5;
+/** The lowest level with lists, and with limits over a branch. */
+export const listsLevel = 6;
 
 export interface Line {
   readonly debit: string;
@@ -54,9 +59,11 @@ export interface Line {
   readonly currency: Currency;
 }
 
-/** A line as it is sent. Only a wallet's debit has a `floor`, at which its available balance stops. */
+/** A line as it is sent. Only a liability's debit has a `floor`, at which its available balance stops. */
 export interface AskedLine extends Line {
   readonly floor?: number;
+  /** The floor is that of this branch above the debit. */
+  readonly branch?: string;
   /** In place of the amount. */
   readonly asks?: "rest" | "all";
   readonly memo?: string;
@@ -81,6 +88,12 @@ export interface Post {
   readonly texts?: { memo?: string; tags?: Record<string, string>; data?: string };
   /** Expects the present version of this balance, or a wrong one. */
   readonly guard?: { account: string; currency: Currency; stale: boolean };
+  /** Expects that a branch has at least so much afterwards. */
+  readonly bound?: { branch: string; currency: Currency; min: number };
+  /** The same object in all entries that are booked all or none. They follow each other. */
+  readonly list?: { readonly size: number };
+  /** Why it was refused with its list. On its own, it might succeed. */
+  readonly refused?: string;
 }
 
 export interface Settings {
@@ -94,6 +107,20 @@ export interface Settings {
 export const isPart = ({ action }: Post): boolean => /-part$|^increase$/.test(action ?? "");
 export const asksAmounts = ({ lines = [] }: Post): boolean =>
   lines.some(({ floor }) => floor !== undefined);
+
+/** Groups neighbours that are entries of one list. Any other item is a group of its own. */
+export function byList<Item>(items: readonly Item[], eventOf: (item: Item) => Event): Item[][] {
+  const groups: Item[][] = [];
+  let open: Post["list"];
+  for (const item of items) {
+    const event = eventOf(item);
+    const list = event.kind === "post" ? event.list : undefined;
+    if (list !== undefined && list === open) groups.at(-1)!.push(item);
+    else groups.push([item]);
+    open = list;
+  }
+  return groups;
+}
 
 /** What a tool must post for an entry: its date and amounts are those that it had got. */
 export function asBooked(post: Post, { date, lines: booked }: Outcome): Post {

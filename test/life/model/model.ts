@@ -20,6 +20,7 @@ import {
   hourMs,
   hourOf,
   type Outcome,
+  type Post,
   startMs,
 } from "./calls.ts";
 
@@ -53,6 +54,18 @@ export class Model {
     const acknowledged = outcome.status === "ok" ? call : undefined;
     this.history.push({ event: call, outcome, acknowledged });
     return outcome;
+  }
+
+  /** As `call`, for one call or the entries of one list. */
+  callTogether(calls: readonly Call[]): Outcome[] {
+    const refusals = calls.length > 1 ? this.refusalsOf(calls as readonly Post[]) : null;
+    return calls.map((call, at) =>
+      this.call(refusals === null ? call : { ...(call as Post), refused: refusals[at]! }),
+    );
+  }
+
+  refusalsOf(list: readonly Post[]): string[] | null {
+    return this.books.get(list[0]!.book)!.refusalsOf(list, this.hour, this.level);
   }
 
   apply(event: Event, acknowledged?: Call): Outcome {

@@ -11,8 +11,10 @@ import {
   asBooked,
   type BookCall,
   type BookEffect,
+  byList,
   type Call,
   isPart,
+  type Post,
   type Transfers,
 } from "./calls.ts";
 import type { Model, Past } from "./model.ts";
@@ -74,7 +76,7 @@ export function resubmit<Kind extends BookItem | PlainItem>(
   model: Model,
   items: readonly Kind[],
 ): Kind[] {
-  return items.filter((item) => {
+  const isFaulty = (item: Kind): boolean => {
     const { event, moved, acknowledged } = item;
     // An expiry asks for nothing if its hold has ended, or was deleted from the list.
     if ("expires" in item && model.plain.pendingStates.get(item.expires!) !== "pending")
@@ -82,5 +84,10 @@ export function resubmit<Kind extends BookItem | PlainItem>(
     const now = model.apply(event, acknowledged);
     if (now.status !== "ok") model.dropRefusal();
     return now.status !== "ok" || (moved !== undefined && `${now.moved}` !== `${moved}`);
-  });
+  };
+  return byList(items, ({ event }) => event).flatMap((group) =>
+    group.length > 1 && model.refusalsOf(group.map(({ event }) => event as Post)) !== null
+      ? group
+      : group.filter(isFaulty),
+  );
 }

@@ -3,10 +3,10 @@
  *
  * Invariants: a refusal stays one. An acknowledged key stays used. An entry that stays has its old amounts. It is
  * dropped only if a rule now refuses it, or if it takes all that is left of another and that has changed. A version that
- * it had expected is no such rule.
+ * it had expected is no such rule. A list stays or goes as a whole.
  */
 import { transientStatuses } from "../../reference/records.ts";
-import { asBooked, type Line, type Post, type Transfers } from "./calls.ts";
+import { asBooked, byList, type Line, type Post, type Transfers } from "./calls.ts";
 import { Model, type Past, statusName } from "./model.ts";
 
 export const entryName = ({ book, key }: { book: string; key: string }): string => `${book} ${key}`;
@@ -35,20 +35,33 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
   /** The holds that have lost a part or their end. */
   const unsettled: { book: string; key: string }[] = [];
 
-  function post(call: Post, { outcome, acknowledged }: Past): void {
-    if (outcome.status !== "ok") return;
-    const event = asBooked(call, outcome);
-    const name = entryName(event);
-    const lines = outcome.lines!;
-    if (!named.has(name)) {
-      if (takesOtherAmounts(model, event, lines)) changed.push(event);
-      else if (model.apply(event, acknowledged).status === "ok") return;
-      else model.dropRefusal();
-      dropped.push(event.lines === undefined && lines.length > 0 ? { ...event, lines } : event);
+  /** One entry, or those of a list. */
+  function post(pasts: readonly Past[]): void {
+    if (pasts[0]!.outcome.status !== "ok") return;
+    const events = pasts.map(({ event, outcome }) => asBooked(event as Post, outcome));
+    const isNamed = events.some((event) => named.has(entryName(event)));
+    const differing = events.filter(
+      (event, at) => !isNamed && takesOtherAmounts(model, event, pasts[at]!.outcome.lines!),
+    );
+    changed.push(...differing);
+    const stays = !isNamed && differing.length === 0 && model.refusalsOf(events) === null;
+    for (const [at, event] of events.entries()) {
+      const { outcome, acknowledged } = pasts[at]!;
+      const lines = outcome.lines!;
+      if (stays) model.apply(event, acknowledged);
+      else if (isNamed)
+        empty(event, named.has(entryName(event)) ? "removed" : "removed_with_list", acknowledged);
+      else {
+        dropped.push(event.lines === undefined && lines.length > 0 ? { ...event, lines } : event);
+        empty(event, "now_fails", acknowledged);
+      }
     }
+  }
+
+  function empty(event: Post, change: string, acknowledged: Past["acknowledged"]): void {
     model.apply({ kind: "spend-key", book: event.book, key: event.key }, acknowledged);
     if (event.settles !== undefined) unsettled.push({ book: event.book, key: event.settles });
-    rows.add(`${named.has(name) ? "removed" : "now_fails"} ${name}`);
+    rows.add(`${change} ${entryName(event)}`);
     if (event.date > old.books.get(event.book)!.lockedThrough) return;
     rows.add(`locked_period ${event.book}`);
     lockedDates.set(event.book, [...(lockedDates.get(event.book) ?? []), event.date].sort());
@@ -73,9 +86,10 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     }
   }
 
-  for (const past of old.history) {
+  for (const pasts of byList(old.history, ({ event }) => event)) {
+    const past = pasts[0]!;
     const { event } = past;
-    if (event.kind === "post") post(event, past);
+    if (event.kind === "post") post(pasts);
     else if (event.kind === "transfers") transfers(event, past);
     else model.apply(event, past.acknowledged);
   }

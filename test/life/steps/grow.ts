@@ -1,7 +1,7 @@
 /** A ledger gains features: a higher format level, and books. Neither may change what it holds. */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import { booksLevel } from "../life.ts";
-import { card } from "../model/calls.ts";
+import { card, listsLevel } from "../model/calls.ts";
 import { addCurrency, Caller, topUp } from "../workload.ts";
 import { restart } from "./backup.ts";
 import type { Step } from "./step.ts";
@@ -13,10 +13,15 @@ export const raiseStep: Step = {
   async run(life) {
     const { random } = life;
     const { number: latest } = levelLatest;
+    const hadLists = life.level >= listsLevel;
     life.level = random.chance(0.7) ? latest : random.range(life.level + 1, latest);
     await restart(life);
     await life.awaitLevel();
     life.reach("a ledger with books is raised", life.model.books.size > 0);
+    life.reach(
+      "books get lists by a raise",
+      life.model.books.size > 0 && !hadLists && life.level >= listsLevel,
+    );
     await life.awaitExpiries();
   },
 };

@@ -91,4 +91,14 @@ function judgeClaims(life: Life, printed: Printed): void {
   const isTimed = ({ state, deadline }: (typeof entries)[number]) =>
     state === "held" && deadline !== undefined;
   life.reach("an import has an open hold with a deadline", entries.some(isTimed));
+  life.reach(
+    "an import has a list",
+    entries.some(({ post }) => post?.list),
+  );
+  life.reach(
+    "an import has a guard over a branch",
+    entries.some(({ post }) => post?.bound),
+  );
+  const takesFromBranch = entries.some(({ post }) => post?.lines?.[0]?.branch);
+  life.reach("an import has a payout of a branch", takesFromBranch);
 }

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import type { Life } from "../life.ts";
-import type { BookCall } from "../model/calls.ts";
+import { type BookCall, byList } from "../model/calls.ts";
 import { Model } from "../model/model.ts";
 import {
   type BookItem,
@@ -99,6 +99,8 @@ function drawMistake(life: Life, items: readonly BookItem[]): BookItem | undefin
   const suspects = items.filter(({ event }) => event.kind === "post" || event.kind === "update");
   // A new title must not bring a deleted limit or freeze back.
   const change = suspects.find(({ event }) => event.kind === "update" && !event.settings.title);
+  const inList = suspects.find(({ event }) => event.kind === "post" && event.list);
+  if (inList !== undefined && life.random.chance(0.3)) return inList;
   const mistake = life.random.chance(0.7) ? (change ?? suspects[0]) : life.pick(suspects);
   life.reach("a change of settings is deleted before a resubmit", mistake?.event.kind === "update");
   return mistake;
@@ -148,14 +150,28 @@ export async function resubmitBooks(
   const listed = itemsByLine(life, lines, all);
   life.checkEqual(listed.length, all.length, "a file of records has every one");
   const mistake = toDelete?.(life, listed);
+  const deleted =
+    byList(listed, ({ event }) => event).find((group) => group.includes(mistake!)) ?? [];
   if (mistake) life.note(`  deleted: ${lines[listed.indexOf(mistake)]!.slice(0, 240)}`);
-  const texts = lines.filter((_, at) => listed[at] !== mistake);
-  const items = withoutEndedDeadlines(listed.filter((item) => item !== mistake));
+  if (deleted.length > 1) {
+    const rest = lines.filter((_, at) => listed[at] !== mistake);
+    const { status, text } = await submit(life, path, [...rest, summary]);
+    life.check(status !== 0 && text.includes("as a whole"), "resubmit refuses a part of a list");
+    life.reach("a part of a list is deleted before a resubmit");
+  }
+  const texts = lines.filter((_, at) => !deleted.includes(listed[at]!));
+  const items = withoutEndedDeadlines(listed.filter((item) => !deleted.includes(item)));
   const textOf = new Map(items.map((item, at) => [item, texts[at]!]));
 
   noteReversedChanges(life, items);
   // An entry with other amounts stops the command too, but stays booked.
   const faults = new Set(resubmit(life.model, items));
+  const isOfList = ({ event }: BookItem): boolean => event.kind === "post" && Boolean(event.list);
+  life.reach(
+    "resubmit books a list",
+    items.some((item) => isOfList(item) && !faults.has(item)),
+  );
+  life.reach("resubmit stops at a list", [...faults].some(isOfList));
   const byHand = new Set<BookItem>();
   for (let left = items, runs = 0; ; runs += 1) {
     const printed = await submit(life, path, [...left.map((item) => textOf.get(item)!), summary]);

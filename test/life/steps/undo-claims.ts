@@ -14,6 +14,7 @@ import { countIn, type Printed } from "../world/commands.ts";
 const headings: readonly (readonly [RegExp, RegExp])[] = [
   [/^transfers to remove.*: (\S+)$/m, /^removed \d/],
   [/^entries to remove.*: (\S+)$/m, /^removed \D/],
+  [/^booked with them .*: (\S+)$/m, /^removed_with_list/],
   [/^transfers .* now fail: (\S+)$/m, /^now_fails \d/],
   [/^entries .*that now fail.*: (\S+)$/m, /^now_fails \D/],
   [/^holds that are open again: (\S+)$/m, /^held_again \d/],
@@ -68,6 +69,16 @@ export function judgeList(life: Life, expected: Undone, printed: Printed): boole
   life.reach("an undo opens a hold again", count(/^held_again/) > 0);
   life.reach("an undo takes a part from an open hold", count(/^held_differs/) > 0);
   life.reach("an undo drops an entry with asked amounts", expected.dropped.some(asksAmounts));
+  life.reach("an undo removes the list of a named entry", count(/^removed_with_list/) > 0);
+  life.reach(
+    "an undo drops a list",
+    expected.dropped.some(({ list }) => list),
+  );
+  const fails = [...statuses.values()].includes("expectation_failed");
+  life.reach(
+    "an undo drops an entry that its branch no longer covers",
+    fails && expected.dropped.some(({ bound }) => bound),
+  );
   const changes = (link: "settles" | "reverses") => expected.changed.some((post) => post[link]);
   life.reach("an undo drops a capture that would take another amount", changes("settles"));
   life.reach("an undo drops a reversal that would take another amount", changes("reverses"));

@@ -8,6 +8,7 @@ import {
   dayBefore,
   type Line,
   linesText,
+  listsLevel,
   type Post,
   paymentsLevel,
   type Transfers,
@@ -15,7 +16,7 @@ import {
 import type { Model } from "../model/model.ts";
 import type { BookItem } from "../model/resubmitted.ts";
 import { entryName, undone } from "../model/undone.ts";
-import { Caller, payroll, windfall } from "../workload.ts";
+import { Caller, coveredPayout, payroll, windfall } from "../workload.ts";
 import { linesOf, type Printed } from "../world/commands.ts";
 import { backUp, backUpCalls } from "./backup.ts";
 import { resubmitBooks } from "./resubmit.ts";
@@ -80,6 +81,9 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
   if (given) mistakes.add(given);
   const part = life.model.books.size > 0 && life.random.chance(0.5) && (await takeInTwoSteps(life));
   if (part) mistakes.add(part);
+  const hasLists = life.model.books.size > 0 && life.level >= listsLevel;
+  const sale = hasLists && life.random.chance(0.5) && (await coveredPayout(life));
+  if (sale) mistakes.add(sale);
   const { folder, marks } = await backUpCalls(life);
   const booked = life.model.history
     .slice(marks[0]!.events)
@@ -98,8 +102,9 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
     call.kind === "post"
       ? Boolean(call.settles ?? call.reverses)
       : call.chain[0]!.pending_id !== 0n;
+  const isInList = (call: Post | Transfers): boolean => call.kind === "post" && Boolean(call.list);
   const drawn = [life.pick(booked)];
-  for (const suits of [paysIn, isOpenHold, follows])
+  for (const suits of [paysIn, isOpenHold, follows, isInList])
     if (life.random.chance(0.5)) drawn.push(life.pick(booked.filter(suits)));
   for (const call of drawn) if (call !== undefined) mistakes.add(call);
   const post = life.pick([...mistakes].filter((call) => call.kind === "post"));
@@ -176,6 +181,10 @@ async function postAgain(life: Life, old: Model, dropped: readonly Post[], { tex
   const follows = ({ settles, reverses }: Post) =>
     again.some(({ key }) => key === (settles ?? reverses));
   life.reach("a dropped entry is posted again with its follower", again.some(follows));
+  life.reach(
+    "a dropped list is posted again",
+    again.some(({ list }) => list),
+  );
   life.reach(
     "a dropped hold had expired",
     items.some(({ event }) => event.kind === "end-hold"),

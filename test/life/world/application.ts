@@ -4,11 +4,18 @@
  * Invariant: it keeps both until it is evicted or the cluster has other addresses, as a real one would.
  */
 import { momentOf } from "../../../src/books/calendar.ts";
-import { type Books, type NewEntry, openBooks, Refused } from "../../../src/books/index.ts";
+import {
+  type Books,
+  type Entry,
+  type NewEntry,
+  openBooks,
+  Refused,
+} from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
 import {
   accountRules,
+  byList,
   type Call,
   type Currency,
   decimals,
@@ -90,7 +97,25 @@ export class Application {
 
   /** Sends the calls at once. A repeated entry has the status "replayed". */
   send(calls: readonly Call[]): Promise<Answer[]> {
-    return this.connected(() => Promise.all(calls.map((call) => this.sendOne(call))));
+    const sendGroup = async (group: Call[]): Promise<Answer[]> =>
+      group.length > 1 ? this.sendList(group as Post[]) : [await this.sendOne(group[0]!)];
+    const groups = byList(calls, (call) => call);
+    return this.connected(async () => (await Promise.all(groups.map(sendGroup))).flat());
+  }
+
+  private async sendList(posts: readonly Post[]): Promise<Answer[]> {
+    const books = await this.books(posts[0]!.book);
+    const items = await Promise.all(
+      posts.map(async (post) => ({ key: post.key, entry: await entryOf(post, books) })),
+    );
+    const results = await books.postMany(items, { atomic: true });
+    return Promise.all(
+      results.map(async (result, at) =>
+        result.status === "refused"
+          ? refusalOf(result)
+          : answerOf((await books.entry(posts[at]!.key))!, result.status === "replayed"),
+      ),
+    );
   }
 
   private async sendOne(call: Call): Promise<Answer> {
@@ -106,15 +131,8 @@ export class Application {
     try {
       switch (call.kind) {
         case "post": {
-          const { replayed, lines, recorded } = await books.post(
-            call.key,
-            await entryOf(call, books),
-          );
-          return {
-            status: replayed ? "replayed" : "ok",
-            moved: [linesText(lines.map(lineOf))],
-            timesNs: [momentOf("recorded", recorded)],
-          };
+          const posted = await books.post(call.key, await entryOf(call, books));
+          return answerOf(posted, posted.replayed);
         }
         case "define": {
           const currencies = Object.fromEntries(call.currencies.map((id) => [id, decimals[id]]));
@@ -130,13 +148,21 @@ export class Application {
       }
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
-      return { status: refusalNames[error.code] ?? error.code };
+      return refusalOf(error);
     }
   }
 }
 
+const refusalOf = ({ code }: { code: string }): Answer => ({ status: refusalNames[code] ?? code });
+
+const answerOf = ({ lines, recorded }: Entry, replayed: boolean): Answer => ({
+  status: replayed ? "replayed" : "ok",
+  moved: [linesText(lines.map(lineOf))],
+  timesNs: [momentOf("recorded", recorded)],
+});
+
 async function entryOf(post: Post, books: Books): Promise<NewEntry> {
-  const { lines, hold, settles, action, reverses, guard, force } = post;
+  const { lines, hold, settles, action, reverses, guard, bound, force } = post;
   if (guard && !versions.has(post)) {
     const { version } = await books.balance(guard.account, guard.currency);
     versions.set(post, guard.stale ? "2020-01-01T00:00:00Z" : version);
@@ -144,19 +170,21 @@ async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   return {
     ...post.texts,
     date: post.backdated ? post.date : undefined,
-    lines: lines?.map(({ currency, floor, asks, ...line }) => ({
+    lines: lines?.map(({ currency, floor, branch, asks, ...line }) => ({
       ...line,
       amount: asks === "rest" ? asks : `${asks ?? line.amount} ${currency}`,
-      ...(floor !== undefined && { upTo: line.debit, floor: `${floor} ${currency}` }),
+      ...(floor !== undefined && { upTo: branch ?? line.debit, floor: `${floor} ${currency}` }),
     })),
     hold: hold && (hold.hours === undefined ? {} : { seconds: secondsOf(hold.hours) }),
     settles,
     action,
     reverses,
     force: force && [{ account: force.account, past: [...force.past] }],
-    expect: guard && [
-      { account: guard.account, currency: guard.currency, version: versions.get(post) },
-    ],
+    expect: bound
+      ? [{ account: bound.branch, min: `${bound.min} ${bound.currency}` }]
+      : guard && [
+          { account: guard.account, currency: guard.currency, version: versions.get(post) },
+        ],
   };
 }
 
