@@ -69,7 +69,7 @@ function chainOf(target: Booked, { entry }: Resolved): Booked[] {
   return isPart(entry) ? target.parts : target.followers;
 }
 
-/** What tests want a workload to reach with lists and branches. */
+/** What even the short runs of the simulator reach with lists and branches. */
 export const markSituations = [
   "marked below level 6",
   "list booked",
@@ -81,7 +81,6 @@ export const markSituations = [
   "broken list",
   "list moves an account twice",
   "list moves an account that it opened",
-  "list is late after itself",
   "list with a link",
   "moment inside a list",
   "branch with both sides",
@@ -93,7 +92,7 @@ export const markSituations = [
   "unguarded",
 ] as const;
 
-/** All that they want it to reach, beside statuses and outcomes. */
+/** What tests want a workload to reach, beside statuses and outcomes. */
 export const situations = [
   "backdated",
   "cut short",
@@ -114,6 +113,7 @@ export const situations = [
   "frozen from above",
   "release in a locked period",
   "extended below level 5",
+  "list is late after itself",
   ...markSituations,
 ] as const;
 

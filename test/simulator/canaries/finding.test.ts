@@ -60,6 +60,13 @@ const alone = [
   ["start-forgets-freezes", 15n],
   ["extends-before-raise", 4n],
   ["rollup-ignores-dates", 2n],
+  ["list-books-its-beginning", 2n],
+  ["list-judged-apart", 2n],
+  ["moment-splits-list", 2n],
+  ["branch-misses-opened", 2n],
+  ["list-shares-room", 4n],
+  ["branch-ignores-holds", 4n],
+  ["marks-before-raise", 37n],
 ] as const;
 
 test.each(firstInCi(3, everyNth(5, alone)))(

@@ -312,8 +312,8 @@ export class BookWorkload {
     return { debit, credit, amount };
   }
 
-  /** @param moved - Accounts of the earlier entries of its list. */
-  private entry(moved: readonly AccountKey[] = []): Entry {
+  /** @param moved - Accounts of the earlier entries of its list, if it is for one. */
+  private entry(moved?: readonly AccountKey[]): Entry {
     const { random } = this;
     this.keys += 1;
     const entry: Entry = {
@@ -328,7 +328,11 @@ export class BookWorkload {
     };
     if (random.chance(0.15) && entry.lines.length > 0)
       entry.lines.push({ ...entry.lines[0]!, amount: 7n });
-    if (this.extends(0.15)) this.part(entry);
+    if (moved?.length === 0 && random.chance(0.6)) {
+      // The later entries of its list then meet an account that no table has.
+      const credit: AccountKey = `0 wallets:${random.below(2)}:new:${this.keys % 20}`;
+      entry.lines = [{ debit: "0 bank", credit, amount: BigInt(random.below(100)) }];
+    } else if (this.extends(0.15)) this.part(entry);
     else if (random.chance(0.35)) this.link(entry);
     entry.hold =
       !entry.reverses &&
@@ -338,10 +342,9 @@ export class BookWorkload {
     if (this.extends(0.5)) new ExtensionMaker(random, this.book).extend(entry);
     if (this.extends(0.06)) this.seize(entry);
     if (random.chance(0.15)) entry.expectations = this.some(1, 2, () => this.expectation(entry));
-    if (this.marks(moved.length > 0 || entry.asks.length > 0 ? 0.5 : 0.15)) {
-      const opened = moved.filter((key) => !this.book.accounts.has(key));
-      const others = [...opened, ...opened, ...moved.slice(0, 2), this.line().debit];
-      new BranchMaker(random, this.book, entry).mark(others);
+    if (this.marks(moved?.length || entry.asks.length > 0 ? 0.5 : 0.15)) {
+      const opened = moved?.filter((key) => !this.book.accounts.has(key)) ?? [];
+      new BranchMaker(random, this.book, entry).mark([...opened, ...opened, this.line().debit]);
     }
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),

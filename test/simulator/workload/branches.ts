@@ -11,7 +11,7 @@ import {
   lineBranchesKind,
 } from "../../reference/books/wire.ts";
 
-/** Only guarded entries move it, so it stays at the most accounts that a branch may have. */
+/** Its entries are guarded, so it stays at the most accounts that a branch may have. */
 const crowd: AccountKey = "1 income:crowd";
 
 export class BranchMaker {
@@ -25,7 +25,10 @@ export class BranchMaker {
   mark(others: readonly AccountKey[]): void {
     const { random, entry } = this;
     if (entry.asks.length > 0 && random.chance(0.8)) this.limitLines();
-    if (entry.link === "" && entry.asks.length === 0 && random.chance(0.06)) this.growCrowd();
+    if (entry.link === "" && entry.asks.length === 0 && random.chance(0.12)) {
+      this.growCrowd();
+      return;
+    }
     const guards = entry.onBranches ? random.below(2) : this.pick([1, 1, 2]);
     for (let guard = 0; guard < guards; guard += 1) {
       const account = this.pick([...accountsOf(entry.lines), ...others]);
@@ -77,16 +80,16 @@ export class BranchMaker {
 
   /** Its own name counts too. So the last of these accounts is one too many. */
   private growCrowd(): void {
-    const { random, book, entry } = this;
+    const { book, entry } = this;
     const size = new Branch(book, { ...this.resolved, accounts: [], lines: [] }, crowd).accounts
       .length;
-    const end = Math.min(size + 24, branchAccountsMax - 2 + random.below(3));
+    const end = branchAccountsMax - this.pick([0, 1, 1, 2]);
     entry.lines = Array.from({ length: Math.max(1, end - size) }, (_, back) => ({
       debit: `${currencyOf(crowd)} bank`,
       credit: `${crowd}:${end - back}`,
       amount: 1n,
     }));
-    this.guard(crowd);
+    entry.expectations = [{ account: crowd, flags: 8 + 1, version: 0n, min: 0n, max: 0n }];
   }
 
   /** As an import sends it: the expectations are those of the record, and may fail by now. */

@@ -22,21 +22,18 @@ export interface EntrySource {
 }
 
 export class ListMaker {
-  /** The newest lists, without their positions. */
-  private readonly sent: Entry[][] = [];
-
   constructor(
     private readonly random: Prng,
     private readonly source: EntrySource,
   ) {}
 
   next(book: Book): Entry[] {
-    const { random, sent } = this;
-    const repeats = sent.length > 0 && random.chance(0.2);
-    const entries = repeats ? [...sent[random.below(sent.length)]!] : this.draw(book);
+    const { random } = this;
+    const repeated = random.chance(0.25) ? this.newest(book) : [];
+    const repeats = repeated.length > 0;
+    const entries = repeats ? repeated : this.draw(book);
     const some = (): number => random.below(entries.length);
     if (repeats && random.chance(0.4)) entries[some()] = this.source.entry([]);
-    if (sent.push([...entries]) > 3) sent.shift();
     if (random.chance(0.08)) {
       const twice = entries.find(({ link }) => link !== "") ?? entries[some()]!;
       entries.push(
@@ -62,6 +59,13 @@ export class ListMaker {
       position,
       size,
     }));
+  }
+
+  /** The entries of the list that was booked last. */
+  private newest(book: Book): Entry[] {
+    const entries = [...book.entries.values()].map(({ entry }) => entry);
+    const first = entries.findLastIndex(({ position, size }) => size > 0 && position === 0);
+    return first < 0 ? [] : entries.slice(first, first + entries[first]!.size);
   }
 
   private draw(book: Book): Entry[] {
