@@ -182,7 +182,8 @@ const paragraphs = [
   "<!-- Generated from the types and their comments. Edit those, then run: node scripts/books-reference.mjs -->",
   `This page lists all [functions](#functions), [methods](#books), [errors](#errors) and [types](#types) of the library.
 [Books](../books.md) and [Reports](../reports.md) explain them with examples, and the [glossary](../glossary.md) defines
-the terms. A member marked \`?\` is optional. In an argument, it may also be \`undefined\`.`,
+the terms. A member marked \`?\` is optional. In an argument, it may also be \`undefined\`.
+The parameter \`N\` holds the [names of a chart](../books.md#names-that-the-compiler-checks). Without it, all are strings.`,
   "## Functions",
   ...sectionOf(functions),
   "## `Books`",

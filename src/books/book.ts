@@ -11,12 +11,20 @@ import { dayText } from "../protocol/books/texts.ts";
 import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
-import { CallLimits, hasLimits, withoutLimits } from "./call-limits.ts";
+import { CallLimits, hasLimits, plainOptions } from "./call-limits.ts";
 import { Channel, type ReadChannel, readSettings, type WriteChannel } from "./channel.ts";
 import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
-import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
+import {
+  checkFields,
+  copyOf,
+  keyOf,
+  malformed,
+  nameOf,
+  textOf,
+  type WithoutNull,
+} from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { withOutcome } from "./lane.ts";
 import { limitedReads } from "./limited-reads.ts";
@@ -37,7 +45,7 @@ import { report, streamReport } from "./reports/report.ts";
 import { statementFields, statementPage } from "./reports/statement.ts";
 import { StoppableChannel } from "./stoppable-channel.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
-import type { Books, BooksOptions, List, Period, WriteOptions } from "./types.ts";
+import type { Books, BooksOptions, List, Nullable, Period, WriteOptions } from "./types.ts";
 import { lock, update } from "./writes/change.ts";
 import { define } from "./writes/define.ts";
 import { type Warning, warnOnce } from "./writes/dropped-limits.ts";
@@ -94,12 +102,12 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     hasLimits(options)
       ? new StoppableChannel(channel, new CallLimits(channel, [options]))
       : channel;
-  const write = <T, Options extends WriteOptions | undefined>(
+  const write = <T, Options extends Nullable<WriteOptions> | undefined>(
     options: Options,
-    work: (view: WriteChannel, rest: Options) => Promise<T>,
+    work: (view: WriteChannel, rest: WithoutNull<Options>) => Promise<T>,
   ): Promise<T> => {
     const view = viewFor(options);
-    const done = view.calls.during(() => work(view, withoutLimits(options)));
+    const done = view.calls.during(() => work(view, plainOptions(options)));
     return options?.dryRun
       ? done.catch((error) => Promise.reject(withOutcome(error, "none")))
       : done;
@@ -108,7 +116,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     ...limitedReads(channel, readsOver),
     define: (chart, options) =>
       write(options, (view, rest) => define(view, chart, rest, rest?.dryRun ? {} : { warn })),
-    post: (key, entry, options) => post(viewFor(options), key, entry, withoutLimits(options)),
+    post: (key, entry, options) => post(viewFor(options), key, entry, plainOptions(options)),
     postMany: (entries, options) => write(options, (view, rest) => postMany(view, entries, rest)),
     update: (account, settings, options) =>
       write(options, (view, rest) => update(view, account, settings, rest)),
@@ -117,7 +125,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
       bookEvents(client.readEvents, channel, closing.signal, copyOf(options, eventFields)),
     backup(path, options) {
       const limits = new CallLimits(channel, hasLimits(options) ? [options] : []);
-      return limits.during(() => backUp(client as object, limits, path, withoutLimits(options)));
+      return limits.during(() => backUp(client as object, limits, path, plainOptions(options)));
     },
     close() {
       closing.abort();
@@ -138,7 +146,7 @@ function readsOver(channel: ReadChannel): Reads {
   const read = <T, Given>(
     given: Given,
     fields: readonly string[],
-    work: (copy: Given) => Promise<T>,
+    work: (copy: WithoutNull<Given>) => Promise<T>,
   ): Promise<T> =>
     call(() => {
       const copy = copyOf(given, fields);
@@ -147,27 +155,28 @@ function readsOver(channel: ReadChannel): Reads {
   const list = <T, Given>(
     given: Given,
     fields: readonly string[],
-    open: (copy: Given) => ReturnType<OpenSource<T>>,
+    open: (copy: WithoutNull<Given>) => ReturnType<OpenSource<T>>,
   ): List<T> => {
     const copy = copyOf(given, fields);
     return listOf((page) => call(() => readPage(channel, () => open(copy), page)));
   };
   const ask = <T>(given: Parameters<Books["report"]>, work: (question: Question) => Promise<T>) =>
     call(async () => {
-      const question = questionOf(...given);
+      const [kind, currency, options] = given;
+      const question = questionOf(kind, currency, plainOptions(options));
       return channel.inOneHistory(() => work(question));
     });
   return {
     chart: () => call(() => channel.findChart().then(shownChart)),
     entry: (key, at) => read(at, ["knownAt"], (copy) => entryOf(channel, key, copy)),
     entries: (filter) => list(filter, entryFilterFields, (copy) => entrySource(channel, copy)),
-    findEntries: (search) => findEntries(channel, search),
-    findAccounts: (search) => findAccounts(channel, search),
+    findEntries: (search) => findEntries(channel, plainOptions(search)),
+    findAccounts: (search) => findAccounts(channel, plainOptions(search)),
     account: (name) => read(name, [], () => accountOf(channel, name)),
     accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
     balance: (account, currency, at) =>
       read(at, balanceFields, (copy) => balance(channel, account, currency, copy)),
-    balances: (currency, filter) => balances(channel, currency, filter),
+    balances: (currency, filter) => balances(channel, currency, plainOptions(filter)),
     statement(account, currency, options) {
       const copy = copyOf(options, statementFields);
       return listOf((page) => call(() => statementPage(channel, account, currency, copy, page)));

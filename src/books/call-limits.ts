@@ -12,7 +12,7 @@ import { nodePlatform } from "../client/platform.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { isObject } from "../protocol/books/chart.ts";
 import type { Channel } from "./channel.ts";
-import { malformed } from "./input.ts";
+import { malformed, unsetNulls, type WithoutNull } from "./input.ts";
 import type { Waiter } from "./lane.ts";
 import { Calls } from "./open-calls.ts";
 import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
@@ -23,19 +23,24 @@ export const hasLimits = (options: unknown): options is CallOptions =>
   options !== null &&
   ("signal" in options || "timeoutMs" in options);
 
-/** The other options, as they are now. Inherited ones stay inherited, because only own fields are refused as unknown. */
-export function withoutLimits<T>(options: T): T {
-  if (!isObject(options)) return options;
+/**
+ * The options without these two, as they are now, and with `undefined` for `null`. Inherited ones stay inherited, because only own
+ * fields are refused as unknown.
+ */
+export function plainOptions<T>(options: T): WithoutNull<T> {
+  if (!isObject(options)) return options as WithoutNull<T>;
   const { signal: _signal, timeoutMs: _timeoutMs, ...own }: Record<string, unknown> = options;
   let from = Object.getPrototypeOf(options);
   if (from !== Object.prototype) {
     const inherited: Record<string, unknown> = {};
     for (; from !== null && from !== Object.prototype; from = Object.getPrototypeOf(from))
       for (const field of Object.getOwnPropertyNames(from)) inherited[field] = options[field];
+    unsetNulls(inherited);
     Object.setPrototypeOf(own, inherited);
   }
   if (isObject(own["tags"])) own["tags"] = { ...own["tags"] };
-  return own as T;
+  unsetNulls(own);
+  return own as WithoutNull<T>;
 }
 
 const timeouts = new Timeouts<CallLimits>((passed) => {

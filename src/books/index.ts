@@ -9,8 +9,9 @@ import { shareLedger } from "../embedded/open-ledger.ts";
 import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { bookOf, openBook } from "./book.ts";
-import { checkFields } from "./input.ts";
-import type { Books, BooksOptions } from "./types.ts";
+import type { ChartNames } from "./chart-names.ts";
+import { checkFields, copyOf } from "./input.ts";
+import type { Books, BooksOptions, Nullable, NullableChart } from "./types.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
@@ -18,27 +19,53 @@ export type { Chart, Limit, LimitPart, Rule, Settings } from "../protocol/books/
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";
 export * from "./arithmetic.ts";
+export type { ChartNames, NamesAtDepth, NamesOf } from "./chart-names.ts";
 export * from "./types.ts";
 
 /** The options of `openLedger` apply where `openBooks` opens the ledger itself. */
-export interface OpenBooksOptions extends BooksOptions, LedgerOptions {}
+export interface OpenBooksOptions<
+  Pattern extends string | number = string,
+  Code extends string = string,
+> extends BooksOptions,
+    LedgerOptions {
+  /** It is given to `define`, and its names and currencies become the types of the books. */
+  chart?: NullableChart<Pattern, Code> | undefined;
+}
 
 /**
- * Opens a book of a ledger. A new book begins with `define`. Books of the same file share one ledger.
+ * Opens a book of a ledger. A new book needs a `chart`, or begins with `define`. Books of the same file share one ledger.
  * @param where - The path of a data file, which is created if needed; `":memory:"`, which is a new ledger each time; or
  *   what `createClient` or `openLedger` of this package returned.
  */
-export async function openBooks(
+export async function openBooks<
+  Pattern extends string | number = string,
+  Code extends string = string,
+>(
   where: string | URL | object,
-  options: OpenBooksOptions = {},
+  options: Nullable<OpenBooksOptions<Pattern, Code>> = {},
+): Promise<Books<ChartNames<Pattern, Code>>> {
+  const fields = ["book", "by", "chart"];
+  checkFields("the options", options, [...fields, ...ledgerOptionNames]);
+  const { book, by, chart, ...ofLedger } = copyOf(options, fields) as OpenBooksOptions;
+  const books = await openAt(where, bookOf({ book, by }), ofLedger);
+  try {
+    if (chart !== undefined) await books.define(chart);
+  } catch (error) {
+    await books.close();
+    throw error;
+  }
+  return books as Books<ChartNames<Pattern, Code>>;
+}
+
+async function openAt(
+  where: string | URL | object,
+  book: BooksOptions,
+  options: LedgerOptions,
 ): Promise<Books> {
-  checkFields("the options", options, ["book", "by", ...ledgerOptionNames]);
-  const book = bookOf({ book: options.book, by: options.by });
   const isPath =
     typeof where === "string" || (typeof where === "object" && where !== null && "href" in where);
   if (isPath) {
-    const { book: _book, by: _by, ...ofLedger } = options;
-    const { ledger, release } = await shareLedger(where as string | URL, ofLedger);
+    const { ledger, release } = await shareLedger(where as string | URL, options);
     return openBook(ledger, book, release);
   }
   const stray = ledgerOptionNames.find((name) => options[name] !== undefined);

@@ -15,6 +15,7 @@ import { bookLimits, jsonDepthMax } from "../protocol/books/format.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { pairOf } from "../protocol/books/texts.ts";
 import type { Tags } from "../protocol/books/values.ts";
+import type { NullableEntry } from "./nullable.ts";
 
 export function malformed(what: string, expected: string, got: unknown): Refused {
   return new Refused("malformed", `${what} must be ${expected}, got ${shown(got)}`);
@@ -40,31 +41,42 @@ export function checkFields(what: string, value: unknown, fields: readonly strin
   refuseFault(fieldsFault(what, value, fields));
 }
 
-/** The object as it is now, with the given fields even if it inherits them. Anything else is left for a check to refuse. */
-export function copyOf<T>(value: T, fields: readonly string[] = []): T {
-  if (!isObject(value)) return value;
+/** `T` after `unsetNulls`. */
+export type WithoutNull<T> = { [Field in keyof T]: Exclude<T[Field], null> };
+
+/** The fields stay, so that a misspelt one is still refused. */
+export function unsetNulls(fields: Record<string, unknown>): void {
+  for (const field of Object.keys(fields)) if (fields[field] === null) fields[field] = undefined;
+}
+
+/**
+ * The object as it is now, with the given fields even if it inherits them, and with `undefined` for `null`. Anything else
+ * is left for a check to refuse.
+ */
+export function copyOf<T>(value: T, fields: readonly string[] = []): WithoutNull<T> {
+  if (!isObject(value)) return value as WithoutNull<T>;
   const copy: Record<string, unknown> = { ...value };
   for (const field of fields) if (value[field] !== undefined) copy[field] = value[field];
   if (isObject(copy["tags"])) copy["tags"] = { ...copy["tags"] };
-  return copy as T;
+  unsetNulls(copy);
+  return copy as WithoutNull<T>;
 }
 
 export const none: readonly never[] = [];
 
 export function elementsOf<T>(
   what: string,
-  list: readonly T[] | undefined,
+  list: readonly T[] | null | undefined,
   countMax: number,
 ): readonly T[] {
-  if (list === undefined) return none;
+  if (list == null) return none;
   if (!Array.isArray(list)) throw malformed(what, "an array", list);
   if (list.length > countMax) throw tooLarge(what, countMax, "elements");
   return list;
 }
 
 export function flagOf(what: string, value: unknown): boolean {
-  if (value !== undefined && typeof value !== "boolean")
-    throw malformed(what, "true or false", value);
+  if (value != null && typeof value !== "boolean") throw malformed(what, "true or false", value);
   return value === true;
 }
 
@@ -113,6 +125,16 @@ export function isUnder(name: string, ancestor: string): boolean {
     name === ancestor ||
     (name.startsWith(ancestor) && name[ancestor.length] === ":")
   );
+}
+
+/** The tags to store, without those that are `null`. A filter cannot drop one, because it would then find too much. */
+export function tagsToStore(tags: NullableEntry["tags"]): Tags | undefined {
+  if (!isObject(tags)) return tags ?? undefined;
+  for (const name in tags) {
+    if (tags[name] !== null) continue;
+    return Object.fromEntries(Object.entries(tags).filter(([, value]) => value !== null)) as Tags;
+  }
+  return tags as Tags;
 }
 
 /** The names and values of tags in turn, sorted by name. */

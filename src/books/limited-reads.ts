@@ -4,7 +4,7 @@
  *
  * Each page of a list is a call. It has the options of the list and its own.
  */
-import { CallLimits, hasLimits, withoutLimits } from "./call-limits.ts";
+import { CallLimits, hasLimits, plainOptions } from "./call-limits.ts";
 import type { Channel, ReadChannel } from "./channel.ts";
 import { listOf } from "./lists.ts";
 import { StoppableChannel } from "./stoppable-channel.ts";
@@ -43,14 +43,14 @@ export function limitedReads<Reads extends object>(
     return (...given) => {
       const last = given.at(-1);
       const own = hasLimits(last) ? [{ signal: last.signal, timeoutMs: last.timeoutMs }] : [];
-      const result = own.length === 0 ? plain(...given) : readWith(own, given.map(withoutLimits));
+      const result = own.length === 0 ? plain(...given) : readWith(own, given.map(plainOptions));
       if (!("page" in result)) return result;
       // A list reads much later, so it keeps a copy of its arguments.
-      const copy = given.map(withoutLimits);
+      const copy = given.map(plainOptions);
       const page: List<unknown>["page"] = async (options) => {
         const all = hasLimits(options) ? [...own, options] : own;
         const list = all.length === 0 ? result : (readWith(all, copy) as List<unknown>);
-        return list.page(withoutLimits(options));
+        return list.page(plainOptions(options));
       };
       return own.length === 0 ? { ...result, page } : untilAborted(listOf(page), limitsOf(own));
     };

@@ -18,7 +18,7 @@ import type { WordReader } from "../protocol/books/words.ts";
 import type { Page, ReadChannel } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
 import { correctStates, endIfDue } from "./entries.ts";
-import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
+import { checkFields, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { checkBranch, periodFields, periodOf } from "./totals.ts";
 import type {
@@ -85,9 +85,9 @@ export function pagesOf<T>(channel: ReadChannel, open: OpenSource<T>): List<T> {
   return listOf((options) => readPage(channel, open, options));
 }
 
-export function listOf<T>(page: List<T>["page"]): List<T> {
+export function listOf<T>(page: (options?: PageOptions) => ReturnType<List<T>["page"]>): List<T> {
   return {
-    page,
+    page: (options) => page(copyOf(options, ["after", "limit", "signal", "timeoutMs"])),
     async *[Symbol.asyncIterator]() {
       let after: string | undefined;
       // A loop that ends early should not pay for a large page.

@@ -1,5 +1,6 @@
 /** Reads amounts into integers of a currency's smallest unit. Nothing here rounds. */
 
+import { isObject, type Limits } from "../protocol/books/chart.ts";
 import { bookLimits } from "../protocol/books/format.ts";
 import { writeInteger } from "../protocol/books/integers.ts";
 import { Refused } from "../protocol/books/refused.ts";
@@ -22,13 +23,36 @@ export function partsOf(what: string, money: unknown): RegExpExecArray {
   return match;
 }
 
+/** A database's column may have more decimals than the currency. */
+function withoutSpareZeros(fraction: string, decimals: number): string {
+  if (fraction.length <= decimals) return fraction;
+  return fraction.slice(0, decimals) + fraction.slice(decimals).replace(/0+$/, "");
+}
+
+/**
+ * Limits are stored as they were written, so a limit by currency loses only the zeros that would get it refused. Whatever
+ * has the wrong form stays, for a check to refuse.
+ */
+export function trimLimits(limits: Limits | undefined, decimals: Record<string, unknown>): void {
+  for (const limit of [limits?.min, limits?.max]) {
+    if (!isObject(limit)) continue;
+    for (const [code, amount] of Object.entries(limit)) {
+      const parts = typeof amount === "string" && /^(-?\d{1,40})\.(\d{1,40})$/.exec(amount);
+      if (!parts || typeof decimals[code] !== "number") continue;
+      const fraction = withoutSpareZeros(parts[2]!, decimals[code]);
+      limit[code] = `${parts[1]}${fraction && "."}${fraction}`;
+    }
+  }
+}
+
 export function amountOf(
   what: string,
   money: unknown,
   chart: { currency(code: string): Currency },
 ): Amount {
-  const [, whole, fraction = "", code] = partsOf(what, money);
+  const [, whole, written = "", code] = partsOf(what, money);
   const currency = chart.currency(code!);
+  const fraction = withoutSpareZeros(written, currency.decimals);
   if (fraction.length > currency.decimals) {
     throw new Refused(
       "malformed",

@@ -1,6 +1,15 @@
 /** Reports, statements and the general ledger, as callers see them. docs/reports.md describes every field. */
 import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Day, Entry, Moment, Money } from "../protocol/books/values.ts";
+import type {
+  AccountName,
+  CurrencyCode,
+  Day,
+  Entry,
+  GroupName,
+  Moment,
+  Money,
+  Names,
+} from "../protocol/books/values.ts";
 
 export interface Period {
   /** The first effective date to include. */
@@ -18,9 +27,9 @@ export interface OrderedPeriod extends Period {
 
 export type ReportKind = "trial-balance" | "balance-sheet" | "income";
 
-export interface ReportOptions extends Period {
+export interface ReportOptions<N extends Names = Names> extends Period {
   /** Only this name and those below it. */
-  under?: string | undefined;
+  under?: GroupName<N> | undefined;
   /** Sums all names with the same first so many parts. */
   depth?: number | undefined;
   /** Divides the period into up to 120 columns. Quarters and years are fiscal. Default period: the fiscal year so far. */
@@ -44,38 +53,38 @@ export interface ReportOptions extends Period {
 }
 
 /** `opening` is the balance before the period, and `closing` the one at its end. */
-export interface Total {
+export interface Total<N extends Names = Names> {
   type: AccountType;
-  opening: Money;
+  opening: Money<N>;
   /** The sum of the period's debits. */
-  debits: Money;
+  debits: Money<N>;
   /** The sum of the period's credits. */
-  credits: Money;
-  closing: Money;
+  credits: Money<N>;
+  closing: Money<N>;
   /** The figure to show. In an income statement it is the period's, `closing` less `opening`. Otherwise it is `closing`. */
-  amount: Money;
+  amount: Money<N>;
   /** The `amount` for each of the report's `columns`. */
-  amounts?: Money[];
+  amounts?: Money<N>[];
 }
 
-export interface Row extends Total {
-  account: string;
+export interface Row<N extends Names = Names> extends Total<N> {
+  account: AccountName<N>;
   /** The present one, whatever `knownAt` is. */
   title?: string;
 }
 
-export interface Earnings {
+export interface Earnings<N extends Names = Names> {
   /** Income less expenses: within the period, or for a balance sheet up to its end. */
-  netIncome: Money;
+  netIncome: Money<N>;
   /** Only in a balance sheet: the first day of the fiscal year in which it ends. */
   yearFrom?: Day;
   /** Only in a balance sheet: the part of `netIncome` before `yearFrom`. */
-  retainedEarnings?: Money;
+  retainedEarnings?: Money<N>;
   /** Only in a balance sheet: the rest of `netIncome`, which is this year's profit. */
-  currentEarnings?: Money;
+  currentEarnings?: Money<N>;
 }
 
-export interface ReportColumn extends Earnings {
+export interface ReportColumn<N extends Names = Names> extends Earnings<N> {
   /** `"2026-11"`, `"2026-Q4"` or `"2026"` for these parts of the calendar, and otherwise `"FROM..THROUGH"`. */
   label: string;
   from: Day;
@@ -85,9 +94,9 @@ export interface ReportColumn extends Earnings {
 }
 
 /** What a report says besides its rows. */
-export interface ReportSummary extends Earnings {
+export interface ReportSummary<N extends Names = Names> extends Earnings<N> {
   kind: ReportKind;
-  currency: string;
+  currency: CurrencyCode<N>;
   /** Absent where the period is open. */
   from?: Day;
   through?: Day;
@@ -97,11 +106,11 @@ export interface ReportSummary extends Earnings {
    */
   knownAt: Moment;
   /** With `columns` or `previousYear`. */
-  columns?: ReportColumn[];
+  columns?: ReportColumn<N>[];
   /** One for each type that the report covers. */
-  totals: Total[];
+  totals: Total<N>[];
   /** Those in which its accounts have postings too: within the period of an income statement, else up to its end. */
-  otherCurrencies?: string[];
+  otherCurrencies?: CurrencyCode<N>[];
   /** With `excludeTags`: the entries up to the period's end that were left out. */
   excludedEntries?: number;
 }
@@ -112,14 +121,14 @@ export interface ReportRest {
   next?: string;
 }
 
-export interface Report extends ReportSummary, ReportRest {
+export interface Report<N extends Names = Names> extends ReportSummary<N>, ReportRest {
   /** By name. An account without a balance or a movement has no row. */
-  rows: Row[];
+  rows: Row<N>[];
 }
 
-export interface ReportStream extends ReportSummary {
+export interface ReportStream<N extends Names = Names> extends ReportSummary<N> {
   /** The rows by name, some at a time. It can be read once. No page is empty. */
-  pages: AsyncIterableIterator<Row[]>;
+  pages: AsyncIterableIterator<Row<N>[]>;
   /** Call it after the last page. */
   rest(): ReportRest;
 }
@@ -134,66 +143,66 @@ export interface StatementOptions extends OrderedPeriod {
   counterAccounts?: boolean | undefined;
 }
 
-export interface StatementRow {
+export interface StatementRow<N extends Names = Names> {
   key: string;
   date: Day;
   memo?: string;
   /** By how much the entry raised the balance. Negative if it lowered it. */
-  change: Money;
+  change: Money<N>;
   /** The posted balance after this entry. */
-  balance: Money;
+  balance: Money<N>;
   /** Only for a group: its accounts that the entry posted to. */
-  accounts?: string[];
+  accounts?: AccountName<N>[];
   /** The other sides of the lines, without the group's own accounts. */
-  counterAccounts?: string[];
+  counterAccounts?: AccountName<N>[];
 }
 
 /** Of the statement's whole period. */
-export interface StatementSummary {
+export interface StatementSummary<N extends Names = Names> {
   /** False for a group. */
   exact: boolean;
   /** The side that counts as positive, as in `balance`. Absent for a group that has no account yet. */
   side?: "debit" | "credit";
   knownAt: Moment;
   /** The balance before the period. */
-  opening: Money;
-  debits: Money;
-  credits: Money;
+  opening: Money<N>;
+  debits: Money<N>;
+  credits: Money<N>;
   /** The balance at the period's end. */
-  closing: Money;
+  closing: Money<N>;
 }
 
-export interface StatementPage {
-  items: StatementRow[];
+export interface StatementPage<N extends Names = Names> {
+  items: StatementRow<N>[];
   /** Pass it as `after` to continue. Absent on the last page. */
   next?: string;
   /** Only on the first page. */
-  summary?: StatementSummary;
+  summary?: StatementSummary<N>;
 }
 
-export interface GeneralLedgerFilter extends Period {
+export interface GeneralLedgerFilter<N extends Names = Names> extends Period {
   /** Only postings to this name and those below it. */
-  account?: string | undefined;
-  currency?: string | undefined;
+  account?: GroupName<N> | undefined;
+  currency?: CurrencyCode<N> | undefined;
 }
 
 /** One side of a line. */
-export interface Posting {
+export interface Posting<N extends Names = Names> {
   /** The position in the entry's lines, from 0. */
   line: number;
-  account: string;
+  account: AccountName<N>;
   title?: string;
   type: AccountType;
   side: "debit" | "credit";
-  amount: Money;
+  amount: Money<N>;
   /** The account on the line's other side. */
-  counterAccount: string;
+  counterAccount: AccountName<N>;
   /** Of the line. */
   memo?: string;
 }
 
 /** An entry that posted money, with postings in place of its lines. */
-export interface GeneralLedgerEntry
-  extends Omit<Entry, "lines" | "hold" | "remaining" | "reversible"> {
-  postings: Posting[];
+export interface GeneralLedgerEntry<N extends Names = Names>
+  extends Omit<Entry<N>, "lines" | "hold" | "remaining" | "reversible"> {
+  postings: Posting<N>[];
 }

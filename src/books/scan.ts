@@ -44,7 +44,7 @@ export function scanOf<Item, T, Given>(
       return channel.inOneHistory(async () => scanPage(channel, await open(copy), after, limit));
     });
   return {
-    page,
+    page: (options) => page(copyOf(options, ["after", "limit"])),
     async *[Symbol.asyncIterator]() {
       let after: string | undefined;
       do {

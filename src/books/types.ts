@@ -4,16 +4,23 @@ import type { AccountType } from "../protocol/books/account-types.ts";
 import type { Chart, LimitPart, Settings } from "../protocol/books/chart.ts";
 import type { RefusalCode } from "../protocol/books/refused.ts";
 import type {
+  AccountName,
   Balance,
   BookRecord,
+  CurrencyCode,
   Day,
   Entry,
+  GroupName,
   Moment,
   Money,
+  NamePattern,
+  Names,
   NewEntry,
   Posted,
   Tags,
 } from "../protocol/books/values.ts";
+import type { NamesAtDepth } from "./chart-names.ts";
+import type { Nullable, NullableEntry, NullableSettings } from "./nullable.ts";
 import type {
   GeneralLedgerEntry,
   GeneralLedgerFilter,
@@ -28,6 +35,7 @@ import type {
   StatementRow,
 } from "./report-types.ts";
 
+export * from "./nullable.ts";
 export * from "./report-types.ts";
 
 /** Options that end a call early. The `outcome` of its `RequestError` says whether the book may have changed. */
@@ -53,42 +61,45 @@ export interface BalanceOptions extends Omit<Period, "from"> {
   exact?: boolean | undefined;
 }
 
-export interface BalanceFilter extends Omit<Period, "from"> {
+export interface BalanceFilter<N extends Names = Names> extends Omit<Period, "from"> {
   /** A name or pattern: the accounts whose sum `balance` gives for it. Default: all. */
-  match?: string | undefined;
+  match?: NamePattern<N> | undefined;
   /** Accounts that had all of these tags at the scan's moment. */
   tags?: Tags | undefined;
   /** The least available balance, inclusive. */
-  min?: Money | undefined;
+  min?: Money<N> | undefined;
   /** The greatest available balance, inclusive. */
-  max?: Money | undefined;
+  max?: Money<N> | undefined;
   /** Ends the scan, which then throws the signal's reason. */
   signal?: AbortSignal | undefined;
 }
 
 /** Of one account, without those below it. */
-export interface AccountBalance extends Balance {
-  account: string;
+export interface AccountBalance<N extends Names = Names> extends Balance<N> {
+  account: AccountName<N>;
 }
 
-export interface EntryFilter extends OrderedPeriod {
+export interface EntryFilter<N extends Names = Names> extends OrderedPeriod {
   /** Entries with a line on this name or one below it. */
-  account?: string | undefined;
+  account?: GroupName<N> | undefined;
   /** Entries with all of these tags. */
   tags?: Tags | undefined;
   /** Only open holds. */
   state?: "held" | undefined;
 }
 
-export interface AccountFilter {
+export interface AccountFilter<N extends Names = Names> {
   /** This name and those below it. */
-  under?: string | undefined;
+  under?: GroupName<N> | undefined;
   /** Names with all of these tags. */
   tags?: Tags | undefined;
 }
 
 /** `min` and `max` are those in force: the name's own, or else the chart's. */
-export type NamedAccount = Settings & { name: string; type: AccountType };
+export type NamedAccount<N extends Names = Names> = Settings & {
+  name: AccountName<N>;
+  type: AccountType;
+};
 
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
 export interface ChartPart {
@@ -111,6 +122,18 @@ export interface ChartPart {
   revision?: number | undefined;
   /** As `chart()` returned it. It locks nothing, so a later day than the book's is refused. */
   lockedThrough?: Day | undefined;
+}
+
+/** A `ChartPart` in which `null` leaves a field unset, except that it removes a limit. The parameters are its keys. */
+export interface NullableChart<
+  Pattern extends string | number = string,
+  Code extends string = string,
+> extends Nullable<Omit<ChartPart, "currencies" | "accounts">> {
+  currencies?: Partial<Record<Code, number>> | null | undefined;
+  accounts?:
+    | Partial<Record<Pattern, Nullable<NonNullable<ChartPart["accounts"]>[string]>>>
+    | null
+    | undefined;
 }
 
 export interface ChartChange {
@@ -141,9 +164,9 @@ export interface Defined {
 }
 
 /** The two arguments of `post`. */
-export interface KeyedEntry {
+export interface KeyedEntry<N extends Names = Names> {
   key: string;
-  entry: NewEntry;
+  entry: NewEntry<N>;
 }
 
 /** What `post` would have thrown. Nothing was booked for this entry, and its key stays free. */
@@ -162,19 +185,19 @@ export interface PostRefusal {
 export type PostResult = { key: string; status: "booked" | "replayed" } | PostRefusal;
 
 /** A record in the feed. `id` is the same at every delivery, and `cursor` continues behind it. */
-export type BookEvent = {
-  [Type in BookRecord["type"]]: {
+export type BookEvent<N extends Names = Names> = {
+  [Type in BookRecord<N>["type"]]: {
     type: Type;
     id: string;
     cursor: string;
     timestamp: Moment;
-    data: Extract<BookRecord, { type: Type }>;
+    data: Extract<BookRecord<N>, { type: Type }>;
     /** More events of the same atomic list follow. To see lists whole, commit only behind an event without it. */
     listContinues?: true;
     /** Of an entry, with the option `balances`: as the result of `post` had them. */
-    balances?: Posted["balances"];
+    balances?: Posted<N>["balances"];
   };
-}[BookRecord["type"]];
+}[BookRecord<N>["type"]];
 
 export interface EventOptions {
   /** Gives each entry's event the `balances` that it left. */
@@ -195,10 +218,10 @@ export interface PageOptions extends CallOptions {
 /** All pages of a list show the books as they were at its first. */
 export interface List<T> extends AsyncIterable<T> {
   /** Reads one page. To continue, pass its `next` as `after`. The last page has no `next`. */
-  page(options?: PageOptions): Promise<{ items: T[]; next?: string }>;
+  page(options?: Nullable<PageOptions>): Promise<{ items: T[]; next?: string }>;
 }
 
-export interface EntrySearch extends EntryFilter {
+export interface EntrySearch<N extends Names = Names> extends EntryFilter<N> {
   /** Up to 256 bytes. Each word must occur in a memo, the key or a tag's value. Case and accents do not count. */
   text?: string | undefined;
   /**
@@ -210,7 +233,7 @@ export interface EntrySearch extends EntryFilter {
   signal?: AbortSignal | undefined;
 }
 
-export interface AccountSearch extends AccountFilter {
+export interface AccountSearch<N extends Names = Names> extends AccountFilter<N> {
   /** Up to 256 bytes. Each word must occur in the name or the title. Case and accents do not count. */
   text?: string | undefined;
   /** Ends the scan, which then throws the signal's reason. */
@@ -229,11 +252,11 @@ export interface ScanPage<T> {
 
 /** A list that is searched without an index. Each page looks at up to 5,000 items. */
 export interface Scan<T> extends List<T> {
-  page(options?: PageOptions): Promise<ScanPage<T>>;
+  page(options?: Nullable<PageOptions>): Promise<ScanPage<T>>;
 }
 
-export interface Statement extends List<StatementRow> {
-  page(options?: PageOptions): Promise<StatementPage>;
+export interface Statement<N extends Names = Names> extends List<StatementRow<N>> {
+  page(options?: Nullable<PageOptions>): Promise<StatementPage<N>>;
 }
 
 export interface BooksOptions {
@@ -243,23 +266,28 @@ export interface BooksOptions {
   by?: string | undefined;
 }
 
+/** `Depth` notes whether there is a `depth`. The second form lets a method that takes `ReportOptions` stand in. */
+type ReportOptionsAt<N extends Names, Depth> =
+  | (Nullable<ReportOptions<N> & CallOptions> & { depth?: Depth })
+  | ReportOptions<N>;
+
 /**
  * One book. Calls reject with `Refused` if nothing was changed, and with the client's `RequestError` if the cluster did
  * not answer. Every write can safely be repeated. Arguments are read at the call. Concurrent calls share requests.
  */
-export interface Books {
+export interface Books<N extends Names = Names> {
   /**
    * Creates the book from a whole chart, or merges a part into it. It changes no type and no number of decimals, and
    * removes only a limit that is given as `null`. It warns if a pattern drops the limit of a wider one without `null`.
    */
-  define(chart: ChartPart, options?: WriteOptions): Promise<Defined>;
+  define(chart: NullableChart, options?: Nullable<WriteOptions>): Promise<Defined>;
   /** The chart as it was defined, without inherited limits, and the last locked day. Undefined until the book is defined. */
-  chart(options?: CallOptions): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
+  chart(options?: Nullable<CallOptions>): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**
    * Books all lines or none. The same key and content returns the first entry, for ever.
    * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
    */
-  post(key: string, entry: NewEntry, options?: WriteOptions): Promise<Posted>;
+  post(key: string, entry: NullableEntry<N>, options?: Nullable<WriteOptions>): Promise<Posted<N>>;
   /**
    * Posts up to 10,000 entries in their order, each on its own: a refusal is a result, and the others are still booked.
    * With `atomic`, one refusal books nothing, and the other entries have the code `other_refused`.
@@ -267,68 +295,91 @@ export interface Books {
    * @throws {Refused} if the book is not defined, the list is too long, or an element is no `{ key, entry }`.
    * @throws {RequestError} if an entry got no answer. With the outcome `"unknown"`, some may be booked: repeat the call.
    */
-  postMany(entries: readonly KeyedEntry[], options?: PostManyOptions): Promise<PostResult[]>;
+  postMany(
+    entries: readonly { key: string; entry: NullableEntry<N> }[],
+    options?: Nullable<PostManyOptions>,
+  ): Promise<PostResult[]>;
   /**
    * Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. It also takes what
    * `account` returned, whose limits from the chart stay the chart's.
    */
-  update(account: string, settings: Settings | NamedAccount, options?: WriteOptions): Promise<void>;
+  update(
+    account: GroupName<N>,
+    settings: NullableSettings | NamedAccount<N>,
+    options?: Nullable<WriteOptions>,
+  ): Promise<void>;
   /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
   lock(
-    period: { through: Day; reopen?: boolean | undefined },
-    options?: WriteOptions,
+    period: { through: Day; reopen?: boolean | null | undefined },
+    options?: Nullable<WriteOptions>,
   ): Promise<void>;
   /** The entry with this key, or undefined if there is none. */
   entry(
     key: string,
-    at?: { knownAt?: Moment | undefined } & CallOptions,
-  ): Promise<Entry | undefined>;
+    at?: Nullable<{ knownAt?: Moment | undefined } & CallOptions>,
+  ): Promise<Entry<N> | undefined>;
   /** Lists entries by date, then as recorded. */
-  entries(filter?: EntryFilter & CallOptions): List<Entry>;
+  entries(filter?: Nullable<EntryFilter<N> & CallOptions>): List<Entry<N>>;
   /** Scans the entries that the filter selects, so a period or an account makes it faster. */
-  findEntries(search?: EntrySearch & CallOptions): Scan<Entry>;
+  findEntries(search?: Nullable<EntrySearch<N> & CallOptions>): Scan<Entry<N>>;
   /** Scans the names that `accounts` lists. */
-  findAccounts(search?: AccountSearch & CallOptions): Scan<NamedAccount>;
+  findAccounts(search?: Nullable<AccountSearch<N> & CallOptions>): Scan<NamedAccount<N>>;
   /** The type and settings of a name. Undefined if the chart does not allow the name. */
-  account(name: string, options?: CallOptions): Promise<NamedAccount | undefined>;
+  account(
+    name: GroupName<N>,
+    options?: Nullable<CallOptions>,
+  ): Promise<NamedAccount<N> | undefined>;
   /** The names that were used or updated, in the order of their first use or last update. */
-  accounts(filter?: AccountFilter & CallOptions): List<NamedAccount>;
+  accounts(filter?: Nullable<AccountFilter<N> & CallOptions>): List<NamedAccount<N>>;
   /**
    * The balance of the name and all below it. With `through`, `held` is what was held at the end of that day, without
    * the holds whose capture or release was dated back to it.
    * @param account - A `*` stands for one part: `"customers:*:cash"` is the sum of all such names.
    */
-  balance(account: string, currency: string, at?: BalanceOptions & CallOptions): Promise<Balance>;
+  balance(
+    account: NamePattern<N>,
+    currency: CurrencyCode<N>,
+    at?: Nullable<BalanceOptions & CallOptions>,
+  ): Promise<Balance<N>>;
   /** Scans the accounts that were used with this currency, and yields those within the bounds with their balances. */
-  balances(currency: string, filter?: BalanceFilter & CallOptions): Scan<AccountBalance>;
+  balances(
+    currency: CurrencyCode<N>,
+    filter?: Nullable<BalanceFilter<N> & CallOptions>,
+  ): Scan<AccountBalance<N>>;
   /** One row for each entry that posted to the account or group, by date and then as recorded. */
-  statement(account: string, currency: string, options?: StatementOptions & CallOptions): Statement;
+  statement(
+    account: GroupName<N>,
+    currency: CurrencyCode<N>,
+    options?: Nullable<StatementOptions & CallOptions>,
+  ): Statement<N>;
   /** A trial balance, balance sheet or income statement in one currency. */
-  report(
+  report<Depth extends number | null | undefined = undefined>(
     kind: ReportKind,
-    currency: string,
-    options?: ReportOptions & CallOptions,
-  ): Promise<Report>;
+    currency: CurrencyCode<N>,
+    options?: ReportOptionsAt<N, Depth>,
+  ): Promise<Report<NamesAtDepth<N, Depth>>>;
   /** Like `report`, but in bounded memory, for any number of rows. */
-  streamReport(
+  streamReport<Depth extends number | null | undefined = undefined>(
     kind: ReportKind,
-    currency: string,
-    options?: ReportOptions & CallOptions,
-  ): Promise<ReportStream>;
+    currency: CurrencyCode<N>,
+    options?: ReportOptionsAt<N, Depth>,
+  ): Promise<ReportStream<NamesAtDepth<N, Depth>>>;
   /** Every posting with its entry's audit trail, by date and then as recorded. */
-  generalLedger(filter?: GeneralLedgerFilter & CallOptions): List<GeneralLedgerEntry>;
+  generalLedger(
+    filter?: Nullable<GeneralLedgerFilter<N> & CallOptions>,
+  ): List<GeneralLedgerEntry<N>>;
   /** Everything that has changed the book, in order. */
-  records(at?: { knownAt?: Moment | undefined } & CallOptions): List<BookRecord>;
+  records(at?: Nullable<{ knownAt?: Moment | undefined } & CallOptions>): List<BookRecord<N>>;
   /**
    * Follows the records in commit order, and waits for new ones until the signal is aborted or the books are closed.
    * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
    */
-  events(options?: EventOptions): AsyncIterableIterator<BookEvent>;
+  events(options?: Nullable<EventOptions>): AsyncIterableIterator<BookEvent<N>>;
   /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
   locate(
-    account: string,
-    currency: string,
-    options?: CallOptions,
+    account: AccountName<N>,
+    currency: CurrencyCode<N>,
+    options?: Nullable<CallOptions>,
   ): Promise<{ id: string; ledger: number } | undefined>;
   /**
    * Backs up the whole data file, with all its books, into a folder. A later call copies only what has changed. Fails in
@@ -338,7 +389,7 @@ export interface Books {
    */
   backup(
     path: string | URL,
-    options?: { keep?: string | undefined } & CallOptions,
+    options?: Nullable<{ keep?: string | undefined } & CallOptions>,
   ): Promise<{ timestamp: Moment; writtenBytes: number }>;
   /**
    * Waits for the calls in progress. A file that `openBooks` opened closes with its last book. A client or ledger that it

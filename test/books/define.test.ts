@@ -57,7 +57,7 @@ test("a chart with a lower revision changes nothing", async () => {
   await books.define({ currencies: { EUR: 2 } });
   expect(await books.chart()).toMatchObject({ revision: 2, zone: chart.zone });
   expect(await overdraw(books)).toBe("below_minimum");
-  for (const revision of [-1, 1.5, "3", null] as number[])
+  for (const revision of [-1, 1.5, "3"] as number[])
     expect(await codeOf(books.define({ revision })), `${revision}`).toBe("malformed");
 });
 

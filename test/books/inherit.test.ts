@@ -57,7 +57,7 @@ test("inherit can be turned on later, and not off", async () => {
   ]);
   expect(await payOut(books)).toBe("below_minimum");
   expect(await codeOf(books.define({ inherit: false }))).toBe("chart_conflict");
-  for (const inherit of [null, 1, "true"] as unknown as boolean[])
+  for (const inherit of [1, "true"] as unknown as boolean[])
     expect(await codeOf(books.define({ inherit })), `${inherit}`).toBe("malformed");
 });
 

@@ -85,7 +85,7 @@ test("a balance sheet divides the net income at the fiscal year, whoever has cha
   await other.post("grant", { lines: [line("bank", "grants", 7)] });
   expect(await earnings()).toEqual(["2024-01-01", ...usd(5000, 497, 5497)]);
   expect(await books.chart()).toMatchObject({ fiscalYearStart: "01-01" });
-  for (const fiscalYearStart of ["02-29", "13-01", "4-1", "2024-04-01", 4, null] as string[])
+  for (const fiscalYearStart of ["02-29", "13-01", "4-1", "2024-04-01", 4] as string[])
     expect(await codeOf(books.define({ fiscalYearStart })), fiscalYearStart).toBe("malformed");
 });
 

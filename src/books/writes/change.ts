@@ -31,17 +31,22 @@ import {
   flagOf,
   nameOf,
   refuseFault,
+  tagsToStore,
   tagTexts,
   unknownAccount,
 } from "../input.ts";
 import { contentOf } from "../lane.ts";
-import type { Books, NamedAccount } from "../types.ts";
+import { trimLimits } from "../money.ts";
+import type { Books, NamedAccount, NullableSettings } from "../types.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
 import { futureDate, levelTooLow } from "./refusals.ts";
 
 /** No settings ever have this version, and no lock this day. */
 const noVersion = 0xffff_ffff;
 const noDay = 0;
+
+/** `null` cannot remove these, so it leaves them as they are. */
+const unremovable = ["tags", "frozen", "frozenBelow", "name", "type"];
 
 type ChangeOptions = Parameters<Books["lock"]>[1];
 
@@ -109,10 +114,13 @@ function settingsIn(
 export async function update(
   channel: WriteChannel,
   account: string,
-  settings: Settings,
+  settings: NullableSettings,
   options?: ChangeOptions,
 ): Promise<void> {
   const written: Settings = JSON.parse(jsonOf(settings));
+  if (written?.tags) written.tags = tagsToStore(written.tags);
+  for (const field of unremovable)
+    if (isObject(written) && written[field] === null) delete written[field];
   return updateWith(channel, account, () => written, isDryRun(options));
 }
 
@@ -132,6 +140,7 @@ export async function updateWith(
     const written: Settings = JSON.parse(jsonOf(change(name, known, rules)));
     if (!rules.allowsSettings(name, written ?? {})) throw unknownAccount(name);
     if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
+    trimLimits(written, rules.chart.currencies);
     const given = rule === null ? written : settingsIn(written, name, known, rule);
     refuseFault(settingsFault(given, rules.chart));
     if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));

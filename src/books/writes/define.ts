@@ -1,7 +1,7 @@
 /**
  * `define`: merges a part into the newest chart, and merges again if another caller was faster.
  *
- * Invariant: only `null` removes anything. So a program may define its chart at every start, also while a newer version
+ * Invariant: only `null` for a limit removes anything. So a program may define its chart at every start, also while a newer version
  * of it runs. A part that changes nothing sends no write.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -18,7 +18,8 @@ import { dayOf, Zone } from "../calendar.ts";
 import type { WriteChannel } from "../channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
-import type { ChartChange, ChartPart, Defined } from "../types.ts";
+import { trimLimits } from "../money.ts";
+import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "./change.ts";
 import { DroppedLimits, type Warning } from "./dropped-limits.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
@@ -36,15 +37,16 @@ const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "l
 
 export async function define(
   channel: WriteChannel,
-  part: ChartPart,
+  part: NullableChart,
   options: { dryRun?: boolean | undefined } = {},
   { check, warn }: DefineHooks = {},
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
   checkFields("a chart", part, partFields);
-  const { lockedThrough, ...given }: ChartPart = JSON.parse(
-    canonicalJson("a chart", part, bookLimits.chartBytes),
+  const fields = Object.entries(JSON.parse(canonicalJson("a chart", part, bookLimits.chartBytes)));
+  const { lockedThrough, ...given }: ChartPart = Object.fromEntries(
+    fields.filter(([, value]) => value !== null),
   );
   refuseFault(revisionFault(given.revision));
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
@@ -122,6 +124,7 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
       if (rule === null)
         throw new Refused("malformed", `${pattern} cannot be removed; give it the limits it needs`);
       if (!hasOnlyKnownParts(pattern, known?.accounts ?? {})) throw unseenRefusal(pattern);
+      trimLimits(rule, chart.currencies);
       given.set(pattern, rule as Rule);
     }
     const isNew = (code: string): boolean => !Object.hasOwn(known?.currencies ?? {}, code);
@@ -154,7 +157,7 @@ function mergedRule(
   currencies: Currencies,
 ): Rule {
   if (given !== undefined && !isObject(given)) return given;
-  const rule = { ...known, ...given } as Rule;
+  const rule = { ...known, ...given, type: given?.type ?? known?.type } as Rule;
   for (const field of limitFields) {
     const limit = mergedLimit(field, known?.[field], given?.[field], currencies);
     if (limit !== undefined) rule[field] = limit;

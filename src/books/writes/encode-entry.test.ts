@@ -76,7 +76,7 @@ const refused = {
       250n,
       "2.50",
       "2.505 USD",
-      "1.0 JPY",
+      "1.10 JPY",
       "-1 USD",
       "1e3 USD",
       "1,000 USD",
@@ -101,9 +101,9 @@ const refused = {
     ...[{ a: 1 }, { "": "x" }, { "a\0": "x" }, ["a"], { é: "1", "e\u0301": "2" }].map((tags) => ({
       tags,
     })),
-    ...[true, null, { seconds: 0 }, { seconds: 1.5 }, { seconds: 2 ** 32 }, { days: 1 }].map(
-      (hold) => ({ hold }),
-    ),
+    ...[true, { seconds: 0 }, { seconds: 1.5 }, { seconds: 2 ** 32 }, { days: 1 }].map((hold) => ({
+      hold,
+    })),
     { note: "x" },
     { lines: line },
     { lines: [null] },

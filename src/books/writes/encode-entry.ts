@@ -23,12 +23,14 @@ import {
   integerOf,
   keyOf,
   tagPairs,
+  tagsToStore,
   tagText,
   textOf,
   tooLarge,
 } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { contentOf } from "../lane.ts";
+import type { NullableEntry } from "../nullable.ts";
 import { EntryExtensions, forceFields } from "./encode-extensions.ts";
 import { expectFields, type Guard, lineFields, Moves, type OddName } from "./encode-moves.ts";
 
@@ -76,30 +78,30 @@ export const undoneLines: readonly Line[] = [];
 /** Null while it is in use, because a getter or `toJSON` of the caller may post too. */
 let spareMoves: Moves | null = null;
 
-function flagsOf({ lines, hold, settles, reverses }: NewEntry, action: number): number {
-  if (reverses !== undefined && (settles !== undefined || hold !== undefined)) {
+function flagsOf({ lines, hold, settles, reverses }: NullableEntry, action: number): number {
+  if (reverses != null && (settles != null || hold != null)) {
     throw new Refused("malformed", "an entry that reverses cannot also settle or hold");
   }
   const hasLines =
     action === Action.none
-      ? lines !== undefined || (settles === undefined && reverses === undefined)
+      ? lines != null || (settles == null && reverses == null)
       : action === Action.release || Boolean(lines?.length);
-  if (hasLines && !lines?.length && (hold !== undefined || reverses !== undefined)) {
+  if (hasLines && !lines?.length && (hold != null || reverses != null)) {
     throw new Refused("malformed", "the lines of a hold or a reversal must not be empty");
   }
   return (
     (hasLines ? EntryFlag.hasLines : 0) |
-    (hold === undefined ? 0 : EntryFlag.hold) |
-    (settles === undefined ? 0 : EntryFlag.settles) |
-    (reverses === undefined ? 0 : EntryFlag.reverses)
+    (hold == null ? 0 : EntryFlag.hold) |
+    (settles == null ? 0 : EntryFlag.settles) |
+    (reverses == null ? 0 : EntryFlag.reverses)
   );
 }
 
 /** A record never says `exact`. The expectations of a copy are judged again only if a tool has decided that for each. */
-const isUnguarded = ({ expect }: NewEntry): boolean =>
-  expect?.some(({ exact }) => exact === undefined) ?? false;
+const isUnguarded = ({ expect }: NullableEntry): boolean =>
+  expect?.some(({ exact }) => exact == null) ?? false;
 
-function marksOf(entry: NewEntry, branchLines: number, isCopy: boolean): number {
+function marksOf(entry: NullableEntry, branchLines: number, isCopy: boolean): number {
   if (isCopy) return isUnguarded(entry) ? Mark.unguarded : 0;
   return branchLines > 0 ? Mark.onBranches : 0;
 }
@@ -110,7 +112,7 @@ function marksOf(entry: NewEntry, branchLines: number, isCopy: boolean): number 
  */
 export function encodeEntry(
   givenKey: string,
-  entry: NewEntry,
+  entry: NullableEntry,
   chart: KnownChart,
   booked?: readonly Line[],
   mayMark = false,
@@ -123,7 +125,7 @@ export function encodeEntry(
   for (const each of elementsOf("expect", entry.expect, bookLimits.expectations))
     moves.addExpectation(each);
   const extensions =
-    moves.isExtended || entry.action !== undefined || entry.force !== undefined
+    moves.isExtended || entry.action != null || entry.force != null
       ? new EntryExtensions(entry, moves.askedOfLines, moves.namesOfLines)
       : null;
   const flags =
@@ -131,19 +133,17 @@ export function encodeEntry(
     (extensions?.flags ?? 0) |
     (booked === undefined ? 0 : EntryFlag.copied);
   const { hold, settles, reverses } = entry;
-  if (hold !== undefined) checkFields("hold", hold, ["seconds"]);
-  const seconds =
-    hold?.seconds === undefined ? 0 : integerOf("hold.seconds", hold.seconds, 2 ** 32 - 1);
-  const date = entry.date === undefined ? 0 : dayOf("date", entry.date);
-  const memo =
-    entry.memo === undefined ? "" : textOf("memo", entry.memo, bookLimits.memoBytes, false);
+  if (hold != null) checkFields("hold", hold, ["seconds"]);
+  const seconds = hold?.seconds == null ? 0 : integerOf("hold.seconds", hold.seconds, 2 ** 32 - 1);
+  const date = entry.date == null ? 0 : dayOf("date", entry.date);
+  const memo = entry.memo == null ? "" : textOf("memo", entry.memo, bookLimits.memoBytes, false);
   const data =
     entry.data === undefined ? "" : canonicalJson("data", entry.data, bookLimits.dataBytes);
-  const tags = tagPairs(entry.tags);
-  let link = settles === undefined ? "" : keyOf("settles", settles);
-  if (reverses !== undefined) link = keyOf("reverses", reverses);
+  const tags = tagPairs(tagsToStore(entry.tags));
+  let link = settles == null ? "" : keyOf("settles", settles);
+  if (reverses != null) link = keyOf("reverses", reverses);
   // Forgotten lines would book nothing, and use up the key.
-  if (entry.lines === undefined && link === "" && Object.keys(entry).length > 0) {
+  if (entry.lines == null && link === "" && Object.keys(entry).length > 0) {
     throw new Refused("malformed", "the entry has no lines; write `lines: []` to book nothing");
   }
   const { guards, oddNames, accounts, lines } = moves;
@@ -191,26 +191,28 @@ export function encodeEntry(
   };
 }
 
-/** The entry as it is now, for a call that must wait before it can encode. */
-export function copyOfEntry(entry: NewEntry): NewEntry {
+/** The entry as it is now, and without `null` for what is unset, for a call that must wait before it can encode. */
+export function copyOfEntry(entry: NullableEntry): NewEntry {
   checkFields("an entry", entry, entryFields);
-  const copy = copyOf(entry, entryFields);
-  const { lines, expect, force, hold, data } = copy;
-  if (lines !== undefined)
+  const copy = copyOf(entry, entryFields) as NewEntry;
+  const { lines, expect, force, hold, tags } = copy;
+  const { data } = entry;
+  if (lines != null)
     copy.lines = elementsOf("lines", lines, bookLimits.lines).map((line) =>
       copyOf(line, lineFields),
     );
-  if (expect !== undefined) {
+  if (expect != null) {
     const list = elementsOf("expect", expect, bookLimits.expectations);
     copy.expect = list.map((each) => copyOf(each, expectFields));
   }
-  if (force !== undefined) {
+  if (force != null) {
     copy.force = elementsOf("force", force, bookLimits.forces).map((each) => {
       checkFields("an element of force", each, forceFields);
       return { account: each.account, past: [...elementsOf("past", each.past, 2)] };
     });
   }
-  if (hold !== undefined) copy.hold = copyOf(hold, ["seconds"]);
+  if (hold != null) copy.hold = copyOf(hold, ["seconds"]);
+  if (tags != null) copy.tags = tagsToStore(tags);
   if (data !== undefined) copy.data = JSON.parse(canonicalJson("data", data, bookLimits.dataBytes));
   return copy;
 }

@@ -15,11 +15,12 @@ import { bookLimits, EntryFlag } from "../../protocol/books/format.ts";
 import { writeInteger } from "../../protocol/books/integers.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
-import type { Force, NewEntry, NewLine } from "../../protocol/books/values.ts";
+import type { Force, NewLine } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { checkFields, elementsOf, isUnder, malformed, nameOf, none, textOf } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
+import type { Nullable, NullableEntry } from "../nullable.ts";
 
 export const forceFields = ["account", "past"];
 
@@ -48,7 +49,7 @@ function branchOf(name: string, debit: string, credit: string): number {
 
 /** @param debit - Checked, as `credit` is. */
 export function askedOf(
-  line: NewLine,
+  line: Nullable<NewLine>,
   debit: string,
   credit: string,
   before: Asked | undefined,
@@ -57,7 +58,7 @@ export function askedOf(
   const { amount, upTo } = line;
   let flags = 0;
   let branch = 0;
-  if (upTo !== undefined) {
+  if (upTo != null) {
     const name = nameOf("upTo", upTo);
     if (name !== debit && name !== credit) branch = branchOf(name, debit, credit);
     flags = (branch > 0 ? isUnder(debit, name) : name === debit) ? Ask.upToDebit : Ask.upToCredit;
@@ -74,7 +75,7 @@ export function askedOf(
     flags |= Ask.rest;
     currency = before.currency;
   } else if (typeof amount === "string" && amount.startsWith("all ")) {
-    if (upTo === undefined) refuse('"all" needs upTo, which names the account to empty');
+    if (upTo == null) refuse('"all" needs upTo, which names the account to empty');
     flags |= Ask.all;
     currency = chart.currency(amount.slice(4));
   } else {
@@ -82,20 +83,19 @@ export function askedOf(
     ({ units, currency } = amountOf("amount", amount, chart));
     if (units < 0n) refuse("amount must not be negative; exchange debit and credit");
   }
-  const floor = line.floor === undefined ? null : amountOf("floor", line.floor, chart);
-  if (floor !== null && upTo === undefined) refuse("floor needs upTo");
+  const floor = line.floor == null ? null : amountOf("floor", line.floor, chart);
+  if (floor !== null && upTo == null) refuse("floor needs upTo");
   if (floor !== null && floor.currency !== currency) refuse(`floor must be in ${currency.code}`);
-  const memo =
-    line.memo === undefined ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
+  const memo = line.memo == null ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
   return { flags, currency, units, floor: floor?.units ?? 0n, branch, memo };
 }
 
-function actionOf({ action, settles, hold }: NewEntry, lines: number): number {
-  if (action === undefined) return Action.none;
+function actionOf({ action, settles, hold }: NullableEntry, lines: number): number {
+  if (action == null) return Action.none;
   const number = actionNames.indexOf(action) + 1;
   if (number === Action.none) throw malformed("action", `one of ${actionNames.join(", ")}`, action);
-  if (settles === undefined) refuse(`"${action}" needs settles, the key of the hold`);
-  if (hold !== undefined) refuse(`"${action}" cannot also hold; to extend a hold, omit action`);
+  if (settles == null) refuse(`"${action}" needs settles, the key of the hold`);
+  if (hold != null) refuse(`"${action}" cannot also hold; to extend a hold, omit action`);
   if (number === Action.release && lines > 0)
     refuse('"release" takes no lines; for a part of the hold, use "release-part"');
   if (number >= Action.capturePart && lines === 0) refuse(`"${action}" needs lines`);
@@ -103,7 +103,7 @@ function actionOf({ action, settles, hold }: NewEntry, lines: number): number {
 }
 
 /** `Past` bits by name, sorted. @param names - All that the entry can move, if that is known. */
-function forcesOf(given: Force[] | undefined, names: readonly string[] | null): [string, number][] {
+function forcesOf(given: Force[], names: readonly string[] | null): [string, number][] {
   const forces = new Map<string, number>();
   for (const force of elementsOf("force", given, bookLimits.forces)) {
     checkFields("an element of force", force, forceFields);
@@ -128,19 +128,19 @@ export class EntryExtensions {
 
   /** @param names - Of the entry's lines. */
   constructor(
-    entry: NewEntry,
+    entry: NullableEntry,
     private readonly lines: readonly Asked[],
     names: readonly string[],
   ) {
     this.action = actionOf(entry, lines.length);
-    const isLinked = entry.settles !== undefined || entry.reverses !== undefined;
-    this.forces = entry.force === undefined ? none : forcesOf(entry.force, isLinked ? null : names);
+    const isLinked = entry.settles != null || entry.reverses != null;
+    this.forces = entry.force == null ? none : forcesOf(entry.force, isLinked ? null : names);
     const line = lines.findIndex(({ flags }) => flags !== 0);
     this.asks = line !== -1;
     this.branches = lines.filter(({ branch }) => branch > 0).length;
     this.hasMemos = lines.some(({ memo }) => memo !== "");
-    if (!this.asks || (entry.reverses === undefined && this.action < Action.capturePart)) return;
-    const what = entry.reverses === undefined ? `"${entry.action}"` : "a reversal";
+    if (!this.asks || (entry.reverses == null && this.action < Action.capturePart)) return;
+    const what = entry.reverses == null ? `"${entry.action}"` : "a reversal";
     throw new Refused("malformed", `${what} needs plain amounts, without upTo`, { line });
   }
 

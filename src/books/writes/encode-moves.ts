@@ -14,6 +14,7 @@ import { momentOf } from "../calendar.ts";
 import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { amountOf, writeUnits } from "../money.ts";
+import type { Nullable } from "../nullable.ts";
 import { type Asked, askedOf } from "./encode-extensions.ts";
 import { unseenIn } from "./names.ts";
 
@@ -97,7 +98,7 @@ export class Moves {
     return currencies[0]!;
   }
 
-  addLine(line: NewLine): void {
+  addLine(line: Nullable<NewLine>): void {
     const index = this.lines;
     try {
       checkFields("a line", line, lineFields);
@@ -137,14 +138,13 @@ export class Moves {
     throw new Refused("malformed", "the booked amount does not fit the line");
   }
 
-  addExpectation(expectation: Expectation): void {
+  addExpectation(expectation: Nullable<Expectation>): void {
     checkFields("an expectation", expectation, expectFields);
     const { chart } = this;
     const name = this.nameOf("the account of an expectation", expectation.account);
-    const min = expectation.min === undefined ? null : amountOf("min", expectation.min, chart);
-    const max = expectation.max === undefined ? null : amountOf("max", expectation.max, chart);
-    const version =
-      expectation.version === undefined ? null : momentOf("version", expectation.version);
+    const min = expectation.min == null ? null : amountOf("min", expectation.min, chart);
+    const max = expectation.max == null ? null : amountOf("max", expectation.max, chart);
+    const version = expectation.version == null ? null : momentOf("version", expectation.version);
     const flags =
       (min === null ? 0 : ExpectFlag.min) |
       (max === null ? 0 : ExpectFlag.max) |
@@ -152,7 +152,7 @@ export class Moves {
     if (flags === 0)
       throw new Refused("malformed", `the expectation on ${name} needs min, max or version`);
     const stated = [min, max].flatMap((bound) => bound?.currency ?? []);
-    if (expectation.currency !== undefined) stated.push(chart.currency(expectation.currency));
+    if (expectation.currency != null) stated.push(chart.currency(expectation.currency));
     const accounts = this.names
       .slice(0, this.accounts)
       .map((each, place) => ({ name: each, currency: this.currencies[place]! }));

@@ -1,9 +1,10 @@
 /** Takes an entry from its caller to the lane, and judges a result that is not `ok`. */
 
 import { BookStatus, EntryFlag, ItemKind } from "../../protocol/books/format.ts";
-import type { Line, NewEntry } from "../../protocol/books/values.ts";
+import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Result, type Series, Waiter } from "../lane.ts";
+import type { NullableEntry } from "../nullable.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { type Preparing, prepareEntry, prepareLater } from "./prepare-entry.ts";
@@ -27,7 +28,13 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
   }
 
   /** Every error goes to `fail`. See `post` for the arguments. */
-  begin(key: string, entry: NewEntry, dryRun = false, booked?: readonly Line[], by?: string): void {
+  begin(
+    key: string,
+    entry: NullableEntry,
+    dryRun = false,
+    booked?: readonly Line[],
+    by?: string,
+  ): void {
     try {
       const ready = prepareEntry(this, key, entry, booked);
       this.data = entry.data;

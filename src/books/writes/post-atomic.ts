@@ -14,7 +14,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Item, itemWordsMax, type Result } from "../lane.ts";
-import type { KeyedEntry, PostResult } from "../types.ts";
+import type { NullableEntry, PostResult } from "../types.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { prepareEntry } from "./prepare-entry.ts";
@@ -32,7 +32,11 @@ const listTooLarge: Refusal = {
 };
 
 /** `booked` makes it a copy, as in `post`. */
-type Given = KeyedEntry & { readonly booked?: readonly Line[] };
+interface Given {
+  readonly key: string;
+  readonly entry: NullableEntry;
+  readonly booked?: readonly Line[];
+}
 
 /** @param given - At least two. @param by - The poster of copies, as in `post`. */
 export async function postAtomic(
@@ -143,10 +147,7 @@ function refusalIn(result: Result, item: EntryItem, exists: boolean): Refusal | 
 }
 
 /** @param refusals - Null for an entry that is only refused because of another. */
-function refused(
-  given: readonly KeyedEntry[],
-  refusals: readonly (Refusal | null)[],
-): PostResult[] {
+function refused(given: readonly Given[], refusals: readonly (Refusal | null)[]): PostResult[] {
   const first = refusals.findIndex((refusal) => refusal !== null);
   const other: Refusal = {
     code: "other_refused",

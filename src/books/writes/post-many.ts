@@ -8,11 +8,11 @@
  * - The call ends only when all its entries have. Its outcome is "none" only if none of them can have been booked.
  */
 import { BookStatus, bookLimits } from "../../protocol/books/format.ts";
-import type { NewEntry } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { checkFields, elementsOf, flagOf, malformed } from "../input.ts";
 import { type Result, type Series, withOutcome } from "../lane.ts";
-import type { KeyedEntry, PostManyOptions, PostResult } from "../types.ts";
+import type { NullableEntry } from "../nullable.ts";
+import type { Books, PostManyOptions, PostResult } from "../types.ts";
 import type { EntryItem } from "./entry-item.ts";
 import { EntryWaiter } from "./entry-waiter.ts";
 import { postAtomic } from "./post-atomic.ts";
@@ -23,7 +23,7 @@ const entriesMax = 10_000;
 const keyedFields = ["key", "entry"];
 
 /** The entries are not checked yet. What these two leave out is refused later. */
-const listOf = <T>(list: readonly T[] | undefined, countMax: number): readonly T[] =>
+const listOf = <T>(list: readonly T[] | null | undefined, countMax: number): readonly T[] =>
   Array.isArray(list) && list.length <= countMax ? list : [];
 const nameIn = (value: unknown): string =>
   typeof value === "string" && value.length <= bookLimits.nameBytes ? value.normalize() : "";
@@ -43,7 +43,7 @@ class ListOrder {
   private readonly waiting = new Map<number, () => void>();
 
   /** Adds the next entry, before any has ended. Returns what its guards must wait for, if anything. */
-  add(entry: NewEntry | undefined): Promise<void> | null {
+  add(entry: NullableEntry | undefined): Promise<void> | null {
     const index = this.ended.push(false) - 1;
     const mustWait = listOf(entry?.expect, bookLimits.expectations).some((each) =>
       this.branches.has(nameIn(each?.account)),
@@ -153,7 +153,7 @@ class ListWaiter extends EntryWaiter {
 
 export function postMany(
   channel: WriteChannel,
-  entries: readonly KeyedEntry[],
+  entries: Parameters<Books["postMany"]>[0],
   options: PostManyOptions = {},
 ): Promise<PostResult[]> {
   return new Promise((resolve, reject) => {
@@ -172,7 +172,7 @@ export function postMany(
     });
     if (isAtomic && given.length > 1) return resolve(postAtomic(channel, given));
     if (given.length === 0) resolve([]);
-    const order = given.some(({ entry }) => entry?.expect !== undefined) ? new ListOrder() : null;
+    const order = given.some(({ entry }) => entry?.expect != null) ? new ListOrder() : null;
     const waits = order && given.map(({ entry }) => order.add(entry));
     const list = new EntryList(given.length, order, resolve, reject);
     for (const [index, { key, entry }] of given.entries())

@@ -4,11 +4,12 @@ import { decodeBooked, readPosted } from "../../protocol/books/decode.ts";
 import { decodeEchoed, type Echo } from "../../protocol/books/echo.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import type { Line, NewEntry, Posted } from "../../protocol/books/values.ts";
+import type { Line, Posted } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { correctStates } from "../entries.ts";
 import { checkFields, flagOf } from "../input.ts";
 import { type Result, withOutcome } from "../lane.ts";
+import type { NullableEntry } from "../nullable.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { EntryWaiter } from "./entry-waiter.ts";
@@ -91,7 +92,7 @@ export async function takesPosters(channel: WriteChannel): Promise<boolean> {
 export function post(
   channel: WriteChannel,
   key: string,
-  entry: NewEntry,
+  entry: NullableEntry,
   options?: { dryRun?: boolean | undefined },
   booked?: readonly Line[],
   by?: string,

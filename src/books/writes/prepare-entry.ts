@@ -7,6 +7,7 @@
 import { ErrorCodes, type RequestError } from "../../core/request-error.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { hasCode, type WriteChannel } from "../channel.ts";
+import type { NullableEntry } from "../nullable.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
 import { checkEntry } from "./guards.ts";
 
@@ -25,7 +26,7 @@ const needsChecks = ({ oddNames, isEmptyCapture }: EncodedEntry): boolean =>
 export function prepareEntry(
   how: Preparing,
   key: string,
-  entry: NewEntry,
+  entry: NullableEntry,
   booked?: readonly Line[],
 ): EncodedEntry | Promise<EncodedEntry> {
   const { chart, level } = how.channel;

@@ -15,21 +15,9 @@ import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
 import { malformed } from "./problem.ts";
-import { withoutSpareZeros } from "./spellings.ts";
 
 type Decimals = Readonly<Record<string, number>>;
 const sides = ["min", "max"] as const;
-
-/** Limits are stored as they were written, so only the zeros that the library would refuse are dropped. */
-function fitLimits(limits: { min?: unknown; max?: unknown }, decimals: Decimals): void {
-  for (const limit of [limits.min, limits.max]) {
-    if (!isObject(limit)) continue;
-    for (const [code, amount] of Object.entries(limit)) {
-      if (typeof amount === "string" && Object.hasOwn(decimals, code))
-        limit[code] = withoutSpareZeros(amount, decimals[code]!);
-    }
-  }
-}
 
 export async function defineChart(
   books: Books,
@@ -37,8 +25,6 @@ export async function defineChart(
   part: ChartPart,
   options: { dryRun?: boolean },
 ): Promise<Defined> {
-  const decimals = { ...(await books.chart())?.currencies, ...part.currencies };
-  for (const rule of Object.values(part.accounts ?? {})) fitLimits(rule, decimals);
   return define(channelOf(books), part, options, {
     check: (known) => checkState(request, shownChart(known)),
     warn: (warning) => options.dryRun || warnOnce(channelOf(books).book, warning),
@@ -96,9 +82,6 @@ export async function updateAccount(
   if (!isMergePatch(request)) refuseRemovalOfParts(patch);
   return updateWith(channelOf(books), account, (name, own, rules) => {
     checkState(request, namedAccount(name, own, rules) ?? undefined);
-    const { currencies } = rules.chart;
-    const settings = isMergePatch(request) ? merged(own, patch, given, currencies) : given;
-    fitLimits(settings, currencies);
-    return settings;
+    return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
   });
 }

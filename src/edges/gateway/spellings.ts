@@ -25,25 +25,12 @@ export interface Shape {
 export const takesNull = ({ type, anyOf }: Shape): boolean =>
   anyOf?.some(takesNull) ?? (type === undefined || type === "null");
 
-/** Drops the zeros at the end of a number that are beyond these decimals. A currency may follow it. */
-export function withoutSpareZeros(amount: string, decimals: number): string {
-  const [, whole, fraction, rest] = /^(-?\d{1,40})\.(\d{1,40})( .*|)$/.exec(amount) ?? [];
-  if (fraction === undefined) return amount;
-  const kept = fraction.slice(0, decimals) + fraction.slice(decimals).replace(/0+$/, "");
-  return `${whole}${kept && "."}${kept}${rest}`;
-}
-
 /**
  * Changes objects and lists in place. An unset field becomes `undefined`, so that an entry of only such fields is not
  * taken for `{}`, which books an empty entry.
  * @param writesUnset - An object around the value had a `null` without a meaning.
  */
 export function respell(shape: Shape, value: unknown, writesUnset = false): unknown {
-  if (typeof value === "string") {
-    return shape["x-kind"] === "money" && value.includes("0 ")
-      ? withoutSpareZeros(value, 0)
-      : value;
-  }
   if (Array.isArray(value)) {
     if (shape.items) for (const item of value) respell(shape.items, item, writesUnset);
   } else if (isObject(value)) {

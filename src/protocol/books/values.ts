@@ -1,8 +1,28 @@
 /** Entries and records as programs see them. They are plain data that survives `JSON.stringify`. */
 import type { Chart, Settings } from "./chart.ts";
 
-/** `"12.50 USD"`. Answers have exactly the currency's decimals, and requests at most as many. */
-export type Money = string;
+/**
+ * What the compiler knows about the names and amounts of a book. This is the default, in which all are plain strings.
+ * `NamesOf` gives those of a chart. Every type with the parameter `N` takes either.
+ */
+export interface Names {
+  account: string;
+  group: string;
+  pattern: string;
+  currency: string;
+  money: string;
+}
+
+/** A name that a line may debit or credit, such as `"wallets:ada"`. */
+export type AccountName<N extends Names = Names> = N["account"];
+/** An account's name or one above it, such as `"wallets"`. */
+export type GroupName<N extends Names = Names> = N["group"];
+/** The name of an account or group, in which a part may be `*`. */
+export type NamePattern<N extends Names = Names> = N["pattern"];
+/** `"USD"`. */
+export type CurrencyCode<N extends Names = Names> = N["currency"];
+/** `"12.50 USD"`. Answers have exactly the currency's decimals. Requests may have fewer, or more that are all zeros. */
+export type Money<N extends Names = Names> = N["money"];
 /** `"2026-11-30"`, in the chart's zone. */
 export type Day = string;
 /** An ISO time with up to nine decimals, such as `"2026-11-30T12:00:00.000000001Z"`. */
@@ -11,12 +31,12 @@ export type Moment = string;
 export type Tags = Record<string, string>;
 
 /** Debits one account and credits another by the same amount. */
-export interface Line {
+export interface Line<N extends Names = Names> {
   /** An account's name. A debit raises an asset or expense, and lowers the other types. */
-  debit: string;
+  debit: AccountName<N>;
   /** An account's name. A credit raises a liability, equity or income, and lowers the other types. */
-  credit: string;
-  amount: Money;
+  credit: AccountName<N>;
+  amount: Money<N>;
   /** Needs format level 5. */
   memo?: string | undefined;
 }
@@ -25,16 +45,16 @@ export interface Line {
  * A line whose amount may depend on a balance, from format level 5 on. The ledger works it out, line by line, so callers
  * never conflict. Results show the plain amount that it got, which may be zero. Not in a reversal or a part of a hold.
  */
-export interface NewLine extends Line {
+export interface NewLine<N extends Names = Names> extends Line<N> {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
-  amount: Money | "rest" | `all ${string}`;
+  amount: Money<N> | "rest" | `all ${CurrencyCode<N>}`;
   /**
    * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. From format
    * level 6 on, it may be a branch above that account: the line then takes no more than both have.
    */
-  upTo?: string | undefined;
+  upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
-  floor?: Money | undefined;
+  floor?: Money<N> | undefined;
 }
 
 /**
@@ -50,30 +70,30 @@ export interface NewLine extends Line {
 export type HoldAction = "capture" | "release" | "capture-part" | "release-part" | "increase";
 
 /** Settings of one account that do not refuse this entry. `"frozen"` also passes a `frozenBelow` above it. */
-export interface Force {
-  account: string;
+export interface Force<N extends Names = Names> {
+  account: AccountName<N>;
   /** `"limits"` passes the account's `min` and `max`, and `"frozen"` a freeze. */
   past: ("limits" | "frozen")[];
 }
 
 /** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
-export interface Expectation {
-  account: string;
+export interface Expectation<N extends Names = Names> {
+  account: GroupName<N>;
   /** Bounds of the available balance after the entry. With accounts below the name, they need format level 6. */
-  min?: Money | undefined;
-  max?: Money | undefined;
+  min?: Money<N> | undefined;
+  max?: Money<N> | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;
   /** Default: that of its bounds, else of the account's lines, else the one currency of all lines. */
-  currency?: string | undefined;
+  currency?: CurrencyCode<N> | undefined;
   /** Only this account, without those below it, as with the same option of `balance`. */
   exact?: boolean | undefined;
 }
 
 /** An entry as you give it to `post`. */
-export interface NewEntry {
+export interface NewEntry<N extends Names = Names> {
   /** Up to 1,000. All are booked, or none. */
-  lines?: NewLine[] | undefined;
+  lines?: NewLine<N>[] | undefined;
   /** The effective date. Default: today. */
   date?: Day | undefined;
   /** A description of up to 4 KiB. */
@@ -94,9 +114,9 @@ export interface NewEntry {
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
   /** Conditions on balances. If one does not hold, the entry is refused. */
-  expect?: Expectation[] | undefined;
+  expect?: Expectation<N>[] | undefined;
   /** For what has happened already, such as a chargeback. Needs format level 5, and the right `force`. */
-  force?: Force[] | undefined;
+  force?: Force<N>[] | undefined;
 }
 
 /**
@@ -125,31 +145,31 @@ export interface Recorded {
 }
 
 /** An entry as the ledger has booked it. */
-export interface Entry extends NewEntry, Recorded {
+export interface Entry<N extends Names = Names> extends NewEntry<N>, Recorded {
   /** The key that was given to `post`. */
   key: string;
   /** The day on which it takes effect. */
   date: Day;
-  lines: Line[];
+  lines: Line<N>[];
   /** The keys of the entries that settle or reverse it. */
   followers: string[];
   state: EntryState;
   /** Of an open hold: what it still holds of each line. */
-  remaining?: Line[];
+  remaining?: Line<N>[];
   /** Of a posted or partly reversed entry: what can still be reversed of each line. Debit and credit are the line's. */
-  reversible?: Line[];
+  reversible?: Line<N>[];
 }
 
 /** Positive on the usual side of the name's type. A group without a type has the side of its first account. */
-export interface Balance {
+export interface Balance<N extends Names = Names> {
   /** The balance without regard to holds. */
-  posted: Money;
+  posted: Money<N>;
   /** What open holds may still take. */
-  held: Money;
+  held: Money<N>;
   /** `posted` less `held`. */
-  available: Money;
+  available: Money<N>;
   /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`, from format level 5 on. */
-  incoming?: Money;
+  incoming?: Money<N>;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
   /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group that has no account yet. */
@@ -157,11 +177,11 @@ export interface Balance {
 }
 
 /** The result of `post`. */
-export interface Posted extends Entry {
+export interface Posted<N extends Names = Names> extends Entry<N> {
   /** The key had this entry already, and nothing was booked now. */
   replayed: boolean;
   /** Of the accounts that it moved, right after it was first booked. */
-  balances: (Balance & { account: string })[];
+  balances: (Balance<N> & { account: AccountName<N> })[];
 }
 
 /** The place of an entry among those that `postMany` has booked all or none. */
@@ -172,15 +192,15 @@ export interface ListPlace {
 }
 
 /** One change of a book. `list` is that of an entry, and of the first uses of accounts that precede it. */
-export type BookRecord = Recorded & { list?: ListPlace } & (
+export type BookRecord<N extends Names = Names> = Recorded & { list?: ListPlace } & (
     | { type: "chart"; chart: Chart }
     | { type: "lock"; through: Day }
-    | { type: "settings"; account: string; settings: Settings }
-    | { type: "account"; account: string; currency: string }
+    | { type: "settings"; account: GroupName<N>; settings: Settings }
+    | { type: "account"; account: AccountName<N>; currency: CurrencyCode<N> }
     /**
      * `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. With `undone`,
      * an undo has left only its key and date.
      */
-    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[]; undone?: true }
+    | { type: "entry"; key: string; entry: NewEntry<N>; date: Day; lines: Line<N>[]; undone?: true }
     | { type: "expiry"; key: string }
   );

@@ -1,0 +1,27 @@
+/**
+ * The types of arguments in which an unset field may be `null`, as it is in a database's row. This file has no code.
+ *
+ * Invariant: only parameters have these types. Results, and a program's own `NewEntry` or filter, never hold such a `null`.
+ */
+
+import type { Settings } from "../protocol/books/chart.ts";
+import type { Expectation, Names, NewEntry, NewLine } from "../protocol/books/values.ts";
+
+/** `T`, in which each optional field may also be `null`. */
+export type Nullable<T> = {
+  [Field in keyof T]: T[Field] | (undefined extends T[Field] ? null : never);
+};
+
+/** A `NewEntry` in which `null` leaves a field or tag unset. Only in `data` is it a value. */
+export interface NullableEntry<N extends Names = Names>
+  extends Nullable<Omit<NewEntry<N>, "lines" | "expect" | "hold" | "tags">> {
+  lines?: readonly Nullable<NewLine<N>>[] | null | undefined;
+  expect?: readonly Nullable<Expectation<N>>[] | null | undefined;
+  hold?: Nullable<NewEntry["hold"]> | null | undefined;
+  tags?: Record<string, string | null> | null | undefined;
+}
+
+/** `Settings` in which `null` leaves a field or tag unset, except that it removes a `title`, `min` or `max`. */
+export interface NullableSettings extends Nullable<Omit<Settings, "tags">> {
+  tags?: NullableEntry["tags"];
+}
