@@ -39,6 +39,8 @@ const lackingMs = 1000;
 export class KnownLevel {
   private marks: boolean | undefined;
   private learntAtMs: number | null = null;
+  /** In which it was learnt. A new one may meet a restored ledger. */
+  private session: number | undefined;
   private asking: Promise<boolean> | null = null;
 
   constructor(private readonly send: SendRequest) {}
@@ -50,7 +52,7 @@ export class KnownLevel {
       this.learn(level === undefined ? undefined : level >= levelOfMarks.number);
     }
     const isStale = this.marks === false && nodePlatform.nowMs() >= this.learntAtMs! + lackingMs;
-    return isStale ? undefined : this.marks;
+    return isStale || this.session !== this.send.firstEpoch?.() ? undefined : this.marks;
   }
 
   /** After a sign that the ledger may have been restored. */
@@ -73,6 +75,7 @@ export class KnownLevel {
 
   private learn(marks: boolean | undefined): void {
     this.marks = marks;
+    this.session = this.send.firstEpoch?.();
     this.learntAtMs = nodePlatform.nowMs();
   }
 }

@@ -141,6 +141,14 @@ const sizeOf = (item: Item): number =>
   item.parts?.reduce((sum, part) => sum + sizeOf(part), 0) ?? itemHeadWords + wordsOf(item);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
 
+/** Their request has ended without executing them. */
+function land(waiters: readonly Waiter[]): void {
+  for (const waiter of waiters) {
+    waiter.flight = null;
+    if (waiter.withdrawn !== null) waiter.abort(waiter.withdrawn.error);
+  }
+}
+
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
 const idleRequestsMax = 100;
 /** Results that are decoded before their callers run. They then are still in the processor's cache, and die young. */
@@ -225,6 +233,7 @@ export class Lane {
 
   /** Returns some of the last `take` to the front of the queue. */
   putBack(waiters: readonly Waiter[]): void {
+    land(waiters);
     this.first -= waiters.length;
     for (const [index, waiter] of waiters.entries()) this.waiters[this.first + index] = waiter;
   }
@@ -310,8 +319,7 @@ export class Lane {
         again.push(waiter);
       else if (waiter.end()) answered.push(index);
     }
-    for (const waiter of again) waiter.flight = null;
-    for (const waiter of again) if (waiter.withdrawn) waiter.abort(waiter.withdrawn.error);
+    land(again);
     void this.answer(waiters, results, answered);
     return again;
   }

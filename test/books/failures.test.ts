@@ -3,11 +3,12 @@ import { getEventListeners } from "node:events";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { openBooks } from "../../src/books/index.ts";
+import { openBooks, RequestError } from "../../src/books/index.ts";
 import { BookLevel } from "../../src/client/book-level.ts";
 import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
@@ -278,4 +279,24 @@ test("a signal ends a loop between two items, and wrong options are refused", as
   expect(await codeOf(books.balance(ada, "USD", { signal: null, timeoutMs: undefined }))).toBe(
     "ok",
   );
+});
+
+test("a write that is aborted as an evicted client hands it back is not sent again", async () => {
+  const real = senderOf((await openShop()).ledger)!;
+  const stop = new AbortController();
+  let [session, evicts] = [-1, false];
+  const send: SendRequest = async (request, onQueued) => {
+    if (!evicts) return real(request, onQueued);
+    [session, evicts] = [0, false];
+    onQueued!({ isSent: () => false, abandon: () => {} });
+    stop.abort();
+    throw new RequestError("ERR_CLIENT_EVICTED", "none");
+  };
+  const books = await openBooks(withSender(Object.assign(send, { firstEpoch: () => session }), {}));
+  await books.post("first", entry);
+  evicts = true;
+  const calls = [books.post("aborted", entry, { signal: stop.signal }), books.post("kept", entry)];
+  await expect(calls[0]).rejects.toMatchObject({ code: "ERR_ABORTED", outcome: "none" });
+  await calls[1];
+  expect((await all(books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "kept"]);
 });
