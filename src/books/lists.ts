@@ -31,12 +31,19 @@ import type {
   Period,
 } from "./types.ts";
 
+/** Consecutive items of a list. */
+export interface Stretch<T> extends Pick<Page, "next" | "more"> {
+  readonly items: T[];
+}
+
 export interface Source<T> {
   readonly query: Query;
   /** Tells apart the cursors of lists that share a query. */
   readonly variant?: string | undefined;
   /** Reads one item of a page with that moment. Null if the filter does not want it. */
   read(reader: WordReader, chart: KnownChart, moment: bigint): T | null;
+  /** For a list that the ledger does not have: reads from the query's position on, in place of one request. */
+  readonly fetch?: ((query: Query, limit: number) => Promise<Stretch<T>>) | undefined;
   /** The moment of the first page, if the source has read something already. */
   readonly knownAt?: bigint | undefined;
   /** Completes the items of a page. */
@@ -63,16 +70,22 @@ export async function readPage<T>(
     if (cursor !== null) checkCursor(cursor, origin);
     const items: T[] = [];
     let position: Partial<Position> = cursor ?? { knownAt: source.knownAt ?? query.knownAt ?? 0n };
-    let page: Page;
-    do {
-      page = await channel.read({ ...query, ...position, limit: limit - items.length });
-      // The ledger's records end before the cursor's moment.
-      if (page.next.knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();
+    const readStretch = async (asked: Query, count: number): Promise<Stretch<T>> => {
+      const page = await channel.read({ ...asked, limit: count });
       const reader = page.items();
+      const found: T[] = [];
       for (let index = 0; index < page.count; index += 1) {
         const item = source.read(reader, channel.chart!, page.next.knownAt);
-        if (item !== null) items.push(item);
+        if (item !== null) found.push(item);
       }
+      return { items: found, next: page.next, more: page.more };
+    };
+    let page: Stretch<T>;
+    do {
+      page = await (source.fetch ?? readStretch)({ ...query, ...position }, limit - items.length);
+      // The ledger's records end before the cursor's moment.
+      if (page.next.knownAt < (cursor?.knownAt ?? 0n)) throw listChanged();
+      items.push(...page.items);
       position = page.next;
     } while (page.more && items.length < limit);
     await source.finish?.(items);

@@ -1,30 +1,22 @@
 /**
  * Statements. That of one account lists its postings. The ledger has no such list for a group, so that one is made of the
- * entries that name it.
+ * entries that name it, or in a rare currency of its accounts' postings (rare-currency.ts).
  *
- * Invariant: the first page decides whether it is a group, and in which direction it counts. The cursor's check carries
- * both, so that an account that opens between two pages changes neither.
+ * Invariant: the first page decides whether it is a group, how it is read, and in which direction it counts. The cursor's
+ * check carries all that, so that an account that opens between two pages changes nothing.
  */
 import { checkReply } from "../../protocol/books/content.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
-import {
-  type AccountType,
-  bookLimits,
-  dayMax,
-  ItemKind,
-  QueryFlag,
-  queryRowMax,
-} from "../../protocol/books/format.ts";
+import { type AccountType, ItemKind, QueryFlag, queryRowMax } from "../../protocol/books/format.ts";
 import {
   accountTotals,
   type Position,
   type Query,
-  statementRow,
   sumsTag,
   TotalsFlag,
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
-import { textAt, type WordReader } from "../../protocol/books/words.ts";
+import type { Entry } from "../../protocol/books/values.ts";
 import type { ReadChannel } from "../channel.ts";
 import { belongsTo, type Cursor, otherList } from "../cursor.ts";
 import { findEntry } from "../entries.ts";
@@ -52,12 +44,15 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
-import { postingsOf, type Side, unitsOf } from "./postings.ts";
+import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
+import { isRare, mergePostings } from "./rare-currency.ts";
 
 export const statementFields = [...periodFields, "order", "exact", "counterAccounts"];
 
 interface Form {
   readonly exact: boolean;
+  /** A group's rows come from the postings of its accounts. */
+  readonly merges?: boolean;
   /** 1 if debits raise the balance, else -1. */
   readonly sign: bigint;
 }
@@ -119,9 +114,11 @@ class Statement {
     const sign = signOf(type ?? "asset");
     const opening = sign * sum.opening;
     const closing = opening + sign * (sum.debits - sum.credits);
+    const entries = { ...this.query, kind: ItemKind.listEntries, knownAt };
+    const merges = !exact && (await isRare(this.channel, entries, this.currency.code));
     const money = (units: bigint) => moneyText(units, this.currency);
     return {
-      source: this.source({ exact, sign }, this.newest ? closing : opening, knownAt),
+      source: this.source({ exact, merges, sign }, this.newest ? closing : opening, knownAt),
       summary: {
         exact,
         ...(type && { side: sideOf(type) }),
@@ -138,8 +135,10 @@ class Statement {
   async continued(cursor: Cursor): Promise<Source<StatementRow>> {
     const { channel, options } = this;
     for (const sign of options.exact ? [] : [1n, -1n]) {
-      const group = this.source({ exact: false, sign }, cursor.balance);
-      if (belongsTo(cursor, { book: channel.book, ...group })) return group;
+      for (const merges of [false, true]) {
+        const group = this.source({ exact: false, merges, sign }, cursor.balance);
+        if (belongsTo(cursor, { book: channel.book, ...group })) return group;
+      }
     }
     if (options.exact === false) throw otherList();
     const sign = signOf((await ruleOf(channel, this.name)).type);
@@ -165,10 +164,14 @@ class Statement {
     return { sum, knownAt, firstType, hasAccountsBelow };
   }
 
-  private source({ exact, sign }: Form, start: bigint, knownAt?: bigint): Source<StatementRow> {
+  private source(
+    { exact, merges, sign }: Form,
+    start: bigint,
+    knownAt?: bigint,
+  ): Source<StatementRow> {
     const { name, currency, newest } = this;
     const { counterAccounts = !exact } = this.options;
-    const query = exact ? this.query : { ...this.query, kind: ItemKind.listEntries };
+    const query = exact || merges ? this.query : { ...this.query, kind: ItemKind.listEntries };
     let balance = start;
     const rowOf = (key: string, date: string, memo: string | undefined, net: bigint) => {
       const change = sign * net;
@@ -183,6 +186,21 @@ class Statement {
       if (memo) row.memo = memo;
       return row;
     };
+    const groupRowOf = (entry: Entry): StatementRow | null => {
+      const postings = postingsOf(entry, name, currency.code);
+      if (postings.length === 0) return null;
+      const row = rowOf(entry.key, entry.date, entry.memo, netOf(postings));
+      row.accounts = namesIn(postings, "account");
+      if (counterAccounts)
+        row.counterAccounts = namesIn(postings, "counterAccount").filter(
+          (other) => !isUnder(other, name),
+        );
+      return row;
+    };
+    const merge = async (asked: Query, limit: number) => {
+      const { items, ...rest } = await mergePostings(this.channel, asked, limit);
+      return { ...rest, items: items.flatMap((entry) => groupRowOf(entry) ?? []) };
+    };
     return {
       query: newest ? backwards(query) : query,
       variant: exact ? undefined : `group ${sign}`,
@@ -191,21 +209,11 @@ class Statement {
         return balance;
       },
       read(reader, chart) {
-        if (exact) {
-          const { day, net, key, memo } = readPosting(reader);
-          return rowOf(key, dayText(day), memo, net);
-        }
-        const entry = readEntry(reader, chart);
-        const postings = postingsOf(entry, name, currency.code);
-        if (postings.length === 0) return null;
-        const row = rowOf(entry.key, entry.date, entry.memo, netOf(postings));
-        row.accounts = namesIn(postings, "account");
-        if (counterAccounts)
-          row.counterAccounts = namesIn(postings, "counterAccount").filter(
-            (other) => !isUnder(other, name),
-          );
-        return row;
+        if (!exact) return groupRowOf(readEntry(reader, chart));
+        const { day, net, key, memo } = readPosting(reader);
+        return rowOf(key, dayText(day), memo, net);
       },
+      fetch: merges ? merge : undefined,
       finish: async (rows) => {
         if (exact && counterAccounts) await Promise.all(rows.map((row) => this.addOtherSides(row)));
       },
@@ -246,14 +254,4 @@ async function netBefore(channel: ReadChannel, query: Query, position: Position)
     page = rows;
   }
   return net;
-}
-
-function readPosting(reader: WordReader): { day: number; net: bigint; key: string; memo: string } {
-  const { memory } = reader;
-  const at = reader.skip(statementRow.words);
-  const day = memory.words[at + statementRow.day]!;
-  const key = textAt(memory, reader.text(bookLimits.keyBytes));
-  const memo = textAt(memory, reader.text(bookLimits.memoBytes));
-  checkReply(reader.sound && day <= dayMax);
-  return { day, net: netAt(memory.words, at + statementRow.change), key, memo };
 }
