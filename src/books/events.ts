@@ -4,12 +4,12 @@ import { parseCursor } from "../client/feed/cursor.ts";
 import { followEvents, type ReadEvents } from "../client/feed/events.ts";
 import type { FeedEvent } from "../client/feed/types.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
-import type { ReadChannel } from "./channel.ts";
+import type { Channel } from "./channel.ts";
 import { balancesPageEvents, withBalances } from "./event-balances.ts";
 import { checkFields, flagOf, malformed } from "./input.ts";
 import type { BookEvent, EventOptions } from "./types.ts";
 
-export const eventFields = ["after", "signal", "balances"];
+export const eventFields = ["after", "signal", "timeoutMs", "balances"];
 
 export function bookEventOf(event: FeedEvent & { type: "record" }): BookEvent {
   const { id, cursor, data, listContinues, balances } = event;
@@ -19,13 +19,13 @@ export function bookEventOf(event: FeedEvent & { type: "record" }): BookEvent {
 
 export async function* bookEvents(
   readRecords: ReadEvents,
-  channel: ReadChannel,
+  channel: Channel,
   closing: AbortSignal,
   options: EventOptions = {},
 ): AsyncGenerator<BookEvent, void> {
   checkFields("the options", options, eventFields);
   const { book } = channel;
-  const { after, signal = closing } = options;
+  const { after, timeoutMs, signal = closing } = options;
   const addsBalances = flagOf("balances", options.balances);
   const read = addsBalances ? withBalances(readRecords, () => channel) : readRecords;
   // The first event of a page waits for the balances of all.
@@ -42,7 +42,8 @@ export async function* bookEvents(
   const either = new AbortController();
   const stops = [signal, closing].map((one) => onAbort(one, () => either.abort()));
   try {
-    for await (const event of followEvents(read, { book, after, limit, signal: either.signal }))
+    const feed = { book, after, limit, timeoutMs, signal: either.signal };
+    for await (const event of followEvents(read, feed))
       if (event.type === "record") yield bookEventOf(event);
   } finally {
     for (const stop of stops) stop();

@@ -204,6 +204,8 @@ export interface EventOptions {
   balances?: boolean | undefined;
   /** The `cursor` of an event, or `"now"` to leave out the past. Default: the book's beginning. */
   after?: string | undefined;
+  /** Fails with `ERR_TIMEOUT` if the ledger does not answer for so many milliseconds. Default: waits without a limit. */
+  timeoutMs?: number | undefined;
   /** Abort it to stop following. */
   signal?: AbortSignal | undefined;
 }

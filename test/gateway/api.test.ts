@@ -454,3 +454,66 @@ test("a bug in a route is logged, and its caller learns no details", async () =>
   expect(body).not.toContain("a detail");
   expect(logged.join("\n")).toContain('a request failed: "Error: a detail');
 });
+
+test("an atomic list is booked whole, repeated, or refused whole", async () => {
+  const { api, book } = await shop();
+  const post = (entries: object[]) =>
+    api.send("POST", `${book}/entries`, { atomic: true, entries });
+  const list = (amount: number) => [
+    { key: "in", ...topUp },
+    { key: "out", lines: [line(ada, bob, amount)] },
+  ];
+  expect((await post(list(101))).body.results).toMatchObject([
+    { status: 422, problem: { code: "other_refused" } },
+    { status: 422, problem: { code: "below_minimum", account: ada } },
+  ]);
+  expect((await api.get(`${book}/entries`)).body.items).toEqual([]);
+  const { results } = (await post(list(60))).body;
+  const { body: again } = await api.put(`${book}/entries/out`, { lines: [line(ada, bob, 60)] });
+  expect(again.reversible).toEqual([line(ada, bob, 60)]);
+  expect(results).toMatchObject([
+    { status: 201 },
+    { status: 201, entry: { ...again, replayed: false } },
+  ]);
+  expect((await post(list(60))).body.results).toMatchObject([
+    { status: 200 },
+    { status: 200, entry: again },
+  ]);
+  expect((await post(many(251).entries)).outcome).toBe("413 too_large");
+
+  const stream = await api.open("GET", `${book}/events?balances=true`);
+  let seen = "";
+  for await (const chunk of stream) {
+    seen += chunk;
+    if (/"key":"out".*\n/.test(seen)) break;
+  }
+  const events = [...seen.matchAll(/^data: (.*)/gm)].map(([, json]) => JSON.parse(json!));
+  expect(events.filter(({ type }) => type === "entry")).toMatchObject([
+    { listContinues: true, balances: results[0].entry.balances },
+    { data: { list: { position: 1, size: 2 } }, balances: again.balances },
+  ]);
+});
+
+test("a pattern has a balance, accounts are found by theirs, and a branch limits a line", async () => {
+  const { api, book } = await shop();
+  await api.put(`${book}/entries/in`, { lines: [line("bank", ada, 100), line("bank", bob, 7)] });
+  const sum = await api.get(`${book}/accounts/wallets:*/balance?currency=USD`);
+  expect(sum.body).toMatchObject({ posted: "107.00 USD", side: "credit" });
+  const path = `${book}/balances?currency=USD`;
+  expect(await pagesOf(api, `${path}&match=wallets:*&min=7+USD&limit=1`)).toMatchObject([
+    [{ account: ada, available: "100.00 USD" }],
+    [{ account: bob, available: "7.00 USD" }],
+  ]);
+  expect((await api.get(`${path}&max=6.99+USD`)).body).toEqual({ items: [], scanned: 3 });
+  for (const [wrong, outcome] of [
+    [`${path}&match=walets:*`, "404 unknown_account"],
+    [`${path}&min=7+JPY`, "400 malformed"],
+    [`${book}/accounts/walets:*/balance?currency=USD`, "404 unknown_account"],
+  ] as const)
+    expect((await api.get(wrong)).outcome, wrong).toBe(outcome);
+  const payout = { ...line(ada, "bank", "all USD"), upTo: "wallets", floor: "50 USD" };
+  const guarded = { lines: [payout], expect: [{ account: "wallets", min: "51 USD" }] };
+  expect((await api.put(`${book}/entries/out`, guarded)).outcome).toBe("422 expectation_failed");
+  const paid = await api.put(`${book}/entries/out`, { lines: [payout] });
+  expect(paid.body.lines).toEqual([line(ada, "bank", 57)]);
+});

@@ -61,7 +61,7 @@ class PostWaiter extends EntryWaiter {
     if (replayed) await this.requireReplay(result);
     else if (item.kind === ItemKind.dryRun)
       throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
-    const posted = await channel.inOneHistory(() => readBack(channel, item.key)).catch(afterWrite);
+    const posted = await readBack(channel, item.key);
     return { ...posted, replayed };
   }
 
@@ -109,11 +109,15 @@ export function post(
   });
 }
 
-async function readBack(channel: WriteChannel, key: string): Promise<Omit<Posted, "replayed">> {
-  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
-  const posted = readPosted(page.items(), channel.chart!);
-  await correctStates(channel, [posted]);
-  return posted;
+/** Of an entry that is booked. @param key - Checked. */
+export function readBack(channel: WriteChannel, key: string): Promise<Omit<Posted, "replayed">> {
+  const read = async (): Promise<Omit<Posted, "replayed">> => {
+    const page = await channel.read({ kind: ItemKind.readEntry, text: key });
+    const posted = readPosted(page.items(), channel.chart!);
+    await correctStates(channel, [posted]);
+    return posted;
+  };
+  return channel.inOneHistory(read).catch(afterWrite);
 }
 
 /** The entry is booked, so the error of a read must not say that nothing happened. */

@@ -1,23 +1,21 @@
 /** The routes under /v1/books. Each is one call of `pacioli/books`. */
 import * as Type from "typebox/type";
-import { hasCode } from "../../books/channel.ts";
 import { refuseFault } from "../../books/input.ts";
-import { withOutcome } from "../../books/lane.ts";
 import { listOwnBooks } from "../../books/list-books.ts";
 import { listOf } from "../../books/lists.ts";
 import type { Books, List } from "../../books/types.ts";
 import { senderOf } from "../../client/raw-requests.ts";
-import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { ErrorCodes } from "../../core/request-error.ts";
 import { entrySheet } from "../../formats/sheets/sheets.ts";
 import { parseStrictly } from "../../formats/strict-json.ts";
 import { bookNamePattern, tagsFault } from "../../protocol/books/chart.ts";
-import { Refused } from "../../protocol/books/refused.ts";
-import type { NewEntry, Tags } from "../../protocol/books/values.ts";
+import type { Tags } from "../../protocol/books/values.ts";
 import { type Caller, failedWith } from "./caller.ts";
 import { defineChart, updateAccount } from "./changes.ts";
-import { checkConditions, preconditionFailed, untagged } from "./conditions.ts";
+import { checkConditions, untagged } from "./conditions.ts";
 import { limits } from "./limits.ts";
-import { found, malformed, Problem, problemOf } from "./problem.ts";
+import { onlyIfNew, post, postAll, postAtomic } from "./posting.ts";
+import { found, malformed, Problem } from "./problem.ts";
 import { type Route, route } from "./route.ts";
 import * as schemas from "./schemas.ts";
 import { currency, key, name, optional, order, paging } from "./schemas.ts";
@@ -105,69 +103,6 @@ const keyMismatch = (key: string): Problem =>
     "key_mismatch",
     `the path has the key ${JSON.stringify(key)}, and the body another; percent-encode it, and let no proxy decode it`,
   );
-
-type Posting = ReturnType<Books["post"]>;
-
-/**
- * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
- * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now. With the action
- * "capture", such a client's empty lines are unset too, although the library would refuse them.
- */
-function post(books: Books, key: string, entry: NewEntry, options?: { dryRun?: boolean }): Posting {
-  const { settles, action, lines, expect, force } = entry;
-  const fillsLists =
-    force?.length === 0 || (expect?.length === 0 && Object.values(entry).includes(undefined));
-  if (settles !== undefined && action === undefined && lines?.length === 0 && fillsLists) {
-    const detail =
-      'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
-    return Promise.reject(new Refused("malformed", detail));
-  }
-  const capturesAll = action === "capture" && lines?.length === 0;
-  return books.post(key, capturesAll ? { ...entry, lines: undefined } : entry, options);
-}
-
-async function onlyIfNew(posting: Posting): Posting {
-  const posted = await posting.catch((error: unknown) => {
-    throw hasCode(error, "key_reused") ? preconditionFailed : error;
-  });
-  if (posted.replayed) throw preconditionFailed;
-  return posted;
-}
-
-/** Null unless the error concerns this entry alone, and nothing was booked for it. */
-function ownProblem(error: unknown, { force = [] }: NewEntry): Problem | null {
-  const isOwn =
-    error instanceof Refused ||
-    failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL) ||
-    (force.length > 0 && failedWith(error, ErrorCodes.ERR_FORBIDDEN));
-  const problem = isOwn ? problemOf(error, true) : null;
-  return problem !== null && problem.status < 500 ? problem : null;
-}
-
-/** If the cluster leaves one entry unanswered, the whole call fails, so that no caller overlooks it in a 200. */
-async function postAll(books: Books, entries: readonly (NewEntry & { key: string })[]) {
-  const failures: unknown[] = [];
-  const results = await Promise.all(
-    entries.map(({ key, ...entry }) =>
-      post(books, key, entry).then(
-        (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
-        (error: unknown) => {
-          const problem = ownProblem(error, entry);
-          if (problem === null) return void failures.push(error);
-          return { status: problem.status, problem };
-        },
-      ),
-    ),
-  );
-  const booked = results.some((result) => result !== undefined && "entry" in result);
-  if (failures.length > 0) {
-    const unsent = failures.every((one) => one instanceof RequestError && one.outcome === "none");
-    throw withOutcome(failures[0], unsent && !booked ? "none" : "unknown");
-  }
-  // The cluster may not have seen this caller at all.
-  if (!booked) await books.chart();
-  return { results };
-}
 
 const chartRoutes = [
   route(
@@ -286,7 +221,7 @@ const entryRoutes = [
       tag: "Entries",
       summary: "Post many entries",
       description:
-        "Each is booked or refused on its own, in order. Check every result. " +
+        "Each is booked or refused on its own, in order, or with `atomic` all or none. Check every result. " +
         "If the body does not fit its schema, none is booked.",
       params: { book },
       body: schemas.Bulk,
@@ -294,7 +229,9 @@ const entryRoutes = [
       weight: 4 * limits.listBytes,
     },
     ({ caller, params, body }) =>
-      caller.write(params.book, (books) => postAll(books, body.entries)),
+      caller.write(params.book, (books) =>
+        (body.atomic ? postAtomic : postAll)(books, body.entries),
+      ),
   ),
   route(
     {
@@ -412,6 +349,8 @@ const accountRoutes = [
       path: "/v1/books/{book}/accounts/{name}/balance",
       tag: "Accounts",
       summary: "Read the balance of a name and all below it",
+      description:
+        "A `*` in the name stands for one part: `customers:*:cash` is the sum of all such names.",
       params: { book, name },
       query: { currency, through, knownAt, exact: optional(schemas.exact) },
       result: schemas.Balance,

@@ -8,6 +8,7 @@
  */
 import type { ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
+import { readWithBalances } from "../../books/event-balances.ts";
 import { bookEventOf } from "../../books/events.ts";
 import { onAbort } from "../../client/abort.ts";
 import { parseCursor } from "../../client/feed/cursor.ts";
@@ -18,7 +19,7 @@ import { book } from "./book-routes.ts";
 import { jsonOf } from "./plain-routes.ts";
 import { malformed, problemOf, unavailable } from "./problem.ts";
 import { type Call, type Route, route } from "./route.ts";
-import { optional, text } from "./schemas.ts";
+import { flag, optional, text } from "./schemas.ts";
 import { beginStream, written } from "./streams.ts";
 
 const streamType = "text/event-stream";
@@ -31,7 +32,7 @@ const pieceLength = 65_536;
 const heartbeatMs = 15_000;
 const retryMs = 1000;
 
-type StreamCall = Call<unknown, { after?: string }, unknown>;
+type StreamCall = Call<unknown, { after?: string; balances?: boolean }, unknown>;
 
 class EventStream {
   private response: ServerResponse | undefined;
@@ -76,7 +77,9 @@ class EventStream {
   private async follow(): Promise<boolean> {
     const { book, after, call, ending } = this;
     const read: ReadEvents = (options) =>
-      call.caller.withClient((client) => client.readEvents(options));
+      call.caller.withClient((client) =>
+        (call.query.balances ? readWithBalances(client) : client.readEvents)(options),
+      );
     try {
       for await (const page of followPages(read, {
         book,
@@ -136,6 +139,7 @@ const common = {
   streams: streamType,
   description:
     "Server-sent events without an end. Each is JSON with type, id, cursor, timestamp and data. " +
+    "`listContinues` says that more events of the same atomic list follow. " +
     "A stream from `now` begins with the event `position`, which has its cursor. " +
     "The event `problem` reports an error, and ends the stream unless its status is 503.",
   query: {
@@ -144,6 +148,9 @@ const common = {
         'A cursor, or "now". Default: the beginning. The header Last-Event-ID overrides it.',
         "now",
       ),
+    ),
+    balances: optional(
+      flag("Gives each entry the `balances` that it left, as its PUT answered them."),
     ),
   },
 } as const;

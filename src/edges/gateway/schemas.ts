@@ -5,7 +5,7 @@
 import type { Static, TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
 import { actionNames } from "../../protocol/books/extensions.ts";
-import { accountTypes } from "../../protocol/books/format.ts";
+import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
 import { limits } from "./limits.ts";
 
 export const { Optional: optional, Array: listOf } = Type;
@@ -212,6 +212,7 @@ export const side = optional(
   ),
 );
 export const Balance = object({ ...balance, incoming: optional(incoming), side }, "Balance");
+export const AccountBalance = object({ account: name, ...Balance.properties }, "AccountBalance");
 
 const Expectation = object(
   {
@@ -237,7 +238,8 @@ const Line = object(
     upTo: optional({
       ...name,
       description:
-        "Only in requests: the debit or credit account. The line lowers its available balance to `floor` at most.",
+        "Only in requests: the debit or credit account, or from format level 6 on a name above it. " +
+        "The line lowers its available balance to `floor` at most.",
     }),
     floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
     memo: optional(text()),
@@ -331,7 +333,14 @@ export const Posted = object(
 );
 
 export const Bulk = object(
-  { entries: listOf(object({ key, ...newEntry }, "KeyedEntry"), { maxItems: limits.bulkEntries }) },
+  {
+    entries: listOf(object({ key, ...newEntry }, "KeyedEntry"), { maxItems: limits.bulkEntries }),
+    atomic: optional(
+      flag(
+        `Books up to ${bookLimits.listEntries} entries all or none. If one is refused, the others have the code \`other_refused\`. Needs format level 6.`,
+      ),
+    ),
+  },
   "Bulk",
 );
 const BulkResult = object(

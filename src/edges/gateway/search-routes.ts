@@ -1,4 +1,4 @@
-/** Searches by words and amounts. One request scans a bounded stretch, and the caller cancels by not asking for the next. */
+/** Searches by words, amounts and balances. One request scans a bounded stretch, and the caller cancels by not asking for the next. */
 import type { TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
 import { book, period, tag, tags, tagsOf, under } from "./book-routes.ts";
@@ -74,6 +74,41 @@ export const searchRoutes: readonly Route[] = [
     ({ caller, visit: { signal }, params, query: { after, limit, tag, tags, ...search } }) =>
       caller.read(params.book, (books) =>
         books.findAccounts({ ...search, tags: tagsOf(tag, tags), signal }).page({ after, limit }),
+      ),
+  ),
+  route(
+    {
+      id: "listBalances",
+      method: "GET",
+      path: "/v1/books/{book}/balances",
+      tag: "Accounts",
+      summary: "Find accounts by their balance",
+      description,
+      params: { book },
+      query: {
+        currency: schemas.currency,
+        match: optional(text("A name or a pattern with `*`, and all below it.", "wallets:*")),
+        min: optional(schemas.money("The least available balance, inclusive.")),
+        max: optional(schemas.money("The greatest available balance, inclusive.")),
+        through: period.through,
+        knownAt: period.knownAt,
+        tag,
+        tags,
+        ...paging,
+      },
+      result: scanOf(schemas.AccountBalance, "AccountBalanceScan"),
+      weight: 4 * limits.listBytes,
+    },
+    ({
+      caller,
+      visit: { signal },
+      params,
+      query: { currency, after, limit, tag, tags, ...filter },
+    }) =>
+      caller.read(params.book, (books) =>
+        books
+          .balances(currency, { ...filter, tags: tagsOf(tag, tags), signal })
+          .page({ after, limit }),
       ),
   ),
 ];

@@ -1,0 +1,114 @@
+/** Posts the entries of a request: one, many on their own, or a list that is booked all or none. */
+import { channelOf } from "../../books/book.ts";
+import { hasCode } from "../../books/channel.ts";
+import { withOutcome } from "../../books/lane.ts";
+import type { Books, PostRefusal } from "../../books/types.ts";
+import { readBack } from "../../books/writes/post.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { NewEntry } from "../../protocol/books/values.ts";
+import { failedWith } from "./caller.ts";
+import { preconditionFailed } from "./conditions.ts";
+import { Problem, problemOf } from "./problem.ts";
+
+type Keyed = NewEntry & { key: string };
+type Posting = ReturnType<Books["post"]>;
+
+/**
+ * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
+ * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now. With the action
+ * "capture", such a client's empty lines are unset too, although the library would refuse them.
+ */
+function asMeant(entry: NewEntry): NewEntry {
+  const { settles, action, lines, expect, force } = entry;
+  const fillsLists =
+    force?.length === 0 || (expect?.length === 0 && Object.values(entry).includes(undefined));
+  if (settles !== undefined && action === undefined && lines?.length === 0 && fillsLists) {
+    const detail =
+      'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
+    throw new Refused("malformed", detail);
+  }
+  const capturesAll = action === "capture" && lines?.length === 0;
+  return capturesAll ? { ...entry, lines: undefined } : entry;
+}
+
+export async function post(
+  books: Books,
+  key: string,
+  entry: NewEntry,
+  options?: { dryRun?: boolean },
+): Posting {
+  return books.post(key, asMeant(entry), options);
+}
+
+export async function onlyIfNew(posting: Posting): Posting {
+  const posted = await posting.catch((error: unknown) => {
+    throw hasCode(error, "key_reused") ? preconditionFailed : error;
+  });
+  if (posted.replayed) throw preconditionFailed;
+  return posted;
+}
+
+/** Null unless the error concerns this entry alone, and nothing was booked for it. */
+function ownProblem(error: unknown, { force = [] }: NewEntry): Problem | null {
+  const isOwn =
+    error instanceof Refused ||
+    failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL) ||
+    (force.length > 0 && failedWith(error, ErrorCodes.ERR_FORBIDDEN));
+  const problem = isOwn ? problemOf(error, true) : null;
+  return problem !== null && problem.status < 500 ? problem : null;
+}
+
+/** If the cluster leaves one entry unanswered, the whole call fails, so that no caller overlooks it in a 200. */
+export async function postAll(books: Books, entries: readonly Keyed[]) {
+  const failures: unknown[] = [];
+  const results = await Promise.all(
+    entries.map(({ key, ...entry }) =>
+      post(books, key, entry).then(
+        (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
+        (error: unknown) => {
+          const problem = ownProblem(error, entry);
+          if (problem === null) return void failures.push(error);
+          return { status: problem.status, problem };
+        },
+      ),
+    ),
+  );
+  const booked = results.some((result) => result !== undefined && "entry" in result);
+  if (failures.length > 0) {
+    const unsent = failures.every((one) => one instanceof RequestError && one.outcome === "none");
+    throw withOutcome(failures[0], unsent && !booked ? "none" : "unknown");
+  }
+  // The cluster may not have seen this caller at all.
+  if (!booked) await books.chart();
+  return { results };
+}
+
+function problemOfResult({ code, message, line, account }: PostRefusal): Problem {
+  if (code === ErrorCodes.ERR_FORBIDDEN) return new Problem(403, "forbidden", message);
+  if (code === ErrorCodes.ERR_FORMAT_LEVEL) return new Problem(409, "format_level", message);
+  return problemOf(new Refused(code, message, { line, account }), true)!;
+}
+
+/** The library answers a list with short results, so the entries are read afterwards. */
+export async function postAtomic(books: Books, entries: readonly Keyed[]) {
+  if (entries.length > bookLimits.listEntries) {
+    const detail = `an atomic list may have at most ${bookLimits.listEntries} entries`;
+    throw new Problem(413, "too_large", detail);
+  }
+  const list = entries.map(({ key, ...entry }) => ({ key, entry: asMeant(entry) }));
+  const answers = await books.postMany(list, { atomic: true });
+  // The cluster may not have seen this caller at all.
+  if (answers.every(({ status }) => status === "refused")) await books.chart();
+  const results = answers.map(async (answer) => {
+    if (answer.status === "refused") {
+      const problem = problemOfResult(answer);
+      return { status: problem.status, problem };
+    }
+    const replayed = answer.status === "replayed";
+    const posted = await readBack(channelOf(books), answer.key.normalize());
+    return { status: replayed ? 200 : 201, entry: { ...posted, replayed } };
+  });
+  return { results: await Promise.all(results) };
+}
