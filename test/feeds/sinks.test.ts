@@ -200,10 +200,27 @@ describe("PostgreSQL", () => {
       const force = [{ account: "bank", past: ["frozen" as const] }];
       const payout = { debit: "wallets:ada", credit: "bank", amount: "all USD", memo: "a\tb" };
       await books.post("out", { force, lines: [{ ...payout, upTo: "bank", floor: "5 USD" }] });
+      // As release 0.3.0 has left the schema. A role that cannot add the newer views works without them.
+      await sql("drop view reversible_lines, account_balances, list_entries");
+      for (const list of ["ab", "cde"]) {
+        const entry = { hold: {}, lines: lines("0.00") };
+        await books.postMany(
+          [...list].map((key) => ({ key, entry })),
+          { atomic: true },
+        );
+      }
       const feed = command(asWriter.slice(0, -1));
       await expectCopy(client, "old", feed);
       expect(await feed.stop()).toBe(0);
-      expect(await sql("select key, amount from held_lines")).toEqual([["card", "27.00"]]);
+      await succeeds(command(args()));
+      expect(
+        await sql(
+          "select string_agg(key || position || size, ' ' order by seq) from list_entries group by list order by list",
+        ),
+      ).toEqual([["a02 b12"], ["c03 d13 e23"]]);
+      expect(await sql("select key, amount from held_lines where amount > 0")).toEqual([
+        ["card", "27.00"],
+      ]);
       expect(
         await sql(`select key, amount, action, force, lines.memo
         from lines join entries using (seq, key, hold) where not hold order by seq`),

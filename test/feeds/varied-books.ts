@@ -96,6 +96,25 @@ export async function expectViews(
   );
   expect(details.sort()).toEqual(entries.sort());
 
+  const left: unknown[][] = [];
+  for await (const { key, reversible = [] } of books.entries())
+    left.push(...reversible.map(({ amount }, at) => [key, at + 1, amount]));
+  const reversible = await sql(
+    `select key, line, amount || ' ' || currency from reversible_lines where book = '${name}'`,
+  );
+  expect(reversible.sort()).toEqual(left.sort());
+
+  const own: unknown[][] = [];
+  for (const code of ["USD", "JPY"]) {
+    for await (const { account, posted, held, available } of books.balances(code))
+      own.push([account, posted, held, available]);
+  }
+  const money = ["posted", "held", "available"].map((column) => `${column} || ' ' || currency`);
+  const balances = await sql(
+    `select account, ${money} from account_balances where book = '${name}'`,
+  );
+  expect(balances.sort()).toEqual(own.sort());
+
   const expected: unknown[][] = [];
   for await (const account of books.accounts())
     expected.push([account.name, account.type, account.title ?? null, account.tags ?? null]);

@@ -101,3 +101,37 @@ test("a filter delivers only its types, and the cursor passes the others", async
     events.filter(({ type }) => type === "record").map(({ id }) => id),
   );
 });
+
+test("neither a batch nor the cursor ends within an atomic list, and entries can have balances", async () => {
+  const { client, books, receiver, args } = await setUp();
+  const keyed = (keys: string) => [...keys].map((key) => ({ key, entry: { lines } }));
+  await books.postMany(keyed("a"));
+  await books.postMany(keyed("bcd"), { atomic: true });
+  await books.postMany(keyed("e"));
+  await books.postMany(keyed("fgh"), { atomic: true });
+  const entries = (await allEvents(client)).filter(({ data }) => "key" in data);
+  receiver.faults.set(1, (response) => response.writeHead(500).end());
+  args.push("--types=record.entry", "--balances", `--skip=${entries.at(-1)!.id}`, "--once");
+  await succeeds(command([...args, "--batch-events=2"]));
+  type Sent = { data: { key: string }; listContinues?: true; balances: { posted: string }[] };
+  const batches = receiver.requests.map(({ body }): Sent[] => JSON.parse(body).data);
+  const shown = ({ data, listContinues }: Sent) => `${data.key}${listContinues ? "+" : ""}`;
+  expect(batches.map((batch) => batch.map(shown).join(""))).toEqual([
+    "a",
+    "b+c+d",
+    "b+c+d",
+    "e",
+    "f+g",
+  ]);
+  expect(batches[1]!.map(({ balances }) => balances[0]!.posted)).toEqual([
+    "2.00 USD",
+    "3.00 USD",
+    "4.00 USD",
+  ]);
+
+  const single = await Receiver.create();
+  single.faults.set(2, (response) => response.writeHead(500).end());
+  const again = args.map((arg) => (arg.startsWith("--to=") ? `--to=${single.url}` : arg));
+  await succeeds(command(again.map((arg) => arg.replace(/(--cursor-file=).*/, `$1${newPath()}`))));
+  expect(single.requests.map(({ body }) => JSON.parse(body).data.key).join("")).toBe("abcbcdefg");
+});

@@ -34,6 +34,7 @@ const options = {
     valueName: "LIST",
     defaultText: "all",
   }),
+  balances: flag("Webhook and stdout: give each entry the balances that it left"),
   "batch-events": integer({
     help: "Webhook: send batches of up to so many events",
     min: 1,

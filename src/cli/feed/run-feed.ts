@@ -1,4 +1,5 @@
 /** Chooses the sink of `pacioli feed`. Its URL may hold a secret, so no message repeats it. */
+import { balancesPageEvents, readWithBalances } from "../../books/event-balances.ts";
 import { CursorFile } from "../../edges/feeds/cursor-file.ts";
 import { eventIdPattern, parseTypes } from "../../edges/feeds/event-types.ts";
 import { type EventSink, eventSource } from "../../edges/feeds/events.ts";
@@ -28,17 +29,17 @@ const pemFileSizeMax = 4 * 2 ** 20;
 const webhookOnly = ["secret-file", "batch-events", "batch-bytes", "skip"] as const;
 /** The options that each sink refuses. Tables that lack events would give wrong sums. */
 const foreign = {
-  PostgreSQL: [...webhookOnly, "cursor-file", "after", "types"],
+  PostgreSQL: [...webhookOnly, "cursor-file", "after", "types", "balances"],
   webhooks: ["schema"],
   stdout: [...webhookOnly, "schema"],
 } as const;
 
 export async function runFeed(values: FeedValues, terminal: Terminal): Promise<void> {
-  const { after, resume, book, once, schema = "pacioli", "cursor-file": path } = values;
+  const { after, resume, book, balances, once, schema = "pacioli", "cursor-file": path } = values;
   const to = values.to ?? process.env["PACIOLI_FEED_TO"] ?? "";
   const kind = kindOf(to);
   for (const name of foreign[kind]) {
-    if (name === "skip" ? values.skip.length > 0 : values[name] !== undefined)
+    if (name === "skip" ? values.skip.length > 0 : (values[name] ?? false) !== false)
       throw new CommandError(`--${name} does not apply to ${kind}; remove it.`);
   }
   if (book !== undefined && !bookNamePattern.test(book))
@@ -58,9 +59,13 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
   const file = path === undefined ? undefined : new CursorFile(userPath(path), book);
   try {
     const database = kind === "PostgreSQL" ? await databaseOf(to, schema, timeoutMs) : undefined;
-    const limit = webhook && pageLimitOf(webhook.batch);
+    const pageLimit = webhook && pageLimitOf(webhook.batch);
+    const limit = balances
+      ? Math.min(balancesPageEvents, pageLimit ?? Number.POSITIVE_INFINITY)
+      : pageLimit;
+    const readerOf = balances ? readWithBalances : undefined;
     await runJob(values, terminal, timeoutMs, (link, log) => ({
-      source: eventSource(link, { after, resume, book, limit, wants }),
+      source: eventSource(link, { after, resume, book, limit, readerOf, wants }),
       sink: database ?? (webhook ? webhookSink(webhook, file!, log) : stdoutSink(file)),
       // A write to a pipe cannot be taken back and repeated.
       timeoutMs: kind === "stdout" ? undefined : timeoutMs,

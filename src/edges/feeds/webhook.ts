@@ -1,6 +1,7 @@
 /**
  * Webhooks by the Standard Webhooks specification: one signed POST per event or batch, and the next only after a 2xx
- * answer. A retry continues with the first event that was not accepted.
+ * answer. A retry continues with the first event that was not accepted, or with the first of its atomic list: neither a
+ * batch nor the stored cursor ends within a list.
  *
  * After a failure, batches start again at one event, and double with each success. So an event that the receiver
  * cannot handle ends up alone in its request, with all earlier ones delivered, and the log can name it.
@@ -16,12 +17,12 @@ import { formatTimestamp } from "../../formats/timestamps.ts";
 import type { CursorStore } from "./cursor-file.ts";
 import { eventJson } from "./event-json.ts";
 import { eventText } from "./event-types.ts";
-import type { EventSink } from "./events.ts";
+import { type EventSink, only } from "./events.ts";
 import { Setback } from "./runner.ts";
 
 export interface BatchLimits {
   readonly events: number;
-  /** Of a body. An event that exceeds it is sent alone. */
+  /** Of a body. An event or list that exceeds a limit is sent alone. */
   readonly bytes: number;
 }
 
@@ -38,6 +39,8 @@ interface Message {
   readonly id: string;
   readonly body: string;
   readonly events: readonly FeedEvent[];
+  /** The position in the page behind its last event, which may be a skipped one. */
+  readonly end: number;
 }
 
 /** Statuses that blame the body, so that a retry is unlikely to help. */
@@ -83,9 +86,16 @@ export function webhookSink(
 
   function messageAt(events: readonly FeedEvent[], at: number): Message {
     const first = events[at]!;
-    if (batch === undefined) return { id: first.id, body: eventJson(first), events: [first] };
+    if (batch === undefined)
+      return { id: first.id, body: eventJson(first), events: [first], end: at + 1 };
     batchEvents = unaccepted === undefined ? Math.min(batch.events, 2 * batchEvents) : 1;
-    return batchOf(events.slice(at, at + batchEvents), batch.bytes, skip);
+    return batchOf(events, at, { events: batchEvents, bytes: batch.bytes }, skip);
+  }
+
+  function pass(event: FeedEvent): void {
+    if (skip.has(event.id))
+      log("warn", `left out ${eventText(event)} because of --skip`, "feed_event_skipped");
+    if (!event.listContinues) store.cursor = event.cursor;
   }
 
   function post({ id, body }: Message, agent: http.Agent): Promise<IncomingMessage> {
@@ -124,8 +134,7 @@ export function webhookSink(
           for (let at = 0; at < events.length; ) {
             const first = events[at]!;
             if (skip.has(first.id)) {
-              log("warn", `left out ${eventText(first)} because of --skip`, "feed_event_skipped");
-              store.cursor = first.cursor;
+              pass(first);
               at += 1;
               continue;
             }
@@ -134,8 +143,7 @@ export function webhookSink(
             checkAnswer(url, message, await post(message, agent));
             signal.throwIfAborted();
             unaccepted = undefined;
-            at += message.events.length;
-            store.cursor = events[at - 1]!.cursor;
+            for (; at < message.end; at += 1) pass(events[at]!);
             if (batch !== undefined) store.save();
             onDelivered(message.events.length);
           }
@@ -147,29 +155,37 @@ export function webhookSink(
   };
 }
 
-/** The first of these events, and as many more as fit. */
+/** The event at `start` with the rest of its list, and as many more events and whole lists as fit. */
 function batchOf(
-  candidates: readonly FeedEvent[],
-  bytesMax: number,
+  page: readonly FeedEvent[],
+  start: number,
+  limits: BatchLimits,
   skip: ReadonlySet<string>,
 ): Message {
-  const timestamp = formatTimestamp(candidates[0]!.timestamp);
+  const timestamp = formatTimestamp(page[start]!.timestamp);
   const wrap = (list: string) => `{"type":"batch","timestamp":"${timestamp}","data":[${list}]}`;
+  const events: FeedEvent[] = [];
   const texts: string[] = [];
-  let bytes = wrap("").length;
-  for (const event of candidates) {
-    const text = eventJson(event);
-    bytes += Buffer.byteLength(text);
-    const commas = texts.length;
-    if (commas > 0 && (bytes + commas > bytesMax || skip.has(event.id))) break;
-    texts.push(text);
+  // The first event has no comma.
+  let bytes = wrap("").length - 1;
+  let end = start;
+  while (end < page.length && !skip.has(page[end]!.id)) {
+    let next = end + 1;
+    while (page[next - 1]!.listContinues) next += 1;
+    const whole = only(page.slice(end, next), ({ id }) => !skip.has(id));
+    const more = whole.map(eventJson);
+    for (const text of more) bytes += 1 + Buffer.byteLength(text);
+    if (end > start && (bytes > limits.bytes || events.length + whole.length > limits.events))
+      break;
+    events.push(...whole);
+    texts.push(...more);
+    end = next;
   }
-  const events = candidates.slice(0, texts.length);
   // Receivers drop an id that they know, so only the very same events may have it again.
   const digest = createHash("sha256")
     .update(events.map(({ id }) => id).join())
     .digest("hex");
-  return { id: `b${digest.slice(0, 32)}`, body: wrap(texts.join()), events };
+  return { id: `b${digest.slice(0, 32)}`, body: wrap(texts.join()), events, end };
 }
 
 function headersOf(id: string, body: string, keys: readonly Buffer[]): Record<string, string> {

@@ -90,3 +90,47 @@ export const bookViews = {
   named_accounts: namedAccounts,
   entry_details: entryDetails,
 };
+
+/** A reversal takes from the lines between the same two accounts, in their order. */
+const reversibleLines = (schema: string): string => `
+  select seq, book, key, line, debit, credit,
+    greatest(amount - amount, least(amount, sum(amount) over pair - coalesce(taken, 0))) as amount, currency
+  from ${schema}.lines join ${schema}.entry_details using (seq, book, key) left join (
+    select e.book, e.reverses as key, l.credit as debit, l.debit as credit, l.currency, sum(l.amount) as taken
+    from ${schema}.entries e join ${schema}.lines l using (seq) where e.reverses is not null group by 1, 2, 3, 4, 5
+  ) reversals using (book, key, debit, credit, currency)
+  where state in ('posted', 'partly_reversed')
+  window pair as (partition by book, key, debit, credit, currency order by line)`;
+
+/** Only a hold that would lower an account counts as held. */
+const accountBalances = (schema: string): string => `
+  select book, account, type, currency, posted, held, posted - held as available from (
+    select book, account, type, currency, sum(sign * posted) as posted,
+      sum(case when sign * reserved < 0 then abs(reserved) else reserved - reserved end) as held
+    from (
+      select book, account, currency, amount as posted, amount - amount as reserved from ${schema}.postings
+      union all
+      select book, account, currency, amount - amount, side * amount
+      from (select book, debit, credit, currency, amount from ${schema}.held_lines
+        union all select book, debit, credit, currency, amount - amount from ${schema}.lines where hold) holds,
+        lateral (values (debit, 1), (credit, -1)) sides(account, side)
+    ) moves join ${schema}.named_accounts using (book, account),
+      lateral (select case when type in ('asset', 'expense') then 1 else -1 end as sign) signed
+    group by book, account, type, currency
+  ) sums`;
+
+/** A list is named by the `seq` of its first entry. */
+const listEntries = (schema: string): string => `
+  select seq, book, key, max(seq) filter (where position = 0) over (partition by book order by seq) as list,
+    position, size
+  from (
+    select seq, book, record->>'key' as key,
+      (record->'list'->>'position')::integer as position, (record->'list'->>'size')::integer as size
+    from ${schema}.records where type = 'entry' and record->'list' is not null) placed`;
+
+/** Since release 0.4.0. The feed works without them. */
+export const optionalViews = {
+  reversible_lines: reversibleLines,
+  account_balances: accountBalances,
+  list_entries: listEntries,
+};

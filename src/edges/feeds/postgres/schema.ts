@@ -128,8 +128,17 @@ export function upgradeStatements(
     `alter table ${schema}.entries add column action text, add column force jsonb`,
     `alter table ${schema}.lines add column memo text`,
   ];
-  const views = Object.entries(bookViews)
+  const views = viewStatements(bookViews, schema, relations);
+  return hasActions ? views : [...columns, ...views];
+}
+
+/** Creates those of the views that are not among the relations. */
+export function viewStatements(
+  views: Record<string, (schema: string) => string>,
+  schema: string,
+  relations: readonly string[],
+): string[] {
+  return Object.entries(views)
     .filter(([name]) => !relations.includes(name))
     .map(([name, query]) => `create view ${schema}.${name} as ${query(schema)}`);
-  return hasActions ? views : [...columns, ...views];
 }

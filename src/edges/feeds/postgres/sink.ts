@@ -9,6 +9,7 @@ import { UserError } from "../../../core/user-error.ts";
 import { formatAddress } from "../../../wire/addresses.ts";
 import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
+import { optionalViews } from "./book-views.ts";
 import { connect, UnmetDemand } from "./connect.ts";
 import { chunksOf } from "./rows.ts";
 import {
@@ -18,6 +19,7 @@ import {
   tableNames,
   tables,
   upgradeStatements,
+  viewStatements,
 } from "./schema.ts";
 import type { Surroundings } from "./tls.ts";
 import { parseUrl } from "./url.ts";
@@ -111,7 +113,19 @@ class PostgresSession implements Session<string, EventBatch> {
     const isNew = !relations.includes("feed");
     if (isNew) await client.query(createStatements(schema));
     await this.upgrade(upgradeStatements(schema, isNew || has_actions, relations));
+    await this.addIfAllowed(viewStatements(optionalViews, schema, relations));
     await this.readCursorAndCommit();
+  }
+
+  /** A role that may only add rows has worked with release 0.3.0, and must go on working. */
+  private async addIfAllowed(statements: readonly string[]): Promise<void> {
+    if (statements.length === 0) return;
+    try {
+      await this.client.query(["savepoint views", ...statements].join(";"));
+    } catch (error) {
+      if (!(error instanceof pg.DatabaseError) || error.code !== missingRight) throw error;
+      await this.client.query("rollback to savepoint views");
+    }
   }
 
   private async upgrade(statements: readonly string[]): Promise<void> {
