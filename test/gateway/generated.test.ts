@@ -76,6 +76,8 @@ const likely: Record<string, fc.Arbitrary<unknown>> = {
   "wallets:ada": pick(ada, bob, fees, "bank"),
   "2026-11-30": pick("2024-01-01", "2024-02-29", "2025-06-30"),
   "12.50 USD": pick("0.01 USD", "12.5 USD", "7 JPY", "900 USD"),
+  // Mostly free, so that entries are booked.
+  "order-1": rarely(pick("first", "held"), fc.nat(9999).map(String), 2),
   key,
   settles: key,
   reverses: key,
