@@ -1,0 +1,75 @@
+// Posts the outbox's rows, and records what the ledger decided. The keys make every step safe to repeat.
+import { setTimeout as sleep } from "node:timers/promises";
+import { Refused } from "pacioli/books";
+import { db } from "./database.mjs";
+import { books } from "./ledger.mjs";
+
+const chart = {
+  zone: "UTC",
+  currencies: { USD: 2 },
+  inherit: true,
+  accounts: {
+    bank: { type: "asset" },
+    sales: { type: "income" },
+    cashback: { type: "expense" },
+    "wallets:*": { type: "liability", min: "0" },
+  },
+};
+
+/** Returns the code of the refusal, or undefined if the list is booked. */
+async function attempt(list) {
+  try {
+    const results = await books.postMany(list, { atomic: true });
+    return results.find(({ code }) => code !== undefined && code !== "other_refused")?.code;
+  } catch (error) {
+    if (error instanceof Refused) return error.code; // The list as a whole is wrong.
+    throw error;
+  }
+}
+
+/** Returns why the row will never be booked, or undefined if it is booked. */
+async function decide({ key, entries }) {
+  const list = entries.map((entry, index) => ({ key: `${key}/${index}`, entry }));
+  const code = await attempt(list);
+  if (code === undefined) return undefined;
+
+  // An earlier attempt may still be on its way. An empty entry under its first key shuts it out.
+  try {
+    await books.post(list[0].key, { lines: [], tags: { refused: code } });
+    return code;
+  } catch (error) {
+    if (error.code !== "key_reused") throw error;
+  }
+  // The key is taken: by that attempt, or by the empty entry of a worker that then crashed.
+  const again = await attempt(list);
+  return again && ((await books.entry(list[0].key)).tags?.refused ?? again);
+}
+
+/** Repeats the work until the ledger answers. */
+async function patiently(work) {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_CLIENT_EVICTED"].includes(error.code)) throw error;
+      console.error(error.message);
+      await sleep(1000);
+    }
+  }
+}
+
+await patiently(() => books.define(chart));
+for (;;) {
+  const { rows } = await db.query(
+    "select id, key, entries from outbox where status = 'waiting' order by id limit 100",
+  );
+  for (const row of rows) {
+    const reason = await patiently(() => decide(row));
+    await db.query("update outbox set status = $2, reason = $3 where id = $1", [
+      row.id,
+      reason === undefined ? "booked" : "refused",
+      reason,
+    ]);
+  }
+  if (rows.length === 0) await sleep(200);
+}
