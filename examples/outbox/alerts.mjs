@@ -8,7 +8,9 @@ async function send({ id, balance }) {
 }
 
 for (;;) {
-  const { rows } = await db.query("select id, account, balance from alerts where not sent limit 100");
+  const { rows } = await db.query(
+    "select id, account, balance from alerts where not sent limit 100",
+  );
   for (const alert of rows) {
     await send(alert);
     await db.query("update alerts set sent = true where id = $1", [alert.id]);

@@ -10,7 +10,9 @@ const isWallet = (account) => account.startsWith("wallets:");
 /** @param events - The entries that were booked together: an atomic list, or a single entry. */
 async function apply(events) {
   // A wallet's last balance counts. Those within the list were never visible.
-  const balances = new Map(events.flatMap((event) => event.balances).map((one) => [one.account, one]));
+  const balances = new Map(
+    events.flatMap((event) => event.balances).map((one) => [one.account, one]),
+  );
   for (const [account, { posted }] of balances) {
     if (!isWallet(account)) continue;
     const low = compare(posted, threshold) < 0;

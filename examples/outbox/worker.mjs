@@ -51,7 +51,8 @@ async function patiently(work) {
     try {
       return await work();
     } catch (error) {
-      if (!["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_CLIENT_EVICTED"].includes(error.code)) throw error;
+      if (!["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_CLIENT_EVICTED"].includes(error.code))
+        throw error;
       console.error(error.message);
       await sleep(1000);
     }

@@ -55,7 +55,9 @@ function plan(random: Prng, count: number) {
     wallet.spent += dollars;
     if (wallet.balance === 10) dips += 1;
     if (!wasLow && wallet.balance < 10)
-      alerts.push(`low balance: wallets:${wallet.name} after ${key}/1 has ${wallet.balance}.00 USD`);
+      alerts.push(
+        `low balance: wallets:${wallet.name} after ${key}/1 has ${wallet.balance}.00 USD`,
+      );
   }
   return { wallets, requests, outbox, booked, alerts, dips };
 }
@@ -157,7 +159,12 @@ test("every payment is booked once and every alert is sent, although all process
   const allSent = async () => (await allRead()) && (await count("alerts where not sent")) === 0;
   const [sent] = await Promise.all([
     supervise(run("alerts.mjs"), [1, ...draw(random, 3, 4)], allSent),
-    supervise(run("app.mjs"), draw(random, 6, 150), (out) => unanswered(out).length === 0, unanswered),
+    supervise(
+      run("app.mjs"),
+      draw(random, 6, 150),
+      (out) => unanswered(out).length === 0,
+      unanswered,
+    ),
     supervise(run("worker.mjs"), draw(random, 9, 26), allDecided),
     supervise(run("reader.mjs"), draw(random, 7, 150), allRead),
     killServer(random),
@@ -175,7 +182,9 @@ test("every payment is booked once and every alert is sent, although all process
 });
 
 test("a late copy of a refused row is not booked, although the money has arrived since", async () => {
-  await books.post("gift", { lines: customers.map((name) => line("bank", `wallets:${name}`, 100)) });
+  await books.post("gift", {
+    lines: customers.map((name) => line("bank", `wallets:${name}`, 100)),
+  });
   const [{ key, entries }] = await rows("select * from outbox where reason = 'below_minimum'");
   const list = [0, 1].map((index) => ({ key: `${key}/${index}`, entry: entries[index] }));
   expect(await books.postMany(list, { atomic: true })).toMatchObject([

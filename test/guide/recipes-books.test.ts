@@ -51,7 +51,10 @@ test("credit is spent or expires exactly once, also what was held on its last da
       expire,
     ]);
     await expire();
-    expect(await books.balance(old, "USD")).toMatchObject({ posted: "15.00 USD", held: "15.00 USD" });
+    expect(await books.balance(old, "USD")).toMatchObject({
+      posted: "15.00 USD",
+      held: "15.00 USD",
+    });
     await post("c-failed", { settles: `${name}-c`, action: "release" });
     await expire();
     expect(await posted(old)).toBe(0);

@@ -11,11 +11,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { transformSync } from "rolldown/utils";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { version } from "../../src/core/version.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
+import { exists, linksOf, pagesIn } from "../docs/pages.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
@@ -69,6 +70,19 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([
     join("examples", "marketplace.ts"),
   ]);
+});
+
+test("holds every page of the manual, and whatever they and the README link to", () => {
+  const root = relative(projectRoot, installed());
+  const pages = pagesIn(root);
+  const written = [...pagesIn("README.md"), ...pagesIn("docs")].map(({ path }) => join(root, path));
+  expect(pages.map(({ path }) => path)).toEqual(expect.arrayContaining(written));
+  const broken = pages.flatMap((page) =>
+    linksOf(page)
+      .filter((link) => !exists(join(dirname(page.path), link.split("#")[0]!)))
+      .map((link) => `${relative(root, page.path)}: ${link}`),
+  );
+  expect(broken).toEqual([]);
 });
 
 test("its release files list the installed and bundled libraries, but no test tool", () => {

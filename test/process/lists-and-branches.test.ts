@@ -51,7 +51,11 @@ function drawCall(random: Prng, id: string, seller: string): KeyedEntry[] {
   });
   const kinds: Record<string, NewEntry[]> = {
     sale: [{ lines: [line("bank", transfers, 2 * amount)] }, guarded(line(fresh, "fees", 3))],
-    sweep: [{ lines: [line("bank", fresh, amount)] }, payout("9 USD"), guarded(line(cards, "fees", 1))],
+    sweep: [
+      { lines: [line("bank", fresh, amount)] },
+      payout("9 USD"),
+      guarded(line(cards, "fees", 1)),
+    ],
     chargeback: [guarded(line(cards, "bank", amount)), guarded(line(fresh, "fees", 5))],
     advance: [guarded(line(fresh, "bank", amount))],
     payout: [payout(random.below(2) === 0 ? "all USD" : `${amount} USD`)],
