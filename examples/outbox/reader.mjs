@@ -51,7 +51,7 @@ let events = [];
 for await (const event of books.events({ after: cursor ?? undefined, balances: true })) {
   if (event.type !== "entry") continue;
   events.push(event);
-  if (event.list !== undefined && event.list.position < event.list.size - 1) continue;
+  if (event.listContinues) continue;
   await transaction(async () => {
     await moveCursor(cursor, event.cursor);
     await apply(events);

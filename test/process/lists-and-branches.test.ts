@@ -95,7 +95,7 @@ async function expectWhole(books: Books, seller: string, knownAt?: string): Prom
   expect(dollars(branch.available), `${seller} at ${knownAt}`).toBeGreaterThanOrEqual(0);
 }
 
-/** Reads the feed in pages that cut lists, and the balances at the moment of each record. Returns the entries' keys. */
+/** Reads the feed in short pages, and the balances at the moment of each record. Returns the entries' keys. */
 async function follow(client: ExtendedClient, books: Books, isOver: () => boolean) {
   const keys: string[] = [];
   const past: Promise<void>[] = [];
@@ -114,7 +114,7 @@ async function follow(client: ExtendedClient, books: Books, isOver: () => boolea
       // Before its chart, the book has no balances.
       if (keys.length > 0) past.push(expectWhole(books, seller, event.data.recorded));
     }
-    if (page.remaining === 0) expect(open, "at the end of the feed").toBe(0);
+    expect(open, "at the end of a page").toBe(0);
     await Promise.all(past.splice(0));
     after = page.cursor;
     last = wasOver && page.remaining === 0;
