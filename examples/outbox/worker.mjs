@@ -2,19 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Refused } from "pacioli/books";
 import { db } from "./database.mjs";
-import { books } from "./ledger.mjs";
-
-const chart = {
-  zone: "UTC",
-  currencies: { USD: 2 },
-  inherit: true,
-  accounts: {
-    bank: { type: "asset" },
-    sales: { type: "income" },
-    cashback: { type: "expense" },
-    "wallets:*": { type: "liability", min: "0" },
-  },
-};
+import { books, patiently } from "./ledger.mjs";
 
 /** Returns the code of the refusal, or undefined if the list is booked. */
 async function attempt(list) {
@@ -45,21 +33,6 @@ async function decide({ key, entries }) {
   return again && ((await books.entry(list[0].key)).tags?.refused ?? again);
 }
 
-/** Repeats the work until the ledger answers. */
-async function patiently(work) {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_CLIENT_EVICTED"].includes(error.code))
-        throw error;
-      console.error(error.message);
-      await sleep(1000);
-    }
-  }
-}
-
-await patiently(() => books.define(chart));
 for (;;) {
   const { rows } = await db.query(
     "select id, key, entries from outbox where status = 'waiting' order by id limit 100",
