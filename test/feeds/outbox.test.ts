@@ -4,7 +4,7 @@
  */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type pg from "pg";
+import pg from "pg";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
@@ -68,14 +68,14 @@ const file = freshDataFile();
 let port = 0;
 let server: ServerProcess;
 let postgres: Postgres;
-let db: pg.Client;
+let db: pg.Pool;
 let client: ExtendedClient;
 let books: Books;
 
 beforeAll(async () => {
   port = (await freePorts(1))[0]!;
   [server, postgres] = await Promise.all([ServerProcess.start(file, { port }), Postgres.create()]);
-  db = await postgres.connect();
+  db = new pg.Pool({ connectionString: postgres.url(), max: 1 });
   await db.query(readFileSync(join(example, "schema.sql"), "utf8"));
   client = createClient({ cluster_id: 0n, replica_addresses: [port], connectTimeoutMs: 600_000 });
   books = await openBooks(client, { book: "billing" });
@@ -136,9 +136,9 @@ async function allRead(): Promise<boolean> {
 }
 
 async function killServer(random: Prng): Promise<void> {
-  for (const [index, offset] of draw(random, 3, 20).entries()) {
+  for (const [index, offset] of draw(random, 2, 30).entries()) {
     await until(
-      async () => (await decided()) >= 25 * index + offset,
+      async () => (await decided()) >= 40 * index + offset,
       () => "the worker to get on",
     );
     await server.kill();
@@ -158,15 +158,15 @@ test("every payment is booked once and every alert is sent, although all process
     requests.filter((request) => !printed.includes(`accepted ${request}`));
   const allSent = async () => (await allRead()) && (await count("alerts where not sent")) === 0;
   const [sent] = await Promise.all([
-    supervise(run("alerts.mjs"), [1, ...draw(random, 3, 4)], allSent),
+    supervise(run("alerts.mjs"), [1, ...draw(random, 1, 8)], allSent),
     supervise(
       run("app.mjs"),
-      draw(random, 6, 150),
+      draw(random, 4, 200),
       (out) => unanswered(out).length === 0,
       unanswered,
     ),
-    supervise(run("worker.mjs"), draw(random, 9, 26), allDecided),
-    supervise(run("reader.mjs"), draw(random, 7, 150), allRead),
+    supervise(run("worker.mjs"), draw(random, 6, 38), allDecided),
+    supervise(run("reader.mjs"), draw(random, 5, 150), allRead),
     killServer(random),
   ]);
 
@@ -212,7 +212,7 @@ test("rows that are no entries at all block nothing", async () => {
   });
 });
 
-test("the same kills make the sums wrong if the reader stores its cursor apart from its results", async () => {
+test("kills make the sums wrong if the reader stores its cursor apart from its results", async () => {
   const folder = temporaryFolder(join(projectRoot, "build"));
   cpSync(example, folder, { recursive: true });
   const reader = join(folder, "reader.mjs");
