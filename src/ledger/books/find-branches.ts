@@ -6,7 +6,7 @@
  * that a list has planned, or else those of its row.
  */
 import { u128Equal } from "../../core/u128.ts";
-import { colon, expectWords } from "../../protocol/books/entry.ts";
+import { colon, expectWords, movedAccountsMax } from "../../protocol/books/entry.ts";
 import { Ask } from "../../protocol/books/extensions.ts";
 import {
   accountTypes,
@@ -55,6 +55,8 @@ export class FindBranches {
   private length = 0;
   /** Its accounts so far. */
   private accounts = 0;
+  /** By place, or `none` until it is needed. Many branches may contain one name, and a rule is slow to find. */
+  private readonly types = new Int8Array(movedAccountsMax);
 
   constructor(
     private readonly parts: BookParts,
@@ -67,6 +69,7 @@ export class FindBranches {
   *run(book: Book): Work<number> {
     const { draft } = this;
     const { entry, moves } = draft;
+    this.types.fill(none, 0, moves.accounts);
     for (let index = 0; index < entry.expectations; index += 1) {
       if (!entry.guardsBranch(index)) continue;
       const at = entry.expectationsAt + index * expectWords;
@@ -129,7 +132,8 @@ export class FindBranches {
     for (let place = 0; place < moves.accounts && this.accounts <= accountsMax; place += 1) {
       const at = moves.nameAt(place);
       if (moves.currency(place) !== currency || !this.isInBranch(moves.memory, at)) continue;
-      const type = typeOf(book, textAt(moves.memory, at));
+      if (this.types[place] === none) this.types[place] = typeOf(book, textAt(moves.memory, at));
+      const type = this.types[place]!;
       if (type === 0) continue;
       this.accounts += 1;
       if (this.accounts <= accountsMax) branch.addPlace(place, type);
