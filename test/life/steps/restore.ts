@@ -17,8 +17,12 @@ export interface LeftOut {
   readonly booksPath: string;
 }
 
-export async function goBack(life: Life, toLatest: boolean): Promise<LeftOut> {
-  const { folder, marks } = await backUpCalls(life, ruleChanges);
+export async function goBack(
+  life: Life,
+  toLatest: boolean,
+  favoured = ruleChanges,
+): Promise<LeftOut> {
+  const { folder, marks } = await backUpCalls(life, favoured);
   const { history } = life.model;
   const mark = toLatest ? marks.at(-1)! : life.pick(marks.slice(-40));
   const files = life.newFiles();

@@ -14,6 +14,7 @@ import {
   resubmit,
   withoutEndedDeadlines,
 } from "../model/resubmitted.ts";
+import { kinds, ruleChanges } from "../workload.ts";
 import { countIn, linesOf, type Printed } from "../world/commands.ts";
 import { goBack } from "./restore.ts";
 import type { Step } from "./step.ts";
@@ -22,7 +23,9 @@ export const resubmitStep: Step = {
   name: "resubmit",
   weight: 10,
   async run(life) {
-    const { later, transfersPath, booksPath } = await goBack(life, false);
+    const lists = kinds.filter(({ name }) => name.startsWith("list"));
+    const favoured = [...ruleChanges, ...lists];
+    const { later, transfersPath, booksPath } = await goBack(life, false, favoured);
     for (const { event } of later) if (event.kind === "accounts") await life.perform([event]);
     const [plain, records] = [plainItems(later), bookItems(later)];
     if (plain.length > 0) await resubmitTransfers(life, transfersPath, plain);
