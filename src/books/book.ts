@@ -71,7 +71,11 @@ export async function openBook(
   const { book, by } = bookOf(options);
   const send = senderOf(client);
   if (send === undefined)
-    throw malformed("the place of the books", "a path, or a client or ledger of pacioli", client);
+    throw malformed(
+      "the place of the books",
+      "a path, or a client or ledger of pacioli (not of pacioli/client-0.16)",
+      client,
+    );
   const channel = new Channel(send, book, by);
   const books = booksOver(channel, client as ExtendedClient, release);
   channels.set(books, channel);
