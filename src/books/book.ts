@@ -90,7 +90,7 @@ export async function openBook(
 
 const channels = new WeakMap<Books, Channel>();
 
-/** @param books - From `openBook`. */
+/** @param books - From `openBook`. If their calls can be stopped, work over the channel must count in its `calls`. */
 export const channelOf = (books: Books): Channel => channels.get(books)!;
 
 /** The same book for one of its many readers. `check` runs before each page, and ends this reader's call by throwing. */

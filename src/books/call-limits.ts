@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A timer and a listener exist only between `begin` and `end`. A report's stream has one such span for each later read.
- * - Once it is stopped, the call sends nothing more. What it shares with other calls goes on.
+ * - Once it is stopped, the call sends nothing more. What it shares goes on while any other call is open.
  */
 import { onAbort } from "../client/abort.ts";
 import { checkTimeout } from "../client/call.ts";
@@ -102,6 +102,7 @@ export class CallLimits extends Calls {
       for (const stopListening of this.listening) stopListening();
     }
     this.channel.calls.end();
+    if (this.stoppedBy !== null) this.channel.withdrawShared();
   }
 
   override throwIfAborted(): void {

@@ -7,7 +7,8 @@
  * - An entry is sent only with a lasting chart: one that is older than the session's last op. So even a request that is
  *   repeated after a restore meets the same chart, or an eviction.
  * - With `reconnect`, a chart or poster of an evicted session counts for nothing. The client hands back the writes that it
- *   has not sent, and they are sent once both are learned again.
+ *   has not sent, and they are sent once both are learned again. A change that expects a version from that session is
+ *   `outdated` without being sent.
  */
 
 import { readEvents } from "../client/feed/events.ts";
@@ -30,7 +31,7 @@ import { wideAt } from "../protocol/books/integers.ts";
 import { type Position, type Query, writeQuery } from "../protocol/books/items.ts";
 import { chartAt, settingsAt, statedChartAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import type { WordReader } from "../protocol/books/words.ts";
+import { noWords, type WordReader } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { CallLimits } from "./call-limits.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
@@ -47,7 +48,7 @@ import {
   withOutcome,
 } from "./lane.ts";
 import { type Calls, OpenCalls } from "./open-calls.ts";
-import { isTimeout } from "./timeouts.ts";
+import { isTimeout, timedOut } from "./timeouts.ts";
 
 export interface Page {
   readonly next: Position;
@@ -64,10 +65,19 @@ const readsMax = 256;
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
-function wasHandedBack(error: unknown): boolean {
+/** @param onlyAsks - The request may be repeated even if it was sent. */
+function wasHandedBack(error: unknown, onlyAsks: boolean): boolean {
   const failed = error as RequestError | undefined;
-  return failed?.code === "ERR_CLIENT_EVICTED" && failed.outcome === "none";
+  return failed?.code === "ERR_CLIENT_EVICTED" && (onlyAsks || failed.outcome === "none");
 }
+
+const outdated: Result = {
+  status: BookStatus.outdated,
+  reply: undefined,
+  memory: noWords,
+  at: 0,
+  end: 0,
+};
 
 const ignore = (): void => {};
 const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
@@ -101,6 +111,12 @@ export class Channel {
   readonly level: KnownLevel;
   private readonly writes: Lane;
   private readonly reads: Lane;
+  /** For `askLevel`, because the writes may be waiting for its answer. */
+  private readonly probes: Lane;
+  /** Withdraws the requests that are in no lane. */
+  private unlaned = new AbortController();
+  private readonly sendUnlaned: SendRequest = (request) =>
+    this.send(request, undefined, this.unlaned.signal);
   /** Null until the book was found. */
   chart: KnownChart | null = null;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
@@ -121,6 +137,7 @@ export class Channel {
     this.level = new KnownLevel(send);
     this.writes = new Lane(send);
     this.reads = new Lane(send);
+    this.probes = new Lane(send);
   }
 
   /** Of writes. */
@@ -131,7 +148,7 @@ export class Channel {
   /** The first write does this by itself. */
   async learnPoster(): Promise<void> {
     const { session } = this;
-    const name = await askVerifiedName(this.send, this.book);
+    const name = await askVerifiedName(this.sendUnlaned, this.book);
     this.lastPoster = { by: name ?? this.by, verified: name !== null };
     this.posterSession = session;
   }
@@ -174,10 +191,24 @@ export class Channel {
       );
   }
 
+  /**
+   * After a call was stopped. If it was the last, nobody waits for what calls share, such as a read of the chart. During
+   * an outage, that would keep the process alive.
+   */
+  withdrawShared(): void {
+    if (!this.calls.isIdle) return;
+    this.history = null;
+    this.level.dropQuestion();
+    for (const lane of [this.reads, this.probes]) lane.withdrawAll(timedOut(this.send));
+    this.unlaned.abort();
+    this.unlaned = new AbortController();
+  }
+
   /** Whether the ledger takes marks now. The book must have a currency. */
   askLevel(): Promise<boolean> {
     return this.level.ask(
-      async () => (await this.write(markedNothing())).status !== BookStatus.malformed,
+      async () =>
+        (await this.resultOf(this.probes, markedNothing())).status !== BookStatus.malformed,
     );
   }
 
@@ -196,23 +227,30 @@ export class Channel {
 
   private async drain(lane: Lane): Promise<void> {
     for (let open = lane.take(); open.length > 0; open = lane.take()) {
+      if (open[0]!.marks === "refused") {
+        lane.putBack(open);
+        await open[0]!.prepareAgain!();
+        continue;
+      }
       const { item } = open[0]!;
       const { session } = this;
       try {
-        while (lane === this.writes && open.some(isWanted) && !this.isReadyFor(item))
+        while (lane !== this.reads && open.some(isWanted) && !this.isReadyFor(item))
           await (this.knowsPoster ? this.makeChartLasting() : this.learnPoster());
         open = open.filter((waiter) => this.admits(waiter));
+        lane.putBack(open.splice(this.level.sendable(open)));
         const results = open.length === 0 ? [] : await lane.exchange(open, this.headFor(item));
         const unexecuted = open.length - results.length;
+        this.level.observe(open, results);
         open = lane.settle(open, results);
-        // The others had an outdated chart.
+        // The others had an outdated chart, or a restore has lowered the level.
         if (open.length > unexecuted) await this.readChart();
         lane.putBack(open);
       } catch (error) {
         // The client may have another identity by now, or another session.
         this.posterSession = null;
         if (!isTimeout(error)) this.level.doubt();
-        const isBack = session !== this.session && wasHandedBack(error);
+        const isBack = session !== this.session && wasHandedBack(error, lane === this.probes);
         // Only a step before the request times out here, and by the client's default.
         const waitsOn = (waiter: Waiter): boolean =>
           isBack || (isTimeout(error) && waiter.limits?.timeoutMs !== undefined);
@@ -232,7 +270,7 @@ export class Channel {
   }
 
   private async makeChartLasting(): Promise<void> {
-    await postNothing(this.send, this.book, this.poster);
+    await postNothing(this.sendUnlaned, this.book, this.poster);
     await this.readChart();
   }
 
@@ -240,6 +278,11 @@ export class Channel {
   private admits(waiter: Waiter): boolean {
     if (waiter.ended) return false;
     const { item, series } = waiter;
+    if (item.epoch !== undefined && item.epoch < this.session) {
+      waiter.end();
+      waiter.answer(outdated);
+      return false;
+    }
     try {
       if (series?.stoppedBy) throw series.stoppedBy;
       if (item.parts === undefined) this.adopt(item);
@@ -321,7 +364,10 @@ export class Channel {
   async historyName(): Promise<string> {
     const { epoch } = this.chart ?? (await this.readChart());
     if (this.history?.epoch !== epoch) {
-      const name = readEvents((make) => this.send(make()), { book: this.book, limit: 1 }).then(
+      const name = readEvents((make) => this.sendUnlaned(make()), {
+        book: this.book,
+        limit: 1,
+      }).then(
         ({ cursor }) => cursor,
         (error: unknown) => {
           this.history = null;
@@ -393,11 +439,12 @@ export class Channel {
 export async function readSettings(
   channel: ReadChannel,
   name: string,
-): Promise<{ version: number; settings: Settings }> {
+): Promise<{ version: number; settings: Settings; epoch: number | undefined }> {
   const page = await channel.read({ kind: ItemKind.readSettings, text: name });
-  if (page.count === 0) return { version: 0, settings: {} };
+  const epoch = page.reply?.epoch;
+  if (page.count === 0) return { version: 0, settings: {}, epoch };
   const reader = page.items();
   const at = skipRecord(reader);
   const settings = settingsAt(reader.memory, at);
-  return { version: 1 + reader.memory.words[at + recordLayout.word.sequence]!, settings };
+  return { version: 1 + reader.memory.words[at + recordLayout.word.sequence]!, settings, epoch };
 }

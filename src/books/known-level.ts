@@ -2,16 +2,25 @@
  * Whether the ledger's format level has marks (protocol/books/marks.ts), as far as the library knows. The level can rise
  * while the client is connected, and a restore can lower it.
  *
- * Invariant: a wrong belief books nothing wrong. A lower level answers a marked entry with `malformed`, and every level
- * takes an entry that guards.ts has checked.
+ * Invariants:
+ * - A wrong belief books nothing wrong. A lower level answers a marked entry with `malformed`, and every level takes an
+ *   entry that guards.ts has checked.
+ * - It changes no order either. Until an op of this session has taken marks, no request has a write behind them that a
+ *   lower level would book. After such an op, a restore to a lower level evicts the client.
  */
 import { nodePlatform } from "../client/platform.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
 import { levelOfMarks } from "../core/format-level.ts";
 import { expectWords } from "../protocol/books/entry.ts";
-import { bookLimits, EntryFlag, ExpectFlag, ItemKind } from "../protocol/books/format.ts";
+import {
+  BookStatus,
+  bookLimits,
+  EntryFlag,
+  ExpectFlag,
+  ItemKind,
+} from "../protocol/books/format.ts";
 import { Operation } from "../protocol/operations.ts";
-import { contentOf, type Item } from "./lane.ts";
+import { contentOf, type Item, type Result, type Waiter } from "./lane.ts";
 
 /** An entry with a mark. It is a dry run, and its request names no chart, so it is never booked. */
 export function markedNothing(): Item {
@@ -38,6 +47,8 @@ const lackingMs = 1000;
 
 export class KnownLevel {
   private marks: boolean | undefined;
+  /** An op has shown them, and not only a pong. */
+  private isProven = false;
   private learntAtMs: number | null = null;
   /** In which it was learnt. A new one may meet a restored ledger. */
   private session: number | undefined;
@@ -60,11 +71,30 @@ export class KnownLevel {
     if (this.marks) this.learn(undefined);
   }
 
+  /** How many of these writes may share a request. */
+  sendable(waiters: readonly Waiter[]): number {
+    const isSure = this.isProven && this.session === this.send.firstEpoch?.();
+    let mayBeRefused = false;
+    for (let index = 0; index < waiters.length; index += 1) {
+      const { marks } = waiters[index]!;
+      if (marks === "refused" || (marks === "none" && mayBeRefused)) return index;
+      mayBeRefused = marks === "set" && !isSure;
+    }
+    return waiters.length;
+  }
+
+  /** Learns from the results of a request. */
+  observe(waiters: readonly Waiter[], results: readonly Result[]): void {
+    const marked = results.find((_, index) => waiters[index]!.marks === "set");
+    if (marked?.status === BookStatus.malformed) this.doubt();
+    else if (marked !== undefined) this.learn(true, true);
+  }
+
   /** Concurrent callers share one question. */
   ask(question: () => Promise<boolean>): Promise<boolean> {
     this.asking ??= question()
       .then((marks) => {
-        this.learn(marks);
+        this.learn(marks, marks);
         return marks;
       })
       .finally(() => {
@@ -73,8 +103,14 @@ export class KnownLevel {
     return this.asking;
   }
 
-  private learn(marks: boolean | undefined): void {
+  /** The next caller must not join a question that is being withdrawn. */
+  dropQuestion(): void {
+    this.asking = null;
+  }
+
+  private learn(marks: boolean | undefined, isProven = false): void {
     this.marks = marks;
+    this.isProven = isProven;
     this.session = this.send.firstEpoch?.();
     this.learntAtMs = nodePlatform.nowMs();
   }

@@ -57,6 +57,8 @@ export interface Item {
   readonly forces?: boolean;
   /** Of an entry: the chart in which its content finds its currencies. */
   chart?: KnownChart;
+  /** Of the reply that showed the version which it expects. */
+  readonly epoch?: number | undefined;
   /** The entries of a list, which are sent in its place. The ledger executes all or none of them. */
   readonly parts?: readonly Item[];
 }
@@ -81,8 +83,13 @@ export abstract class Waiter {
   flight: Flight | null = null;
   /** What it fails with, unless that request has executed it. */
   withdrawn: { readonly error: unknown } | null = null;
+  /** Of an entry that could do without them. Once `refused`, it keeps its place, but needs `prepareAgain` to be sent. */
+  marks: "none" | "set" | "refused" = "none";
 
   constructor(readonly series: Series | null = null) {}
+
+  /** Replaces the item, or ends the waiter. It needs no write of this lane, and does not throw. */
+  prepareAgain?(): Promise<void>;
 
   abstract answer(result: Result): void;
   abstract fail(error: unknown): void;
@@ -201,6 +208,11 @@ export class Lane {
     flight.ticket.abandon();
   }
 
+  withdrawAll(error: unknown): void {
+    for (const waiter of [...(this.flight?.waiters ?? []), ...this.waiters.slice(this.first)])
+      this.withdraw(waiter, error);
+  }
+
   private dropEnded(): void {
     this.withdrawn += 1;
     if (this.withdrawn < Math.max(withdrawnMax, this.waiters.length / 2)) return;
@@ -312,12 +324,15 @@ export class Lane {
     const answered: number[] = [];
     for (let index = 0; index < waiters.length; index += 1) {
       const waiter = waiters[index]!;
-      if (
-        index >= results.length ||
-        (results[index]!.status === BookStatus.outdated && waiter.item.dated)
-      )
+      const status = results[index]?.status;
+      if (status === undefined || (status === BookStatus.outdated && waiter.item.dated)) {
         again.push(waiter);
-      else if (waiter.end()) answered.push(index);
+      } else if (status === BookStatus.malformed && waiter.marks === "set") {
+        waiter.marks = "refused";
+        again.push(waiter);
+      } else if (waiter.end()) {
+        answered.push(index);
+      }
     }
     land(again);
     void this.answer(waiters, results, answered);

@@ -22,6 +22,10 @@ export class OpenCalls extends Calls {
   private count = 0;
   private onIdle: (() => void) | null = null;
 
+  get isIdle(): boolean {
+    return this.count === 0;
+  }
+
   /** @throws {RequestError} once the book is closing. */
   begin(): void {
     if (this.onIdle !== null) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);

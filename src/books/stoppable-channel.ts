@@ -1,7 +1,7 @@
 /**
  * A channel as one call sees it, which can be stopped (call-limits.ts). Code that takes a `ReadChannel` or `WriteChannel`
- * needs to know nothing about that. The channel's own reads, such as that of the chart, serve other calls too. So they
- * are never stopped, and this call only stops waiting for them.
+ * needs to know nothing about that. The channel's own reads, such as that of the chart, serve other calls too. So this
+ * call only stops waiting for them, and they are withdrawn with the last call.
  */
 import type { Poster } from "../protocol/books/envelope.ts";
 import type { Query } from "../protocol/books/items.ts";

@@ -25,7 +25,11 @@ export interface LastReply {
 
 export interface SendRequest {
   /** @param onQueued - Called at once. With it, applying `timeoutMs` is left to the caller. */
-  <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
+  <Result>(
+    request: Request<Result>,
+    onQueued?: (ticket: Ticket) => void,
+    signal?: AbortSignal,
+  ): Promise<Result>;
   /** The client's default for calls. */
   readonly timeoutMs?: number;
   /** The `detail` for an `ERR_TIMEOUT` at this moment: each address with its last cause. Empty for an embedded ledger. */
@@ -45,9 +49,12 @@ export interface SendRequest {
 }
 
 export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): SendRequest {
-  const send: SendRequest = (request, onQueued) =>
+  const send: SendRequest = (request, onQueued, signal) =>
     new Promise((resolve, reject) => {
-      const limits = { timeoutMs: onQueued ? Number.POSITIVE_INFINITY : timeoutMs, signal: null };
+      const limits = {
+        timeoutMs: onQueued ? Number.POSITIVE_INFINITY : timeoutMs,
+        signal: signal ?? null,
+      };
       const call = begin(queue, request, limits, resolve, reject);
       onQueued?.({
         isSent: () => queue.hasSent(call),

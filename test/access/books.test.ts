@@ -1,5 +1,6 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { channelOf } from "../../src/books/book.ts";
 import { Channel } from "../../src/books/channel.ts";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { post } from "../../src/books/writes/post.ts";
@@ -313,4 +314,19 @@ test("the dry run of a lock or an update needs the right of the real call", asyn
   await keeper.lock({ through: "2020-01-31", reopen: true }, dry);
   await keeper.update(ada, { title: "Dry" }, dry);
   expect(await all(keeper.records())).toEqual(records);
+});
+
+test("the right to post is enough to ask for the level, but not to force within a list", async () => {
+  const books = await booksOf("shop");
+  expect(await channelOf(books).askLevel()).toBe(true);
+  const force = [{ account: ada, past: ["limits" as const] }];
+  const list = [
+    { key: "listed", entry },
+    { key: "listed-forced", entry: { ...entry, force } },
+  ];
+  expect(await books.postMany(list, { atomic: true })).toMatchObject([
+    { code: "other_refused" },
+    { code: "ERR_FORBIDDEN" },
+  ]);
+  expect(await books.entry("listed")).toBeUndefined();
 });

@@ -8,7 +8,7 @@ import { nodePlatform } from "../../src/client/platform.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
-import { ada, bob, codeOf, fees, line, openShop, watchedBooks } from "./shop.ts";
+import { ada, all, bob, codeOf, fees, line, openShop, watchedBooks } from "./shop.ts";
 
 afterAll(cleanUp);
 afterEach(() => void vi.restoreAllMocks());
@@ -146,4 +146,26 @@ test("after a restore to a lower level, guards are read first again", async () =
     [{ status: "booked" }, { code: "accounts_below" }, { code: "ERR_FORMAT_LEVEL" }],
   );
   expect((await books.entry("0"))!.expect).toHaveLength(3);
+});
+
+test("entries keep their order when the ledger turns out to lack marks", async () => {
+  const [{ books, world }, lower] = [await openSeller(6), await openSeller(5)];
+  world.ledger = lower.ledger;
+  const guarded = (amount: number): NewEntry => ({
+    lines: [line("bank", ada, amount)],
+    expect: [{ account: ada, min: "0 USD" }],
+  });
+  const entries = [guarded(10), guarded(20), { lines: [line(ada, "bank", 130)] }, guarded(5)];
+  const results = await books.postMany(entries.map((entry, at) => ({ key: `${at}`, entry })));
+  expect(results.map(({ status }) => status)).toEqual(new Array(4).fill("booked"));
+  const keys = (await all(books.entries({ account: ada }))).map(({ key }) => key);
+  expect(keys).toEqual(["top-up", "0", "1", "2", "3"]);
+});
+
+test("once the ledger has taken marks, guarded and plain entries share a request", async () => {
+  const { books, world } = await openSeller();
+  await books.post("first", bounded(1));
+  world.sent = [];
+  await Promise.all([books.post("guarded", bounded(1)), books.post("plain", { lines: [] })]);
+  expect(world.sent).toEqual([Operation.postEntries]);
 });

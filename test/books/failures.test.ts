@@ -3,7 +3,7 @@ import { getEventListeners } from "node:events";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { openBooks, RequestError } from "../../src/books/index.ts";
+import { type Books, openBooks, RequestError } from "../../src/books/index.ts";
 import { BookLevel } from "../../src/client/book-level.ts";
 import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
@@ -12,6 +12,7 @@ import { type SendRequest, senderOf, withSender } from "../../src/client/raw-req
 import { openLedger } from "../../src/embedded/index.ts";
 import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { writePongLevels } from "../../src/wire/cluster-size.ts";
 import { frame, pongClientHeader } from "../../src/wire/header.ts";
 import { stopTime } from "../client/harness.ts";
@@ -78,9 +79,10 @@ test("a cluster gets time to rise, and neither an outage nor a follower decides 
 });
 
 /** Books with a timeout of a second, whose ledger receives nothing until `resume`. */
-async function stalled() {
+async function stalled({ knowsPoster = true } = {}) {
   stopTime();
   let held: (() => void)[] | null = null;
+  let keepsProcess = false;
   const client = await new Promise<ExtendedClient>((resolve, onRefused) => {
     const callClock = new MemoryClock();
     const engine = new MemoryEngine(callClock, {
@@ -90,6 +92,9 @@ async function stalled() {
       onOpened: (bus, cluster) => {
         const send = bus.send.bind(bus);
         bus.send = (bytes) => (held === null ? send(bytes) : void held.push(() => send(bytes)));
+        bus.hold = (holds) => {
+          keepsProcess = holds;
+        };
         const links: Parameters<typeof clientOver>[0] = (owner) => {
           bus.serve(owner);
           return [bus];
@@ -102,14 +107,16 @@ async function stalled() {
       engine.stop();
     });
   });
-  const books = await openBooks(client);
+  let books = await openBooks(client);
   await books.define(chart);
+  if (!knowsPoster) books = await openBooks(client);
   held = [];
   const ends: Record<string, string> = {};
   return {
     client,
     books,
     ends,
+    keepsProcess: () => keepsProcess,
     /** Notes how the call ends, and lets time pass. */
     async watch(name: string, call: Promise<unknown>, passMs: number) {
       void call
@@ -244,6 +251,25 @@ test("every call takes a timeout, which replaces the client's", async () => {
   await long;
 });
 
+const soon = { timeoutMs: 50 };
+
+test.each<[string, (books: Books) => Promise<unknown>]>([
+  ["chart", (books) => books.chart(soon)],
+  ["poster", (books) => books.post("key", entry, soon)],
+  ["history", (books) => books.findEntries({ text: "x", ...soon }).page()],
+])("a read of the %s keeps the process alive only while a call waits", async (_, call) => {
+  const { books, ends, watch, resume, keepsProcess } = await stalled({ knowsPoster: false });
+  await watch("first", call(books), 30);
+  await watch("second", call(books), 40);
+  expect([ends, keepsProcess()]).toEqual([{ first: "ERR_TIMEOUT none" }, true]);
+  await watch("pause", turn(), 40);
+  expect([ends["second"], keepsProcess()]).toEqual(["ERR_TIMEOUT none", false]);
+  const retry = call(books).catch(() => call(books));
+  await watch("retry", retry, 70);
+  expect(await resume()).toContain("last");
+  await retry;
+});
+
 test("thousands of calls share one listener, and remove it when they end", async () => {
   const { books, resume } = await stalled();
   const [stop, kept] = [new AbortController(), new AbortController()];
@@ -299,4 +325,47 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
   await expect(calls[0]).rejects.toMatchObject({ code: "ERR_ABORTED", outcome: "none" });
   await calls[1];
   expect((await all(books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "kept"]);
+});
+
+/** Books whose client has `reconnect`. The next request with that operation meets an eviction, and a restored ledger. */
+async function evictedAt(operation: number, outcome: "none" | "unknown", levelMax = 6) {
+  const [lost, restored] = [await openShop(), await openShop(":memory:", { levelMax })];
+  let [real, epoch, evicts] = [senderOf(lost.ledger)!, 1, false];
+  const send: SendRequest = async (request, onQueued) => {
+    if (!evicts || request.operation !== operation) return real(request, onQueued);
+    [real, epoch, evicts] = [senderOf(restored.ledger)!, 2, false];
+    throw new RequestError("ERR_CLIENT_EVICTED", outcome);
+  };
+  const lastReply = () => ({ ...real.lastReply!(), epoch });
+  const books = await openBooks(
+    withSender(Object.assign(send, { lastReply, firstEpoch: () => epoch }), {}),
+  );
+  await books.post("first", entry);
+  evicts = true;
+  return { books, lost: lost.books, restored: restored.books };
+}
+
+test("settings that an evicted client hands back are merged into those of the restored ledger", async () => {
+  const { books, lost, restored } = await evictedAt(Operation.changeBook, "none");
+  await lost.update(ada, { min: "-1000" });
+  await restored.update(ada, { frozen: true });
+  await books.update(ada, { title: "Ada" });
+  expect(await restored.account(ada)).toMatchObject({ title: "Ada", frozen: true, min: "0" });
+});
+
+test("so is a part of the chart", async () => {
+  const { books, lost, restored } = await evictedAt(Operation.changeBook, "none");
+  await lost.define({ accounts: { "wallets:*": { type: "liability", min: "-1000" } } });
+  await restored.define({ accounts: { "wallets:*": { type: "liability", min: "5" } } });
+  await books.define({ currencies: { EUR: 2 } });
+  expect(await restored.chart()).toMatchObject({
+    currencies: { EUR: 2 },
+    accounts: { "wallets:*": { min: "5" } },
+  });
+});
+
+test("an eviction during the question for the level does not fail the entry that waits", async () => {
+  const { books, restored } = await evictedAt(Operation.postEntries, "unknown", 5);
+  await books.post("guarded", { ...entry, expect: [{ account: ada, min: "0 USD" }] });
+  expect(await restored.entry("guarded")).toMatchObject({ state: "posted" });
 });

@@ -55,16 +55,17 @@ function isDryRun(options: ChangeOptions = {}): boolean {
   return flagOf("dryRun", options.dryRun);
 }
 
-/** Returns the status. */
+/** Returns the status. @param epoch - See `Item`. */
 export async function sendChange(
   channel: WriteChannel,
   kind: number,
   write: (writer: WordWriter) => void,
+  epoch?: number,
 ): Promise<number> {
   const content = contentOf(bookLimits.chartBytes + 8, write)!;
   const rows = 1 + Math.ceil((content.end - content.at) / cellWords);
   const item = { operation: Operation.changeBook, kind, content, rows, rowsMax: 2 * rows + 4 };
-  const { status } = await channel.write({ ...item, dated: kind === ItemKind.lock });
+  const { status } = await channel.write({ ...item, epoch, dated: kind === ItemKind.lock });
   if (status === BookStatus.unknownBook) throw channel.unknownBook();
   return status;
 }
@@ -133,7 +134,7 @@ export async function updateWith(
 ): Promise<void> {
   const name = nameOf("the account", account);
   for (;;) {
-    const { version, settings: known } = await readSettings(channel, name);
+    const { version, settings: known, epoch } = await readSettings(channel, name);
     // The read has brought the chart up to date.
     const { rules } = channel.chart!;
     const rule = rules.of(name);
@@ -147,8 +148,11 @@ export async function updateWith(
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);
     const json = jsonOf(Object.fromEntries(merged));
     if (version > 0 && json === jsonOf(known)) return;
-    const status = await sendChange(channel, ItemKind.settings, (writer) =>
-      writeSettings(writer, dryRun ? noVersion : version, name, json),
+    const status = await sendChange(
+      channel,
+      ItemKind.settings,
+      (writer) => writeSettings(writer, dryRun ? noVersion : version, name, json),
+      dryRun ? undefined : epoch,
     );
     if (status === BookStatus.unknownAccount) throw unknownAccount(name);
     if (status === BookStatus.malformed && given.frozenBelow !== undefined)

@@ -86,16 +86,23 @@ export async function define(
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
     const restates = after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts);
     const writes = !dryRun && (changes.length > 0 || restates);
-    if (writes && !(await store(channel, known?.version ?? 0, json))) continue;
+    if (writes && !(await store(channel, known, json))) continue;
     for (const warning of dropped.warnings(given)) warn?.(warning);
     return { changes, unlimited: dropped.added };
   }
 }
 
-/** Returns false if the chart has changed since that version. */
-async function store(channel: WriteChannel, version: number, json: string): Promise<boolean> {
-  const status = await sendChange(channel, ItemKind.chart, (writer) =>
-    writeChart(writer, version, json),
+/** Returns false if the chart may have changed since it was read. */
+async function store(
+  channel: WriteChannel,
+  known: KnownChart | null,
+  json: string,
+): Promise<boolean> {
+  const status = await sendChange(
+    channel,
+    ItemKind.chart,
+    (writer) => writeChart(writer, known?.version ?? 0, json),
+    known?.epoch,
   );
   if (status === BookStatus.outdated) return false;
   if (status === BookStatus.tooLarge)

@@ -18,7 +18,6 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
   /** The caller's object, for older-data.ts. */
   private data: unknown;
   private by: string | undefined;
-  private wasSentAgain = false;
 
   constructor(
     readonly channel: WriteChannel,
@@ -57,24 +56,23 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
 
   protected enter(encoded: EncodedEntry, dryRun: boolean): void {
     this.item = new EntryItem(encoded, dryRun, this.by);
+    if (encoded.isMarked) this.marks = "set";
     this.channel.startWrite(this);
   }
 
-  answer(result: Result): void {
-    const { marked, kind } = this.item;
-    if (result.status !== BookStatus.malformed || marked === null || this.wasSentAgain) {
-      this.conclude(result);
-      return;
+  /** A restore has lowered the level. */
+  override async prepareAgain(): Promise<void> {
+    const { key, kind, marked } = this.item;
+    const { entry, booked } = marked!.source!;
+    this.marks = "none";
+    if (this.ended) return;
+    try {
+      const encoded = await prepareLater(this, key, entry, booked);
+      this.item = new EntryItem(encoded, kind === ItemKind.dryRun, this.by);
+    } catch (error) {
+      this.abort(error);
     }
-    // A restore has lowered the level. The entry takes no new turn, because later ones may be waiting for its end.
-    const { entry, booked } = marked.source!;
-    this.channel.level.doubt();
-    this.wasSentAgain = true;
-    this.ended = false;
-    void this.enterLater(prepareLater(this, marked.key, entry, booked), kind === ItemKind.dryRun);
   }
-
-  protected abstract conclude(result: Result): void;
 
   /** For any status but `ok`. @throws {Refused} unless the key has this entry already. */
   protected async requireReplay(result: Result): Promise<void> {

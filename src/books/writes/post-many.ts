@@ -125,7 +125,7 @@ class ListWaiter extends EntryWaiter {
     if (this.list.stoppedBy !== null) throw this.list.stoppedBy;
   }
 
-  protected conclude(result: Result): void {
+  answer(result: Result): void {
     if (result.status === BookStatus.ok) this.succeed("booked");
     else if (result.status === BookStatus.exists) this.succeed("replayed");
     else void this.answerLater(result);

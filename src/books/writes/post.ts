@@ -32,7 +32,7 @@ class PostWaiter extends EntryWaiter {
     super.enter(encoded, dryRun);
   }
 
-  protected conclude(result: Result): void {
+  answer(result: Result): void {
     if (result.status !== BookStatus.ok || result.end === result.at) {
       // Only along a chain of promises does the stack of a refusal lead to the caller.
       void Promise.resolve()

@@ -25,10 +25,13 @@ export async function defineChart(
   part: ChartPart,
   options: { dryRun?: boolean },
 ): Promise<Defined> {
-  return define(channelOf(books), part, options, {
-    check: (known) => checkState(request, shownChart(known)),
-    warn: (warning) => options.dryRun || warnOnce(channelOf(books).book, warning),
-  });
+  const channel = channelOf(books);
+  return channel.calls.during(() =>
+    define(channel, part, options, {
+      check: (known) => checkState(request, shownChart(known)),
+      warn: (warning) => options.dryRun || warnOnce(channel.book, warning),
+    }),
+  );
 }
 
 function mergedMap(known: object | undefined, patch: object): Record<string, string> {
@@ -80,8 +83,11 @@ export async function updateAccount(
 ): Promise<void> {
   const patch = request.body as Record<string, unknown>;
   if (!isMergePatch(request)) refuseRemovalOfParts(patch);
-  return updateWith(channelOf(books), account, (name, own, rules) => {
-    checkState(request, namedAccount(name, own, rules) ?? undefined);
-    return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
-  });
+  const channel = channelOf(books);
+  return channel.calls.during(() =>
+    updateWith(channel, account, (name, own, rules) => {
+      checkState(request, namedAccount(name, own, rules) ?? undefined);
+      return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
+    }),
+  );
 }

@@ -101,13 +101,14 @@ export async function postAtomic(books: Books, entries: readonly Keyed[]) {
   const answers = await books.postMany(list, { atomic: true });
   // The cluster may not have seen this caller at all.
   if (answers.every(({ status }) => status === "refused")) await books.chart();
+  const channel = channelOf(books);
   const results = answers.map(async (answer) => {
     if (answer.status === "refused") {
       const problem = problemOfResult(answer);
       return { status: problem.status, problem };
     }
     const replayed = answer.status === "replayed";
-    const posted = await readBack(channelOf(books), answer.key.normalize());
+    const posted = await channel.calls.during(() => readBack(channel, answer.key.normalize()));
     return { status: replayed ? 200 : 201, entry: { ...posted, replayed } };
   });
   return { results: await Promise.all(results) };
