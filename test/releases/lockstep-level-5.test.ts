@@ -105,7 +105,8 @@ describe("books that are raised from level 4", () => {
   test("the requests reach every kind of item, status, event and total", () => {
     const { kinds, statuses, feedKinds } = twins.requests.reached;
     expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
-    expect(statuses.size).toBe(Object.values(BookStatus).length);
+    // The statuses from `otherRefused` on belong to level 6.
+    expect(statuses.size).toBe(BookStatus.otherRefused - 1);
     expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
     const incoming = [0, TotalsFlag.hasIncoming, TotalsFlag.lacksIncoming];
     expect(twins.requests.totalsFlags).toEqual(
