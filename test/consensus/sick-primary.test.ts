@@ -1,7 +1,7 @@
 /** A primary that is much worse than its followers gives way soon, and only then. All times are simulated. */
 import { expect, test } from "vitest";
 import { restTicks } from "../../src/consensus/fitness/fitness.ts";
-import { Command } from "../../src/wire/header.ts";
+import { Command, frame } from "../../src/wire/header.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { begin, otherClient, reach, said, wait } from "./schedules.ts";
 import { codesOf, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
@@ -275,4 +275,20 @@ test("a primary without room gives way only to a quorum that has some", () => {
   wait(cluster, 1);
   expect(cluster.primary).toBe(primary);
   reach(cluster, () => cluster.primary === next, 0.5);
+});
+
+test("a new primary asks all peers at once for an op that it lacks", () => {
+  const [cluster, primary, next] = begin(5);
+  cluster.cut.add(`${primary.index} ${next.index}`);
+  cluster.ask();
+  primary.stop();
+  const asked = new Set<number>();
+  cluster.loses = (from, to, bytes) => {
+    const asks = from === next.index && bytes[frame.at.command] === Command.getPrepare;
+    if (asks && next.replica.isPrimary) asked.add(to);
+    return asks && !next.replica.isPrimary;
+  };
+  reach(cluster, () => next.replica.isNormalPrimary, 2);
+  const peers = cluster.nodes.filter((node) => node !== next && node !== primary);
+  expect([...asked]).toEqual(expect.arrayContaining(peers.map(({ index }) => index)));
 });

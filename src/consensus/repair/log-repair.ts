@@ -3,7 +3,8 @@
  * ops are known to be committed; headers, from the head backwards; prepares, oldest first.
  *
  * Peers are not trusted: a header must be the one that the chain needs, and a prepare must match a trusted header. An
- * unanswered request is repeated to another peer.
+ * unanswered request is repeated to another peer. A replica that is about to lead asks all peers at once, because the
+ * cluster waits for it, and perhaps only one of them is up and has what it lacks.
  *
  * Bounds: one request for headers, `prepareRequestsMax` for prepares, `servesMax` reads for peers.
  */
@@ -123,9 +124,11 @@ export class LogRepair {
     const floor = this.state.superblock.checkpointOp + 1;
     const opMin = Math.max(floor, chain.next - headersMax + 1);
     assert(opMin <= chain.next, "an incomplete chain lacks a header");
-    const peer = this.choosePeer();
-    this.options.debug?.(`repair: asking replica ${peer} for headers ${opMin} to ${chain.next}`);
-    peers.getHeaders(peer, opMin, chain.next);
+    for (let peer = 0, asked = this.choosePeers(); asked !== 0; peer += 1, asked >>>= 1) {
+      if ((asked & 1) === 0) continue;
+      this.options.debug?.(`repair: asking replica ${peer} for headers ${opMin} to ${chain.next}`);
+      peers.getHeaders(peer, opMin, chain.next);
+    }
   }
 
   private askPrepares(): void {
@@ -157,10 +160,19 @@ export class LogRepair {
     this.wantedUntil[index] = this.ticks + expiryTicks;
     this.counters.preparesAsked += 1;
     const at = journal.headerAt(op);
-    const peer = this.choosePeer();
-    this.options.debug?.(`repair: asking replica ${peer} for op ${op}`);
-    this.parts.peers.getPrepare(peer, op, journal.headers, at);
+    for (let peer = 0, asked = this.choosePeers(); asked !== 0; peer += 1, asked >>>= 1) {
+      if ((asked & 1) === 0) continue;
+      this.options.debug?.(`repair: asking replica ${peer} for op ${op}`);
+      this.parts.peers.getPrepare(peer, op, journal.headers, at);
+    }
     return true;
+  }
+
+  /** A bit for each. */
+  private choosePeers(): number {
+    const { status, isPrimary, replica, replicaCount } = this.state;
+    if (status === Status.viewChange && isPrimary) return (1 << replicaCount) - 1 - (1 << replica);
+    return 1 << this.choosePeer();
   }
 
   private choosePeer(): number {
