@@ -250,7 +250,8 @@ export class Replicas {
     simulation.note(place, "gave up", text);
     const { budget, wrecks } = simulation.faults;
     const unusable = budget.isDoomed(place) && /superblock/i.test(text);
-    const refuses = unusable || this.raise.isRefusal(place) || wrecks.explainsRefusal(place, text);
+    const refuses =
+      unusable || this.raise.isRefusal(place, text) || wrecks.explainsRefusal(place, text);
     if (!refuses && !place.fatalAllowed && !place.disk.failing && !place.diskFull) {
       simulation.fail(`${place.name} gave up: ${text}`);
     }

@@ -111,6 +111,11 @@ export class FormatLevels {
     return begun;
   }
 
+  /** An old release can open the file that replaces such a one, and stops only when it meets the cluster's level. */
+  hasLostRaisedFile(replica: number, levelMax: number): boolean {
+    return this.member(replica).wasReadyFor > levelMax;
+  }
+
   /** An old release, whose highest level is `levelMax`, has opened the superblock. */
   openedByOldRelease(replica: number, levelMax: number): void {
     if (this.isReady(replica, levelMax + 1))

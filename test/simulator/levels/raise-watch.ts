@@ -91,11 +91,16 @@ export class RaiseWatch {
     }
   }
 
-  /** @returns Whether the process has given up because it is too old for its file. */
-  isRefusal(place: Place): boolean {
+  /** @returns Whether the process has given up because it is too old for its file, or for the one that it replaces. */
+  isRefusal(place: Place, text: string): boolean {
+    const { checker } = this;
     const { release } = place.launch;
-    if (release === thisRelease || place.parts !== null) return false;
-    if (!this.checker.refused(place.index, release.levelMax, place.disk.failing)) return false;
+    if (release === thisRelease) return false;
+    const refuses =
+      place.parts === null
+        ? checker.refused(place.index, release.levelMax, place.disk.failing)
+        : checker.hasLostRaisedFile(place.index, release.levelMax) && /only levels/.test(text);
+    if (!refuses) return false;
     hit(reached.refused);
     this.simulation.rollout.onRefused(place);
     return true;
