@@ -232,14 +232,13 @@ export class Channel {
         await open[0]!.prepareAgain!();
         continue;
       }
-      const { item } = open[0]!;
       const { session } = this;
       try {
-        while (lane !== this.reads && open.some(isWanted) && !this.isReadyFor(item))
+        while (lane !== this.reads && open.some(isWanted) && !this.isReadyFor(open))
           await (this.knowsPoster ? this.makeChartLasting() : this.learnPoster());
         open = open.filter((waiter) => this.admits(waiter));
-        lane.putBack(open.splice(this.level.sendable(open)));
-        const results = open.length === 0 ? [] : await lane.exchange(open, this.headFor(item));
+        lane.putBack(open.splice(Math.min(this.level.sendable(open), lane.sendable(open))));
+        const results = open.length === 0 ? [] : await lane.exchange(open, this.headFor);
         const unexecuted = open.length - results.length;
         this.level.observe(open, results);
         open = lane.settle(open, results);
@@ -263,10 +262,11 @@ export class Channel {
     }
   }
 
-  /** Whether a request that begins with this write can be sent. */
-  private isReadyFor(item: Item): boolean {
+  /** Whether a request with these writes can be sent. */
+  private isReadyFor(waiters: readonly Waiter[]): boolean {
     if (!this.knowsPoster) return false;
-    return item.chart === undefined || (this.chart!.isLasting && this.chart!.epoch >= this.session);
+    if (waiters.every(({ item }) => item.chart === undefined)) return true;
+    return this.chart!.isLasting && this.chart!.epoch >= this.session;
   }
 
   private async makeChartLasting(): Promise<void> {
@@ -300,11 +300,11 @@ export class Channel {
     item.chart = this.chart!;
   }
 
-  private headFor({ dated }: Item): RequestHead {
+  private readonly headFor = ({ dated }: Item): RequestHead => {
     const { book, poster, chart } = this;
     if (!dated) return { book, poster };
     return { book, poster, chartVersion: chart!.version, today: this.today() };
-  }
+  };
 
   readChart(): Promise<KnownChart> {
     this.nextChart ??= Promise.resolve().then(async () => {

@@ -26,6 +26,9 @@ function sendEmpty(
     operation,
     events: cells,
     results: posterCells,
+    // A server puts the caller's name only into the reply to a read that is alone.
+    sections:
+      operation === Operation.readBook ? undefined : [{ operation, cells, rows: posterCells }],
     write: ({ words }, at) => words.set(head.memory.words.subarray(0, cells * cellWords), at),
     read: ({ words }, at, count) => words.slice(at, at + count * cellWords),
   }).catch((error: unknown) => {

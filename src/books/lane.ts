@@ -1,5 +1,5 @@
 /**
- * A queue of items, which it packs into requests (protocol/books/envelope.ts). A lane has one request in flight, and the
+ * A queue of items, which it packs into requests (sections.ts). A lane has one request in flight, and the
  * items that arrive meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the
  * order of their calls.
  *
@@ -11,6 +11,8 @@
  * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never
  *   changes the book.
  * - An item with `parts` is one item until its request is written. So its parts are sent, and fail, together.
+ * - A server rejects whole requests. If one had items that need different rights, they are sent again apart, so that only
+ *   those fail which are not allowed.
  *
  * Thousands of items wait here together, so each has one object, and the lane makes no promise or function for it.
  */
@@ -18,6 +20,7 @@
 import type { Request } from "../client/forms.ts";
 import type { LastReply, SendRequest, Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
+import { sectionsMax, tableCells } from "../protocol/books/bundle.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
 import {
   type EnvelopeHead,
@@ -25,13 +28,13 @@ import {
   itemHeadWords,
   itemsMax,
   roomMax,
-  writeEnvelopeHead,
 } from "../protocol/books/envelope.ts";
 import { BookStatus, cellWords, ItemKind } from "../protocol/books/format.ts";
-import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
+import { allocateWords, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { CallLimits } from "./call-limits.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
 import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
 
 export interface Result extends Content {
@@ -53,7 +56,7 @@ export interface Item {
   readonly rowsMax: number;
   /** It depends on today's date, and so on the chart's zone. */
   readonly dated: boolean;
-  /** It needs the right `force`. A server refuses whole requests, so it shares none with other items. */
+  /** It needs the right `force`. */
   readonly forces?: boolean;
   /** Of an entry: the chart in which its content finds its currencies. */
   chart?: KnownChart;
@@ -140,12 +143,16 @@ interface Flight {
   abandoned: boolean;
 }
 
-const wordsOf = ({ padding, content }: Item): number =>
-  (padding?.length ?? 0) + content.end - content.at;
 /** What a request has for its items and their heads. */
 export const itemWordsMax = roomMax * cellWords - envelopeHeadWordsMax;
 const sizeOf = (item: Item): number =>
   item.parts?.reduce((sum, part) => sum + sizeOf(part), 0) ?? itemHeadWords + wordsOf(item);
+const needSameRight = (a: Item, b: Item): boolean =>
+  a.operation === b.operation && a.forces === b.forces;
+/** A chart uses up the work of its request, so the rest of a bundle would be sent in vain. */
+const isChart = ({ kind }: Item): boolean => kind === ItemKind.chart;
+/** For the sections of one request. An item's `rowsMax` exceeds its cells and a head, so this bounds the size too. */
+const sectionRowsMax = roomMax - tableCells(sectionsMax);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
 
 /** Their request has ended without executing them. */
@@ -175,7 +182,10 @@ export class Lane {
     for (const waiter of passed) this.withdraw(waiter, error);
   });
   private flight: Flight | null = null;
-  private readonly head = allocateWords(envelopeHeadWordsMax);
+  /** False for good once the client has lacked one of the rights that a request needed. */
+  private mixesRights = true;
+  /** The last request was rejected, so the next must not get those of other lanes rejected with it. */
+  private wasRejected = false;
 
   constructor(private readonly send: SendRequest) {}
 
@@ -227,7 +237,7 @@ export class Lane {
       [this.waiters, this.first] = [this.waiters.slice(this.first), 0];
     const { waiters, first } = this;
     if (waiters.length === 0) return [];
-    const { operation, dated, forces } = waiters[first]!.item;
+    const firstItem = waiters[first]!.item;
     let words = 0;
     let rows = 0;
     for (let items = 0; this.first < waiters.length; this.first += 1) {
@@ -236,11 +246,27 @@ export class Lane {
       items += item.parts?.length ?? 1;
       rows += item.rows;
       const fits = words <= itemWordsMax && rows <= roomMax && items <= itemsMax;
-      const isAlike =
-        item.operation === operation && item.dated === dated && item.forces === forces;
-      if (this.first > first && !(isAlike && fits)) break;
+      const mayJoin =
+        (this.mixesRights || needSameRight(item, firstItem)) &&
+        (shareSection(item, firstItem) || this.send.takesBundles?.());
+      if (this.first > first && !(mayJoin && fits)) break;
     }
     return waiters.slice(first, this.first);
+  }
+
+  /** How many of these, which were taken together, can share a request now. */
+  sendable(waiters: readonly Waiter[]): number {
+    let [sections, rowsMax, hasChart] = [1, 0, false];
+    for (let index = 0; index < waiters.length; index += 1) {
+      const { item } = waiters[index]!;
+      rowsMax += item.rowsMax;
+      hasChart ||= isChart(item);
+      if (index > 0 && !shareSection(waiters[index - 1]!.item, item)) sections += 1;
+      if (sections === 1) continue;
+      const fits = sections <= sectionsMax && rowsMax <= sectionRowsMax;
+      if (!fits || hasChart || this.idleRequests > 0 || !this.send.takesBundles?.()) return index;
+    }
+    return waiters.length;
   }
 
   /** Returns some of the last `take` to the front of the queue. */
@@ -255,18 +281,26 @@ export class Lane {
     for (const waiter of waiters) waiter.abort(error);
   }
 
-  /** Null if the request was abandoned. */
+  /** Null if the request was abandoned, or must be divided. */
   private async fly(
     waiters: readonly Waiter[],
     request: Request<Uint32Array>,
   ): Promise<Uint32Array | null> {
     try {
-      return await this.send(request, (ticket) => {
+      const reply = await this.send(request, (ticket) => {
         this.flight = { ticket, waiters, abandoned: false };
         for (const waiter of waiters) waiter.flight = this.flight;
       });
+      this.wasRejected = false;
+      return reply;
     } catch (error) {
       if (this.flight?.abandoned && isTimeout(error)) return null;
+      const failed = error as RequestError | undefined;
+      this.wasRejected = failed?.code === ErrorCodes.ERR_FORBIDDEN;
+      if (this.wasRejected && !waiters.every(({ item }) => needSameRight(item, waiters[0]!.item))) {
+        this.mixesRights = false;
+        if (failed!.outcome === "none") return null;
+      }
       throw error;
     } finally {
       this.flight = null;
@@ -274,33 +308,27 @@ export class Lane {
   }
 
   /** Sends one request. Returns the results of its first items, which the ledger has executed. */
-  async exchange(waiters: readonly Waiter[], given: RequestHead): Promise<Result[]> {
+  async exchange(
+    waiters: readonly Waiter[],
+    headFor: (item: Item) => RequestHead,
+  ): Promise<Result[]> {
     const hasLists = waiters.some(({ item }) => item.parts !== undefined);
     const items = hasLists
       ? waiters.flatMap(({ item }) => item.parts ?? item)
       : waiters.map(({ item }) => item);
-    const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
-    const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
-    const head = new WordWriter().open(this.head);
-    writeEnvelopeHead(head, { rows, items: items.length, ...given });
-    const words = items.reduce((sum, item) => sum + itemHeadWords + wordsOf(item), head.at);
-    const cells = Math.ceil(words / cellWords);
+    const sections = sectionsOf(items, headFor, this.idleRequests > 0);
+    const travelsAlone =
+      sections.length === 1 &&
+      (this.wasRejected || items.some(isChart) || sections[0]!.head.book === "");
     let lastReply: LastReply | undefined;
     const reply = await this.fly(waiters, {
       operation: items[0]!.operation,
-      events: cells,
-      results: rows,
+      events: sections.reduce((sum, { cells }) => sum + cells, 0),
+      results: sections.reduce((sum, { room }) => sum + room, 0),
+      sections: travelsAlone ? undefined : sections,
       write: (memory, at) => {
         const writer = new WordWriter().open(memory, at);
-        writer.copy(this.head.words, 0, head.at);
-        for (const item of items) {
-          const { kind, padding, content } = item;
-          writer.word(kind);
-          writer.word(wordsOf(item));
-          if (padding !== undefined) writer.copy(padding, 0, padding.length);
-          writer.copy(content.memory.words, content.at, content.end - content.at);
-        }
-        writer.zeros(cells * cellWords - words);
+        for (const section of sections) section.write(writer);
       },
       read: (memory, at, count) => {
         lastReply = this.send.lastReply?.();
@@ -310,7 +338,7 @@ export class Lane {
     if (reply === null) return [];
     const results = resultsOf(
       { words: reply, bytes: new Uint8Array(reply.buffer) },
-      items.length,
+      sections,
       lastReply,
     );
     this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
@@ -364,18 +392,6 @@ function byWaiter(waiters: readonly Waiter[], results: readonly Result[]): Resul
     at = end;
   }
   return grouped;
-}
-
-function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Result[] {
-  const reader = new WordReader().open(memory, 0, memory.words.length);
-  const results: Result[] = [];
-  for (let left = reader.word(countMax); left > 0; left -= 1) {
-    const status = reader.word();
-    const at = reader.skip(reader.word());
-    results.push({ status, reply, memory, at, end: reader.at });
-  }
-  checkReply(reader.sound);
-  return results;
 }
 
 /** A class, because it lives until the reply: see writes/entry-waiter.ts. */

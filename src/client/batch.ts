@@ -24,11 +24,21 @@ const memoryMin = 4096;
 /** Writes a call's events, starting at memory.words[at]. Throws if an event cannot be written. */
 export type WriteEvents = (memory: Memory, at: number) => void;
 
+/** One request to a book, among the events of a call. */
+export interface Section {
+  readonly operation: number;
+  readonly cells: number;
+  /** What it takes of a bundle's room. For a write, that is its own room. */
+  readonly rows: number;
+}
+
 /** What a batch needs to know about a call. These values must not change, because they define the request's layout. */
 export interface BatchCall {
   readonly events: number;
   /** Maximum number of results. */
   readonly results: number;
+  /** Set if the call may travel in a bundle. With several, it must. */
+  readonly sections?: readonly Section[] | undefined;
   /** The application already has the call's result or error. This one does change. */
   readonly settled: boolean;
   /** Delivers `count` results, starting at memory.words[at]. */
@@ -78,6 +88,8 @@ export class Batch {
   readonly calls: BatchCall[] = [];
   /** Size of the whole body, once the batch is sealed. */
   bodySize = 0;
+  /** A bundle was rejected because of it. It is sent alone, to get a reason of its own. */
+  isSuspect = false;
   private eventsSize = 0;
   private results = 0;
   private readonly eventSize: number;

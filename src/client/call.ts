@@ -94,6 +94,7 @@ class Call<Result> implements BatchCall {
   constructor(
     readonly events: number,
     readonly results: number,
+    readonly sections: BatchCall["sections"],
     private readonly read: ReadResults<Result>,
     private readonly resolve: (result: Result) => void,
     private readonly reject: (error: Error) => void,
@@ -148,12 +149,12 @@ class Call<Result> implements BatchCall {
  */
 export function begin<Result>(
   queue: Queue,
-  { operation, events, results, write, read }: Request<Result>,
+  { operation, events, results, sections, write, read }: Request<Result>,
   limits: Limits,
   resolve: (result: Result) => void,
   reject: (error: Error) => void,
 ): BatchCall {
-  const call = new Call(events, results, read, resolve, reject, () => queue.settled());
+  const call = new Call(events, results, sections, read, resolve, reject, () => queue.settled());
   queue.add(call, operation, write);
   call.limit(limits, queue);
   return call;

@@ -17,7 +17,7 @@ import {
   queryFilterRecord,
   transferRecord,
 } from "../protocol/records.ts";
-import type { WriteEvents } from "./batch.ts";
+import type { Section, WriteEvents } from "./batch.ts";
 import type { ReadResults } from "./call.ts";
 import {
   readAccount,
@@ -61,6 +61,8 @@ export interface Request<Result> {
   readonly events: number;
   /** Maximum number of results. */
   readonly results: number;
+  /** See `BatchCall`. */
+  readonly sections?: readonly Section[] | undefined;
   readonly write: WriteEvents;
   readonly read: ReadResults<Result>;
 }

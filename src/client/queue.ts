@@ -1,7 +1,8 @@
 /**
  * Turns calls into requests. One request is in flight at a time. Calls made meanwhile collect in batches, one operation
  * per batch, and batches are sent in the order they were started. Concurrent calls with different operations may
- * therefore execute out of order. An application that needs an order must await each call.
+ * therefore execute out of order. An application that needs an order must await each call. Requests to books
+ * have a batch each, and those that wait together are sent as one bundle (bundle.ts).
  *
  * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
  * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
@@ -18,6 +19,7 @@ import {
 } from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
+import { Bundle, gather, mayShare, ownTableCells, pack } from "./bundle.ts";
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
@@ -61,7 +63,8 @@ interface QueueOptions {
 }
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
-const isWrite = ({ operation }: Batch): boolean => operationMutates[operation] === 1;
+const isWrite = ({ operation }: Batch | Bundle): boolean => operationMutates[operation] === 1;
+const isAwaited = ({ calls }: Batch): boolean => calls.some(({ settled }) => !settled);
 
 /** Calls of one client. */
 export class Queue implements SessionOwner {
@@ -69,7 +72,7 @@ export class Queue implements SessionOwner {
   /** Calls that are not settled. */
   private open = 0;
   private batches: Batch[] = [];
-  private sent: Batch | null = null;
+  private sent: Batch | Bundle | null = null;
   /** Memory of the last request. */
   private spare: Memory | undefined;
   private ready = false;
@@ -125,7 +128,7 @@ export class Queue implements SessionOwner {
   add(call: BatchCall, operation: number, write: WriteEvents): void {
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
     const { events, results } = call;
-    if (!fits(operation, 1, events, results, this.sizeLimit)) {
+    if (!fits(operation, 1, events + ownTableCells(call), results, this.sizeLimit)) {
       const detail = tooMuch(operation, events, results, this.sizeLimit);
       throw new RequestError(ErrorCodes.ERR_TOO_MUCH_DATA, "none", detail);
     }
@@ -194,7 +197,7 @@ export class Queue implements SessionOwner {
   }
 
   private place(call: BatchCall, operation: number, write: WriteEvents): void {
-    for (const batch of this.batches) {
+    for (const batch of operationMultiBatch[operation] === 1 ? this.batches : []) {
       if (batch.operation !== operation || !batch.hasRoom(call, this.sizeLimit)) continue;
       batch.take(call, write);
       return;
@@ -249,10 +252,19 @@ export class Queue implements SessionOwner {
     if (this.sent !== null) return;
     const batch = this.takeBatch();
     if (batch === undefined) return;
-    batch.seal();
-    this.sent = batch;
-    this.options.callClock?.onSend(batch.calls.at(-1)!);
-    this.session.send(batch);
+    const shares = mayShare(batch) && this.batches.some(mayShare) && this.takesBundles();
+    this.send(shares ? gather(batch, this.batches, this.sizeLimit) : [batch]);
+  }
+
+  private send(batches: readonly Batch[]): void {
+    this.sent = pack(batches);
+    this.options.callClock?.onSend(this.sent.calls.at(-1)!);
+    this.session.send(this.sent);
+  }
+
+  /** A ledger in memory gets none, because it executes each request at the time of its own call. */
+  takesBundles(): boolean {
+    return this.options.callClock === undefined && this.bookLevel.takesBundles();
   }
 
   /** Other batches pass those that wait for the format level. */
@@ -275,6 +287,7 @@ export class Queue implements SessionOwner {
 
   registered(batchSizeLimit: number): void {
     this.ready = true;
+    this.bookLevel.onOp(this.session.replyView);
     this.stopWaiting();
     if (batchSizeLimit < this.sizeLimit) this.divide(batchSizeLimit);
     this.sendNext();
@@ -309,9 +322,18 @@ export class Queue implements SessionOwner {
     this.sent = null;
     const { operation, calls, events } = batch;
     const { latencyMs, sends } = this.session;
-    const counts = countResults(batch, memory, size - headerSize);
+    const isBundle = batch instanceof Bundle;
+    const length = size - headerSize;
+    const counts = isBundle
+      ? batch.countResults(memory, length)
+      : countResults(batch, memory, length);
+    if (isWrite(batch)) this.bookLevel.onOp(this.session.replyView);
     // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
+    if (isBundle) {
+      const omitted = batch.members.filter((_, index) => counts?.[index] === 0);
+      this.batches.unshift(...omitted.filter(isAwaited));
+    }
     // The cluster works on the next request while the client reads these results.
     this.sendNext();
     if (counts === null) {
@@ -319,9 +341,9 @@ export class Queue implements SessionOwner {
       return;
     }
     const resultWords = operationResultSize[operation]! / 4;
-    let at = headerSize / 4;
+    let at = isBundle ? batch.resultsAt : headerSize / 4;
     for (const [index, count] of counts.entries()) {
-      calls[index]!.answer(memory, at, count);
+      if (count > 0 || !isBundle) calls[index]!.answer(memory, at, count);
       at += count * resultWords;
     }
     this.options.onRequest?.({ operation, events, calls: calls.length, latencyMs, sends });
@@ -329,8 +351,33 @@ export class Queue implements SessionOwner {
 
   /** Fails the calls that are not allowed. The others go first in the next request, unless they could execute twice. */
   rejected(rejection: Rejection, mayExecute: boolean): void {
-    const batch = this.sent!;
+    const sent = this.sent!;
     this.sent = null;
+    this.ready = this.session.established;
+    if (sent instanceof Bundle) this.divideRejectedBundle(sent, rejection, mayExecute);
+    else this.divideRejected(sent, rejection, mayExecute);
+    if (this.ready) this.sendNext();
+  }
+
+  private divideRejectedBundle(bundle: Bundle, rejection: Rejection, mayExecute: boolean): void {
+    const { calls, members } = bundle;
+    if (calls.length === 1 || (mayExecute && isWrite(bundle))) {
+      // The server's reason names a book, which may be another caller's.
+      const detail = calls.length === 1 ? rejection.text : "one of the calls in it was rejected";
+      for (const call of calls)
+        call.fail(ErrorCodes.ERR_FORBIDDEN, mayExecute ? "unknown" : "none", detail);
+      return;
+    }
+    bundle.markSuspects(rejection);
+    const awaited = members.filter(isAwaited);
+    const allowed = awaited.filter(mayShare);
+    this.batches.unshift(...awaited.filter(({ isSuspect }) => isSuspect));
+    // No other call joins them, or new rejections could delay them forever.
+    if (this.ready && allowed.length > 0) this.send(allowed);
+    else this.batches.unshift(...allowed);
+  }
+
+  private divideRejected(batch: Batch, rejection: Rejection, mayExecute: boolean): void {
     const { operation, calls } = batch;
     const { text } = rejection;
     // If no call failed, the same request would be rejected forever.
@@ -348,8 +395,6 @@ export class Queue implements SessionOwner {
       }
     }
     if (rest.calls.length > 0) this.batches.unshift(rest);
-    this.ready = this.session.established;
-    if (this.ready) this.sendNext();
   }
 
   /**
@@ -368,7 +413,9 @@ export class Queue implements SessionOwner {
   }
 
   evicted(code: ErrorCodes, isCurable = false): void {
-    if (isCurable && this.comeback !== null) this.reconnect(this.comeback);
+    // A ledger that was restored to a lower level refuses a bundle before it looks for the session.
+    if ((isCurable || this.sent instanceof Bundle) && this.comeback !== null)
+      this.reconnect(this.comeback);
     else this.close(code);
   }
 
@@ -384,7 +431,8 @@ export class Queue implements SessionOwner {
     this.bookLevel.forget();
     comeback.onEvicted();
     const lost = sent !== null && isWrite(sent) ? sent : null;
-    if (sent !== null && lost === null) this.batches.unshift(sent);
+    if (sent !== null && lost === null)
+      this.batches.unshift(...(sent instanceof Bundle ? sent.members : [sent]));
     const isStale = (batch: Batch): boolean => isForBooks(batch) && isWrite(batch);
     const stale = this.batches.filter(isStale).flatMap(({ calls }) => calls);
     this.batches = this.batches.filter((batch) => !isStale(batch));

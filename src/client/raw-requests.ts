@@ -44,6 +44,8 @@ export interface SendRequest {
   readonly firstEpoch?: () => number;
   /** The highest format level that a server has shown. It is known once a request about books was answered. */
   readonly levelSeen?: () => number;
+  /** Whether a request may have several `sections`. It stays true until `firstEpoch` rises. */
+  readonly takesBundles?: () => boolean;
   /** For a client that only reads. Call it before the client has connected. */
   readonly readOlderServers?: () => void;
 }
@@ -72,6 +74,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     lastReply,
     firstEpoch: () => queue.firstEpoch,
     levelSeen: () => queue.levelSeen,
+    takesBundles: () => queue.takesBundles(),
     timeoutMs,
     trouble: () => queue.trouble,
     readOlderServers,

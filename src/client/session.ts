@@ -119,7 +119,7 @@ export class Session implements LinkOwner {
   epoch = 0;
   readonly replyTime: Uint32Array = new Uint32Array(2);
   readonly sessionTime: Uint32Array = new Uint32Array(2);
-  private replyView = -1;
+  replyView = -1;
   /** To the replicas, and to them and the standbys. */
   private readonly links: readonly Link[];
   private readonly allLinks: readonly Link[];

@@ -301,12 +301,14 @@ export class Executor {
     fields.op = state.commitMin;
     // The library of books rounds the moment of a report up, as far as it knows that no later op can reach.
     const last = state.executedTimestamp;
-    const quietNs = operationOf(request) === Operation.readBook ? opGapNs - 1 : 0;
+    const operation = operationOf(request);
+    const readsBooks = operation === Operation.readBook || operation === Operation.readBundle;
+    const quietNs = readsBooks ? opGapNs - 1 : 0;
     u64AddNumber(this.readTime, 0, last[0]!, last[1]!, quietNs);
     fields.timestampLow = this.readTime[0]!;
     fields.timestampHigh = this.readTime[1]!;
     fields.request = words[requestHeader.word.request]!;
-    fields.operation = operationOf(request);
+    fields.operation = operation;
     fields.bodySize = 0;
     beginReply(reply.bytes, reply.words, 0, fields);
     u128Copy(reply.words, replyHeader.word.context, words, requestHeader.word.parent);

@@ -21,7 +21,7 @@ import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { opGapNs } from "../protocol/books/format.ts";
-import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
+import { mayPostEntries, Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
 import { FitnessFlag } from "../wire/fitness-message.ts";
@@ -194,7 +194,7 @@ export class Primary {
     const { requests } = this;
     let found = false;
     if (requests.open(prepare.buffer))
-      while (requests.next()) found ||= requests.operation === Operation.postEntries;
+      while (requests.next()) found ||= mayPostEntries(requests.operation);
     requests.close();
     return found;
   }

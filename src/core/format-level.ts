@@ -53,6 +53,8 @@ export interface FormatLevel {
   readonly padsIndexes: boolean;
   /** Entries may have marks: they form lists that are booked whole, and are limited by the sums of branches. */
   readonly marksEntries: boolean;
+  /** One request may carry several requests to books. */
+  readonly takesBundles: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -80,6 +82,7 @@ const level1: FormatLevel = Object.freeze({
   marksCopiedAccounts: false,
   padsIndexes: false,
   marksEntries: false,
+  takesBundles: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -107,6 +110,7 @@ const level2: FormatLevel = Object.freeze({
   marksCopiedAccounts: false,
   padsIndexes: false,
   marksEntries: false,
+  takesBundles: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -144,6 +148,7 @@ const level6: FormatLevel = Object.freeze({
   number: 6,
   fileVersion: 6,
   marksEntries: true,
+  takesBundles: true,
 });
 
 /** The levels that this release can run, lowest first. */
@@ -163,6 +168,8 @@ export const levelOfBooks = level4;
 export const levelOfExtensions = level5;
 /** The first that `marksEntries`. */
 export const levelOfMarks = level6;
+/** The first that `takesBundles`. */
+export const levelOfBundles = level6;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

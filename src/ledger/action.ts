@@ -67,4 +67,6 @@ define(
   Operation.changeBook,
   Operation.readBook,
   Operation.readFeed,
+  Operation.writeBundle,
+  Operation.readBundle,
 );

@@ -21,7 +21,7 @@ import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from 
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { u64Compare, u64WriteNumber } from "../core/u128.ts";
 import {
-  envelopeOf,
+  framingOf,
   subBatchCount,
   timestampDelta,
   totalEvents,
@@ -29,6 +29,7 @@ import {
 } from "../protocol/body.ts";
 import {
   eventsMax,
+  isBundle,
   isCopy,
   isOfBooks,
   needsBookLevel,
@@ -46,6 +47,7 @@ import { EvictionReason } from "../protocol/status.ts";
 import { AccountPrefetch } from "./account-prefetch.ts";
 import { Action, operationAction } from "./action.ts";
 import { Books } from "./books/books.ts";
+import { BundleRun } from "./books/bundle-run.ts";
 import { Disk } from "./books/disk.ts";
 import type { BookOptions } from "./books/parts.ts";
 import { defaultReadBudgets, type ReadBudgets } from "./books/read-budgets.ts";
@@ -134,6 +136,7 @@ export class StateMachine {
   /** Answers queries that take at most one slice. */
   private readonly queries: QueryRun;
   private readonly request = new Request();
+  private readonly bundle = new BundleRun(this.request, () => this.beginWork());
   private readonly batchSizeLimit: number;
   private action: number = Action.none;
   private status: number = Status.closed;
@@ -270,11 +273,13 @@ export class StateMachine {
     byteAt: number,
     byteLength: number,
   ): number {
-    if (needsBookLevel(operation) && !this.store.settings.level.keepsBooks) {
+    const { keepsBooks, takesBundles } = this.store.settings.level;
+    if ((needsBookLevel(operation) && !keepsBooks) || (isBundle(operation) && !takesBundles)) {
       return EvictionReason.invalidRequestOperation;
     }
     if (isOfBooks(operation)) {
-      const forged = !this.verifiesPosters && envelopeOf(bytes, byteAt, byteLength)?.claimsIdentity;
+      const forged =
+        !this.verifiesPosters && framingOf(operation, bytes, byteAt, byteLength)?.claimsIdentity;
       if (forged) return EvictionReason.invalidRequestBody;
     }
     return validateBody(operation, bytes, byteAt, byteLength, this.batchSizeLimit);
@@ -411,7 +416,8 @@ export class StateMachine {
         this.wantFilterAccounts();
         break;
       case Action.books:
-        this.books.startRequest(request);
+        if (isBundle(operation)) this.bundle.start(this.books);
+        else this.books.startRequest(request);
         break;
     }
     return this.run();
@@ -576,14 +582,20 @@ export class StateMachine {
     return this.books.step();
   }
 
+  private advanceBooks(): boolean {
+    const { books, bundle } = this;
+    const isBundled = isBundle(this.request.operation);
+    if (!(isBundled ? bundle.step(books) : books.step())) return false;
+    this.replyLength = isBundled ? bundle.replyLength : books.replyLength;
+    return true;
+  }
+
   private advance(): boolean {
     switch (this.action) {
       case Action.pulse:
         return this.advancePulse();
       case Action.books:
-        if (!this.books.step()) return false;
-        this.replyLength = this.books.replyLength;
-        return true;
+        return this.advanceBooks();
       case Action.createTransfers:
         return this.prefetches.step();
       case Action.createAccounts:

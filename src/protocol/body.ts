@@ -8,6 +8,7 @@
 
 import { assert } from "../core/assert.ts";
 import { messageBodySizeMax } from "../core/limits.ts";
+import { BundleFraming } from "./books/bundle.ts";
 import { Envelope } from "./books/envelope.ts";
 import {
   multiBatchCheck,
@@ -19,6 +20,7 @@ import {
 } from "./multi-batch.ts";
 import {
   eventMax,
+  isBundle,
   isOfBooks,
   Operation,
   OperationKind,
@@ -36,11 +38,23 @@ import { EvictionReason } from "./status.ts";
 const bodyValid = 0;
 
 const envelope = new Envelope();
+const bundle = new BundleFraming();
 
-/** The framing of a request to a book, valid until the next call. Null if it is wrong. The body is aligned to words. */
-export function envelopeOf(bytes: Uint8Array, at: number, length: number): Envelope | null {
+/** The framing of any operation of books, valid until the next call. Null if it is wrong. The body is aligned to words. */
+export function framingOf(
+  operation: number,
+  bytes: Uint8Array,
+  at: number,
+  length: number,
+): Envelope | BundleFraming | null {
   const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
-  return envelope.open(words, bytes, at, length) ? envelope : null;
+  if (!isBundle(operation)) return envelope.open(words, bytes, at, length) ? envelope : null;
+  return bundle.open(operation, { words, bytes }, at, length) ? bundle : null;
+}
+
+/** The room of a valid request to books: the rows that it may add to each table, and the cells of its reply. */
+export function roomOf(operation: number, bytes: Uint8Array, at: number, length: number): number {
+  return isBundle(operation) ? framingOf(operation, bytes, at, length)!.rows : u32(bytes, at);
 }
 
 /** Number of sub-batches of a valid body. */
@@ -85,7 +99,7 @@ export function timestampDelta(
   length: number,
 ): number {
   if (operationCreates[operation] === 1) return totalEvents(operation, bytes, at, length);
-  if (isOfBooks(operation)) return envelopeOf(bytes, at, length)?.span ?? 0;
+  if (isOfBooks(operation)) return framingOf(operation, bytes, at, length)?.span ?? 0;
   return operation === Operation.pulse ? pulseExpiryMax : 0;
 }
 
@@ -106,7 +120,7 @@ export function validateBody(
   } else if ((operationKind[operation] ?? OperationKind.none) === OperationKind.none) {
     return EvictionReason.invalidRequestOperation;
   } else if (isOfBooks(operation)) {
-    valid = envelopeOf(bytes, at, length) !== null;
+    valid = framingOf(operation, bytes, at, length) !== null;
   } else if (operationMultiBatch[operation] === 1) {
     valid = multiBatchValid(operation, bytes, at, length, batchSizeLimit);
   } else {

@@ -52,6 +52,9 @@ export const Operation = {
   /** They have the framing of creates, and keep each record as another ledger stored it. */
   copyAccounts: 244,
   copyTransfers: 245,
+  /** At a level that `takesBundles`: see books/bundle.ts. */
+  writeBundle: 246,
+  readBundle: 247,
 } as const;
 
 export const OperationKind = {
@@ -162,14 +165,31 @@ defineEvents(Operation.createAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.createTransfers, true, 128, 16, batch, true);
 defineEvents(Operation.copyAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.copyTransfers, true, 128, 16, batch, true);
-for (const operation of [Operation.postEntries, Operation.changeBook, Operation.readBook]) {
+for (const operation of [Operation.postEntries, Operation.changeBook, Operation.writeBundle]) {
   defineEvents(operation, false, 128, 128, OperationKind.books, false);
-  operationMutates[operation] = operation === Operation.readBook ? 0 : 1;
+  operationMutates[operation] = 1;
 }
-defineEvents(Operation.readFeed, false, 128, 128, OperationKind.books, false);
+for (const operation of [Operation.readBook, Operation.readFeed, Operation.readBundle]) {
+  defineEvents(operation, false, 128, 128, OperationKind.books, false);
+}
 
 export function isOfBooks(operation: number): boolean {
   return operationKind[operation] === OperationKind.books;
+}
+
+export function isBundle(operation: number): boolean {
+  return operation === Operation.writeBundle || operation === Operation.readBundle;
+}
+
+/** The bundle that may have a section with this operation, or `reserved`. */
+export function bundleFor(operation: number): number {
+  if (operation === Operation.readBook) return Operation.readBundle;
+  const writes = operation === Operation.postEntries || operation === Operation.changeBook;
+  return writes ? Operation.writeBundle : Operation.reserved;
+}
+
+export function mayPostEntries(operation: number): boolean {
+  return operation === Operation.postEntries || operation === Operation.writeBundle;
 }
 
 export function isCopy(operation: number): boolean {

@@ -8,6 +8,7 @@ import { defaultReadBudgets, type ReadBudgets } from "../../src/ledger/books/rea
 import { CrashHarness } from "../ledger/crash-harness.ts";
 import { EngineStore } from "../ledger/engine-store.ts";
 import { LeftQuery, StoreHarness } from "../ledger/harness.ts";
+import { BundleOperation, readBundleFault } from "../reference/books/bundles.ts";
 import { readFault } from "../reference/books/reads.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -87,9 +88,10 @@ export class Rig {
   };
 
   submit(operation: number, body: Uint8Array, endsOp = true): Uint8Array {
-    if (operation === BookOperation.read) {
+    if (operation === BookOperation.read || operation === BundleOperation.read) {
       const reply = this.read(operation, body);
-      const fault = readFault(this.model, body, reply);
+      const faultOf = operation === BookOperation.read ? readFault : readBundleFault;
+      const fault = faultOf(this.model, body, reply);
       return fault === null ? reply : fail(fault);
     }
     const all = [this.harness, ...this.twins];

@@ -102,7 +102,7 @@ class World extends Rig {
         2n * harness.clock,
         ledger,
       );
-      const { operation, body } = choice < 2 ? this.workload.next() : plain.make();
+      const { operation, body } = choice < 2 ? this.workload.nextOrBundle() : plain.make();
       if (choice < 2 || isValidBody(operation, body)) this.submit(operation, body);
     } else if (choice === 4) move({ flags: TransferFlag.pending, timeout: 1 });
     else if (choice === 5) move({ flags: TransferFlag.imported, timestamp: earliest("transfer") });

@@ -7,6 +7,7 @@
  * A body that is not valid gets an eviction (reason 5) from a server. `timestampDelta` says how
  * far the operation's timestamp lies above its base.
  */
+import { BundleOperation, bundleSpan, writeBundle } from "./books/bundles.ts";
 import { BookOperation, decodeBookRequest, isOfBooks, spanOf } from "./books/wire.ts";
 import { Write } from "./books/writes.ts";
 import {
@@ -280,6 +281,8 @@ export function isValidBody(operation: number, body: Uint8Array, limit = bodySiz
 export function timestampDelta(operation: number, body: Uint8Array): number {
   if (operation === Operation.pulse) return 8190;
   if (operation === Operation.noop || operation === Operation.register) return 0;
+  if (operation === BundleOperation.write || operation === BundleOperation.read)
+    return bundleSpan(body);
   if (isOfBooks(operation)) return spanOf(decodeBookRequest(body)!.items);
   const shape = shapeOf(operation);
   if (!shape.creates) return 0;
@@ -318,7 +321,9 @@ export function executeRequest(
   }
   if (operation === Operation.noop) return new Uint8Array(0);
   // A read of books has no single right answer: see books/reads.ts.
-  if (operation === BookOperation.read) return new Uint8Array(0);
+  if (operation === BookOperation.read || operation === BundleOperation.read)
+    return new Uint8Array(0);
+  if (operation === BundleOperation.write) return writeBundle(ledger.books, body, timestamp);
   if (isOfBooks(operation)) {
     const request = decodeBookRequest(body);
     if (request === null) throw new RangeError("invalid request body");

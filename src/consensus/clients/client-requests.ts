@@ -19,9 +19,9 @@ import type { Message } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
-import { formatLevel, levelLatest, levelOfBooks } from "../../core/format-level.ts";
+import { formatLevel, levelLatest, levelOfBooks, levelOfBundles } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { isRead, needsBookLevel } from "../../protocol/operations.ts";
+import { isBundle, isRead, needsBookLevel } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { replyHeader, requestHeader } from "../../wire/header.ts";
 import { asksToReadHere } from "../../wire/read-index-message.ts";
@@ -234,9 +234,12 @@ export class ClientRequests implements RequestContext {
 
   /** Another replica may have executed the raise, and shown it to the client. Every file is ready before that. */
   private awaitsBooks(request: Message): boolean {
-    if (!needsBookLevel(request.bytes[requestHeader.at.operation]!)) return false;
-    const { keepsBooks } = formatLevel(this.parts.levels.level)!;
-    return !keepsBooks && this.state.superblock.isReadyFor(levelOfBooks.number);
+    const operation = operationOf(request);
+    if (!needsBookLevel(operation)) return false;
+    const { superblock } = this.state;
+    const { keepsBooks, takesBundles } = formatLevel(this.parts.levels.level)!;
+    if (isBundle(operation)) return !takesBundles && superblock.isReadyFor(levelOfBundles.number);
+    return !keepsBooks && superblock.isReadyFor(levelOfBooks.number);
   }
 
   /** Between views, every replica applies the checks of a follower. */

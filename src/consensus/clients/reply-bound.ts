@@ -5,6 +5,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { messageBodySizeMax } from "../../core/limits.ts";
+import { roomOf } from "../../protocol/body.ts";
 import {
   multiBatchCount,
   multiBatchElementsTotal,
@@ -33,7 +34,7 @@ export function replyBytesMax(
   const kind = operationKind[operation];
   if (kind === OperationKind.none) return 0;
   const resultSize = operationResultSize[operation]!;
-  if (kind === OperationKind.books) return words[bodyAt / 4]! * resultSize;
+  if (kind === OperationKind.books) return roomOf(operation, bytes, bodyAt, bodySize) * resultSize;
   const eventSize = operationEventSize[operation]!;
   assert(bodySize % eventSize === 0, "a validated body is a multiple of its event size");
   if (operationMultiBatch[operation] === 0) {

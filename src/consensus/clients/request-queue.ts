@@ -18,7 +18,8 @@ import { assert } from "../../core/assert.ts";
 import { groupRequestsMax, headerSize, messageBodySizeMax } from "../../core/limits.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import { u64AddNumber, u128Copy } from "../../core/u128.ts";
-import { eventsMax, isOfBooks, Operation } from "../../protocol/operations.ts";
+import { roomOf } from "../../protocol/body.ts";
+import { eventsMax, isOfBooks, mayPostEntries, Operation } from "../../protocol/operations.ts";
 import { Command, frame, groupEntry, prepareHeader, requestHeader } from "../../wire/header.ts";
 import { writePrepareLevel } from "../../wire/upgrade.ts";
 
@@ -193,13 +194,15 @@ export class RequestQueue {
     item.deltas += delta;
     item.rows += rowsOf(request, delta);
     item.replyBytes += replyBytes;
-    item.postsEntries ||= operationOf(request) === Operation.postEntries;
+    item.postsEntries ||= mayPostEntries(operationOf(request));
   }
 }
 
-/** A plain request takes a nanosecond for each row. One to a book begins with its room. */
+/** A plain request takes a nanosecond for each row. One to books declares its room. */
 function rowsOf(request: Message, delta: number): number {
-  return isOfBooks(operationOf(request)) ? request.words[bodyWord]! : delta;
+  const operation = operationOf(request);
+  if (!isOfBooks(operation)) return delta;
+  return roomOf(operation, request.bytes, headerSize, request.size - headerSize);
 }
 
 export function operationOf(request: Message): number {

@@ -77,8 +77,21 @@ export class Books {
     this.work = this.rebuild();
   }
 
-  startRequest(request: Request): void {
-    this.start(this.answer(request), !isRead(request.operation));
+  /** After a request: it has used up its work. For a write, all replicas agree on that. */
+  get isTired(): boolean {
+    const { room, disk } = this.parts;
+    return room.isSpent || (!this.writes && disk.waits >= disk.budgets.waitsMax);
+  }
+
+  /**
+   * The other arguments are for a section of a bundle.
+   * @param goesOn - It is a read, and has only the work that the last one has left.
+   */
+  startRequest(request: Request, replyCellsMax = roomMax, goesOn = false): void {
+    const { disk } = this.parts;
+    const { waits } = disk;
+    this.start(this.answer(request, replyCellsMax, goesOn), !isRead(request.operation));
+    if (goesOn) disk.waits = waits;
   }
 
   startPulse(time: Uint32Array, plainExpiries: number, holdDue: boolean): void {
@@ -120,13 +133,14 @@ export class Books {
     return done;
   }
 
-  private *answer(request: Request): Work {
+  private *answer(request: Request, replyCellsMax: number, goesOn: boolean): Work {
     const { envelope, room, reply, disk } = this.parts;
     const { operation, words, bytes, byteAt, byteLength, timestamp } = request;
     assert(envelope.open(words, bytes, byteAt, byteLength), "the request was validated");
     if (this.writes) room.begin(envelope.rows);
-    else room.begin(envelope.rows, disk.budgets.workPerRow);
-    reply.begin(request, Math.min(envelope.rows, this.writes ? writeReplyCellsMax : roomMax));
+    else if (!goesOn) room.begin(envelope.rows, disk.budgets.workPerRow);
+    const cellsMax = this.writes ? writeReplyCellsMax : roomMax;
+    reply.begin(request, Math.min(envelope.rows, cellsMax, replyCellsMax));
     const book = this.parts.findBook();
     if (operation === Operation.changeBook) yield* this.changes.run(timestamp);
     else if (operation === Operation.readFeed) yield* this.feed.run();

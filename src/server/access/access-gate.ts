@@ -39,7 +39,7 @@ import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../.
 import { readHandoverRequest, statusCommand } from "../../wire/status-message.ts";
 import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
-import { bookDenial, bookRequestOf, filterBookReply } from "./book-rules.ts";
+import { bookDenial, bookRequestsOf, filterBookReply } from "./book-rules.ts";
 import { Binding } from "./client-ids.ts";
 import { type Caller, quoted } from "./identity.ts";
 import { type Policy, tokenDigest, verifiedName } from "./policy.ts";
@@ -57,9 +57,6 @@ export const refusedTicks = 100;
 export const connectionsSpare = 32;
 /** Between two checks for expired certificates. Ticks. */
 export const expiryTicks = 100;
-
-/** A request to a book counts as one sub-batch. */
-const onlySubBatch = Uint8Array.of(1);
 
 export interface AccessGateOptions extends AnswersOptions {
   readonly peerOf: (socket: SocketHandle) => SecurePeer;
@@ -286,11 +283,11 @@ export class AccessGate implements Gate {
 
   private allows(visitor: Visitor, caller: Caller, request: Message): boolean {
     const operation = request.bytes[requestHeader.at.operation]!;
-    const toBook = bookRequestOf(request);
-    if (toBook !== null) {
-      const why = bookDenial(caller, verifiedName(visitor, caller), toBook);
-      if (why !== null) this.deny(visitor, request, why, onlySubBatch, false);
-      return why === null;
+    const toBooks = bookRequestsOf(request);
+    if (toBooks !== null) {
+      const denial = bookDenial(caller, verifiedName(visitor, caller), toBooks);
+      if (denial !== null) this.deny(visitor, request, denial.why, denial.sections, false);
+      return denial === null;
     }
     if (caller.admin.isAll) return true;
     const isControl = operation === Operation.register || operation === Operation.noop;
@@ -353,7 +350,7 @@ export class AccessGate implements Gate {
     assert(command === Command.reply, "clients get pongs, evictions and replies");
     if (!binding.unbindReply(words)) return false;
     const filtered = isOfBooks(bytes[replyHeader.at.operation]!)
-      ? filterBookReply(caller, verifiedName(visitor, caller), binding.bookRequest, message)
+      ? filterBookReply(caller, verifiedName(visitor, caller), binding.bookRequests, message)
       : this.replyRules.filter(caller.read, message);
     if (filtered === Filtered.withheld) return false;
     if (filtered === Filtered.changed) sealHeader(bytes, words, 0);

@@ -6,6 +6,7 @@
  * Invariants:
  * - A write carries a verified poster exactly if its connection has proved a name, and then it carries that name.
  * - A reply leaves only while its caller may read the book. That includes the reply to a write, which shows balances.
+ * - A bundle and its reply pass only if each section would pass alone.
  * - A list of books leaves with only those that its caller may read.
  *
  * The gate cannot write the poster itself: the primary must derive the client's checksum from a forwarded request
@@ -14,9 +15,10 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords } from "../../core/limits.ts";
-import { envelopeOf } from "../../protocol/body.ts";
+import { framingOf } from "../../protocol/body.ts";
+import { SectionCursor } from "../../protocol/books/bundle.ts";
 import {
-  type Envelope,
+  Envelope,
   entryAt,
   itemEnd,
   itemHeadWords,
@@ -33,7 +35,7 @@ import {
   queryLayout,
 } from "../../protocol/books/format.ts";
 import { textAt, WordReader, WordWriter } from "../../protocol/books/words.ts";
-import { isOfBooks, isRead, Operation } from "../../protocol/operations.ts";
+import { isBundle, isOfBooks, isRead, Operation } from "../../protocol/operations.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
 import { type BookRight, type Caller, everyBook, hasBookRight, quoted } from "./identity.ts";
 import { Filtered } from "./reply-rules.ts";
@@ -67,28 +69,58 @@ function asksForOwnBooks({ memory: { words }, items, itemsAt }: Envelope): boole
   return flagsAt < itemEnd(words, itemsAt) && words[flagsAt] === QueryFlag.exact;
 }
 
-/** Null for another operation, or an invalid body. */
-export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
+const sections = new SectionCursor();
+const sectionEnvelope = new Envelope();
+
+/** One for each section. Null for another operation, or an invalid body. */
+export function bookRequestsOf(message: Message): BookRequest[] | null {
+  const { bytes, words } = message;
   const operation = bytes[requestHeader.at.operation]!;
-  const envelope = isOfBooks(operation) ? envelopeOf(bytes, headerSize, size - headerSize) : null;
-  if (envelope === null) return null;
+  const bodySize = message.size - headerSize;
+  if (!isOfBooks(operation) || framingOf(operation, bytes, headerSize, bodySize) === null)
+    return null;
+  const requests: BookRequest[] = [];
+  for (sections.begin(operation, words, headerSize, bodySize); sections.next(); ) {
+    assert(sections.open(sectionEnvelope, message), "the framing was checked");
+    requests.push(describe(sections.operation, sectionEnvelope, isBundle(operation)));
+  }
+  return requests;
+}
+
+function describe(operation: number, envelope: Envelope, isBundled: boolean): BookRequest {
   const reads = isRead(operation);
   const book = textAt(envelope.memory, envelope.bookAt);
   return {
     book,
     needs: reads ? "read" : operation === Operation.postEntries ? rightToPost(envelope) : "admin",
     claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
-    asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
+    asksPoster: reads && !isBundled && envelope.items === 0 && envelope.rows >= posterCells,
     listsOwnBooks: operation === Operation.readBook && book === "" && asksForOwnBooks(envelope),
     wholeFeed: operation === Operation.readFeed && book === "",
   };
 }
 
 /**
- * Why the request is not allowed, as a clause for the caller and the log; null if it is.
+ * Null if all sections are allowed. Otherwise a bit for each that is not, and the reason of the first.
  * @param poster - See `verifiedName`.
  */
 export function bookDenial(
+  caller: Caller,
+  poster: string | null,
+  requests: readonly BookRequest[],
+): { why: string; sections: Uint8Array } | null {
+  let denial = null;
+  for (const [index, request] of requests.entries()) {
+    const why = whyDenied(caller, poster, request);
+    if (why === null) continue;
+    denial ??= { why, sections: new Uint8Array(Math.ceil(requests.length / 8)) };
+    denial.sections[index >>> 3]! |= 1 << (index & 7);
+  }
+  return denial;
+}
+
+/** A clause for the caller and the log. */
+function whyDenied(
   caller: Caller,
   poster: string | null,
   { book, needs, claim, wholeFeed, listsOwnBooks }: BookRequest,
@@ -134,12 +166,15 @@ function filterBookList(caller: Caller, reply: Message): number {
 export function filterBookReply(
   caller: Caller,
   poster: string | null,
-  request: BookRequest | null,
+  requests: readonly BookRequest[] | null,
   reply: Message,
 ): number {
-  if (request?.listsOwnBooks && !hasBookRight(caller, everyBook, "read"))
+  if (requests === null) return Filtered.withheld;
+  // What needs a changed reply is never part of a bundle.
+  const request = requests[0]!;
+  if (request.listsOwnBooks && !hasBookRight(caller, everyBook, "read"))
     return filterBookList(caller, reply);
-  if (request === null || !hasBookRight(caller, request.book, "read")) return Filtered.withheld;
+  if (!requests.every(({ book }) => hasBookRight(caller, book, "read"))) return Filtered.withheld;
   if (request.wholeFeed && !caller.read.isAll) return Filtered.withheld;
   if (!request.asksPoster || poster === null) return Filtered.unchanged;
   const end = headerWords + posterCells * cellWords;

@@ -19,7 +19,7 @@ import { u128Copy, u128Equal } from "../../core/u128.ts";
 import { clientOwnerWord } from "../../protocol/operations.ts";
 import { resealHeader } from "../../wire/build.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
-import { type BookRequest, bookRequestOf } from "./book-rules.ts";
+import { type BookRequest, bookRequestsOf } from "./book-rules.ts";
 
 function writeOwner(name: string, id: Uint32Array): void {
   const digest = createHash("sha256").update("owner:").update(name).digest();
@@ -45,7 +45,7 @@ const scratchBytes = new Uint8Array(scratchWords.buffer);
 /** The client id of one connection. */
 export class Binding {
   /** Of the latest request, because a reply does not name its book. */
-  bookRequest: BookRequest | null = null;
+  bookRequests: readonly BookRequest[] | null = null;
   private readonly chosen = new Uint32Array(4);
   private readonly bound = new Uint32Array(4);
   /** The number of the latest request, or −1, and its checksum with each id. */
@@ -75,7 +75,7 @@ export class Binding {
   bindRequest(request: Message): void {
     const { words } = request;
     this.request = words[requestHeader.word.request]!;
-    this.bookRequest = bookRequestOf(request);
+    this.bookRequests = bookRequestsOf(request);
     u128Copy(this.chosenChecksum, 0, words, frame.word.checksum);
     this.bind(request, requestHeader.word.client);
     u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
@@ -90,7 +90,7 @@ export class Binding {
     assert(u128Equal(words, requestHeader.word.client, this.bound, 0), "it is this client's");
     // A late copy of an older request must not hide the latest.
     if (words[requestHeader.word.request]! < this.request) return;
-    this.bookRequest = bookRequestOf(request);
+    this.bookRequests = bookRequestsOf(request);
     this.request = words[requestHeader.word.request]!;
     u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
     for (let word = 0; word < headerWords; word += 1) scratchWords[word] = words[word]!;

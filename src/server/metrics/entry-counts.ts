@@ -1,33 +1,49 @@
 /** Counts the entries of books by their result, from the replies that a primary sends. Dry runs do not count. */
 import type { Message } from "../../bus/message-pool.ts";
-import { headerWords } from "../../core/limits.ts";
+import { headerSize } from "../../core/limits.ts";
+import { SectionCursor } from "../../protocol/books/bundle.ts";
 import { type Envelope, itemEnd } from "../../protocol/books/envelope.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
+import { Operation } from "../../protocol/operations.ts";
 
 export class EntryCounts {
   readonly byResult = { booked: 0, replayed: 0, refused: 0 };
-  /** By session slot: 1 for each dry run of its latest request, if that has any. A reply does not tell. */
-  private readonly dryRuns = new Map<number, Uint8Array>();
+  /** By session slot and section: 1 for each dry run of the latest request, if it has any. A reply does not tell. */
+  private readonly dryRuns = new Map<number, (Uint8Array | undefined)[]>();
+  private readonly sections = new SectionCursor();
 
-  requested({ memory: { words }, items, itemsAt }: Envelope, slot: number): void {
+  /** Before the sections of a request. */
+  begin(slot: number): void {
+    this.dryRuns.delete(slot);
+  }
+
+  requested({ memory: { words }, items, itemsAt }: Envelope, section: number, slot: number): void {
     let marks: Uint8Array | null = null;
     for (let item = 0, at = itemsAt; item < items; item += 1, at = itemEnd(words, at)) {
       if (words[at] !== ItemKind.dryRun) continue;
       marks ??= new Uint8Array(items);
       marks[item] = 1;
     }
-    if (marks === null) this.dryRuns.delete(slot);
-    else this.dryRuns.set(slot, marks);
+    if (marks === null) return;
+    if (!this.dryRuns.has(slot)) this.dryRuns.set(slot, []);
+    this.dryRuns.get(slot)![section] = marks;
   }
 
-  /** @param reply - To the slot's latest request. Results are framed like items. */
-  replied({ words }: Message, slot: number): void {
+  /** @param reply - To the slot's latest request. */
+  replied(operation: number, { words, size }: Message, slot: number): void {
+    const sections = this.sections.begin(operation, words, headerSize, size - headerSize);
+    while (sections.next()) {
+      if (sections.operation === Operation.postEntries)
+        this.count(words, sections.at, this.dryRuns.get(slot)?.[sections.index]);
+    }
+  }
+
+  /** Results are framed like items. */
+  private count(words: Uint32Array, from: number, dryRuns: Uint8Array | undefined): void {
     const { byResult } = this;
-    const marks = this.dryRuns.get(slot);
-    const count = words[headerWords]!;
-    for (let item = 0, at = headerWords + 1; item < count; item += 1, at = itemEnd(words, at)) {
+    for (let item = 0, at = from + 1; item < words[from]!; item += 1, at = itemEnd(words, at)) {
       // The library sends an outdated entry again.
-      if (marks?.[item] === 1 || words[at] === BookStatus.outdated) continue;
+      if (dryRuns?.[item] === 1 || words[at] === BookStatus.outdated) continue;
       if (words[at] === BookStatus.ok) byResult.booked += 1;
       else if (words[at] === BookStatus.exists) byResult.replayed += 1;
       else byResult.refused += 1;

@@ -13,10 +13,12 @@ import type { Meter } from "../../consensus/meter.ts";
 import { clientsMaxLimit, headerSize, pipelinePrepareMax } from "../../core/limits.ts";
 import { wordRange } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
-import { envelopeOf } from "../../protocol/body.ts";
+import { SectionCursor } from "../../protocol/books/bundle.ts";
+import { Envelope } from "../../protocol/books/envelope.ts";
 import { multiBatchElementsTotal } from "../../protocol/multi-batch.ts";
 import {
   isOfBooks,
+  mayPostEntries,
   Operation,
   operationEventSize,
   operationMultiBatch,
@@ -26,7 +28,7 @@ import { journalWritesMax } from "../../wal/journal.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { EntryCounts } from "./entry-counts.ts";
 
-/** The values of the label `operation`. Older clients and copies use other numbers for the same operations. */
+/** The values of the label `operation`. Older clients, copies and bundles use other numbers for the same operations. */
 const numbersByName = {
   create_accounts: [
     Operation.createAccounts,
@@ -47,9 +49,9 @@ const numbersByName = {
   query_accounts: [Operation.queryAccounts, Operation.queryAccountsUnbatched],
   query_transfers: [Operation.queryTransfers, Operation.queryTransfersUnbatched],
   get_change_events: [Operation.getChangeEvents],
-  post_entries: [Operation.postEntries],
+  post_entries: [Operation.postEntries, Operation.writeBundle],
   change_book: [Operation.changeBook],
-  read_book: [Operation.readBook],
+  read_book: [Operation.readBook, Operation.readBundle],
   read_feed: [Operation.readFeed],
   register: [Operation.register],
   noop: [Operation.noop],
@@ -84,6 +86,8 @@ export class ReplicaMeter implements Meter {
   private readonly preparedOps = new Float64Array(pipelinePrepareMax).fill(notStarted);
   private readonly preparedViews = new Float64Array(pipelinePrepareMax);
   private readonly writeStartedNs = new Float64Array(journalWritesMax);
+  private readonly sections = new SectionCursor();
+  private readonly envelope = new Envelope();
   private readonly clock = new Uint32Array(2);
 
   constructor(private readonly time: Pick<Time, "monotonicNs">) {
@@ -102,10 +106,8 @@ export class ReplicaMeter implements Meter {
     if (!figures.hasEvents) return;
     const bodySize = request.words[frame.word.size]! - headerSize;
     const eventSize = operationEventSize[operation]!;
-    const envelope = isOfBooks(operation) ? envelopeOf(request.bytes, headerSize, bodySize) : null;
-    if (envelope !== null) {
-      figures.events += envelope.items;
-      if (operation === Operation.postEntries) this.entries.requested(envelope, slot);
+    if (isOfBooks(operation)) {
+      this.countItems(request, bodySize, slot);
     } else if (operationMultiBatch[operation] === 1) {
       figures.events += multiBatchElementsTotal(request.bytes, headerSize, bodySize, eventSize);
     } else {
@@ -116,6 +118,18 @@ export class ReplicaMeter implements Meter {
     this.requestChecksums[slot] = request.words[frame.word.checksum]!;
   }
 
+  private countItems(request: Message, bodySize: number, slot: number): void {
+    const { envelope, entries } = this;
+    const operation = operationOf(request);
+    const sections = this.sections.begin(operation, request.words, headerSize, bodySize);
+    if (mayPostEntries(operation)) entries.begin(slot);
+    while (sections.next() && sections.open(envelope, request)) {
+      this.byNumber[sections.operation]!.events += envelope.items;
+      if (sections.operation === Operation.postEntries)
+        entries.requested(envelope, sections.index, slot);
+    }
+  }
+
   replied(reply: Message, slot: number): void {
     if (slot === -1) return;
     const startNs = this.requestedNs[slot]!;
@@ -124,7 +138,7 @@ export class ReplicaMeter implements Meter {
     this.requestedNs[slot] = notStarted;
     const operation = reply.bytes[replyHeader.at.operation]!;
     this.byNumber[operation]?.latency.record(this.nowNs() - startNs);
-    if (operation === Operation.postEntries) this.entries.replied(reply, slot);
+    if (mayPostEntries(operation)) this.entries.replied(operation, reply, slot);
   }
 
   prepared(op: number, view: number): void {

@@ -11,10 +11,12 @@ import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { messageBodySizeMax } from "../../core/limits.ts";
 import { formatCount, formatTable } from "../../formats/terminal/output.ts";
 import { Action, operationAction } from "../../ledger/action.ts";
-import { envelopeOf, totalEvents, validateBody } from "../../protocol/body.ts";
-import { Operation } from "../../protocol/operations.ts";
+import { framingOf, totalEvents, validateBody } from "../../protocol/body.ts";
+import { SectionCursor } from "../../protocol/books/bundle.ts";
+import { Envelope } from "../../protocol/books/envelope.ts";
+import { mayPostEntries, Operation } from "../../protocol/operations.ts";
 import { type DataFileLayout, prepareSlotSize, u128Text } from "../../wal/data-file.ts";
-import { scratchMemory } from "../../wal/headers.ts";
+import { type Memory, scratchMemory } from "../../wal/headers.ts";
 import type { FileReader, JournalSummary, SuperblockContent } from "../../wal/inspect.ts";
 import { prepareHeader } from "../../wire/header.ts";
 
@@ -70,20 +72,29 @@ export function readJournalContent(
       prepareHeader.at.timestamp,
       true,
     );
-    count(alone || op <= proven ? committed : unconfirmed, requests, memory.bytes);
+    count(alone || op <= proven ? committed : unconfirmed, requests, memory);
   }
   const opsMissing = journal.opHead - journal.checkpointOp - committed.ops - unconfirmed.ops;
   return { committed, unconfirmed, opsMissing, lastTimestamp };
 }
 
-function count(tally: Tally, requests: PrepareRequests, bytes: Uint8Array): void {
+function countEntries(tally: Tally, request: PrepareRequests, prepare: Memory): void {
+  const { operation, bodyAt, bodySize } = request;
+  if (framingOf(operation, prepare.bytes, bodyAt, bodySize) === null) return;
+  const envelope = new Envelope();
+  const sections = new SectionCursor().begin(operation, prepare.words, bodyAt, bodySize);
+  while (sections.next()) {
+    if (sections.operation === Operation.postEntries && sections.open(envelope, prepare))
+      tally.entriesRequested = (tally.entriesRequested ?? 0) + envelope.items;
+  }
+}
+
+function count(tally: Tally, requests: PrepareRequests, prepare: Memory): void {
+  const { bytes } = prepare;
   tally.ops += 1;
   while (requests.next()) {
     const { operation, bodyAt, bodySize } = requests;
-    if (operation === Operation.postEntries) {
-      const items = envelopeOf(bytes, bodyAt, bodySize)?.items ?? 0;
-      tally.entriesRequested = (tally.entriesRequested ?? 0) + items;
-    }
+    if (mayPostEntries(operation)) countEntries(tally, requests, prepare);
     const action = operationAction[operation];
     if (action !== Action.createAccounts && action !== Action.createTransfers) continue;
     if (validateBody(operation, bytes, bodyAt, bodySize, messageBodySizeMax) !== 0) continue;

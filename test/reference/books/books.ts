@@ -117,6 +117,12 @@ export const situations = [
   ...markSituations,
 ] as const;
 
+export const bundleSituations = [
+  "bundle of several books",
+  "bundle cut short",
+  "section held back",
+] as const;
+
 /** What booking an entry would do. */
 export function planOf(book: Book, resolved: Resolved, day: number, poster: string) {
   const { entry, target, accounts, released, outcome, left } = resolved;
@@ -177,7 +183,9 @@ export class ReferenceBooks {
 
   constructor(readonly ledger: ReferenceLedger) {}
 
-  count(what: Status | Booked["outcome"] | (typeof situations)[number]): void {
+  count(
+    what: Status | Booked["outcome"] | (typeof situations | typeof bundleSituations)[number],
+  ): void {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 

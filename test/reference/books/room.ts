@@ -23,10 +23,11 @@ export class Room {
   constructor(
     private readonly books: ReferenceBooks,
     rows: number,
+    replyCells = 1919,
   ) {
     this.ends = this.counts().map((count) => count + rows);
     this.work = 4 * rows;
-    this.replyWords = 32 * Math.min(rows, 1919) - 1;
+    this.replyWords = 32 * Math.min(rows, replyCells) - 1;
   }
 
   private counts(): number[] {

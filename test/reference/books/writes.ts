@@ -42,7 +42,7 @@ export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number
 
 /** One request. A method returns null if the request ends before the item. */
 export class Write {
-  private readonly room: Room;
+  readonly room: Room;
   /** Of the item in progress. */
   private time: bigint;
 
@@ -50,8 +50,9 @@ export class Write {
     private readonly books: ReferenceBooks,
     private readonly request: BookRequest,
     end: bigint,
+    replyCells?: number,
   ) {
-    this.room = new Room(books, request.rows);
+    this.room = new Room(books, request.rows, replyCells);
     this.time = end - BigInt(spanOf(request.items));
   }
 

@@ -2,6 +2,7 @@
 
 import { amnesiaCanaries } from "./amnesia.ts";
 import { bookCanaries } from "./books.ts";
+import { bundleCanaries } from "./bundles.ts";
 import type { Canary } from "./canary.ts";
 import { carryCanaries } from "./carries.ts";
 import { checkOrderCanaries } from "./check-order.ts";
@@ -58,6 +59,7 @@ export const canaries: readonly Canary[] = [
   ...ledgerCanaries,
   ...bookCanaries,
   ...markCanaries,
+  ...bundleCanaries,
   ...copyCanaries,
   anyAddress,
   reuseBlocksEarly,

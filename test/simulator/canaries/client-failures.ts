@@ -1,4 +1,5 @@
 /** Bugs in what our own client does after a failover, a timeout or an eviction. The replicas are correct. */
+import { Batch } from "../../../src/client/batch.ts";
 import { Connection } from "../../../src/client/connection.ts";
 import type { Canary } from "./canary.ts";
 
@@ -42,7 +43,7 @@ const evictionSaysNone: Canary = {
     const evicted = client.evicted.bind(client);
     client.evicted = (code) => {
       const sent = client["sent"];
-      if (sent !== null) client["batches"].unshift(sent);
+      if (sent instanceof Batch) client["batches"].unshift(sent);
       client["sent"] = null;
       evicted(code);
     };

@@ -2,6 +2,7 @@
  * Describes where two replies to one request differ: the first row and field, with both values. Replies without rows
  * are described by bytes and offsets.
  */
+import { BundleOperation, decodeBundle } from "../../reference/books/bundles.ts";
 import { resultsText } from "../../reference/books/reads.ts";
 import { isOfBooks } from "../../reference/books/wire.ts";
 import {
@@ -83,6 +84,7 @@ export function differenceText(
   actual: Uint8Array,
   expected: Uint8Array,
 ): string {
+  if (operation === BundleOperation.write) return sectionsText(actual, expected);
   if (isOfBooks(operation)) return resultsText(actual, expected);
   const table = tables.get(operation);
   const split = (body: Uint8Array) =>
@@ -155,4 +157,14 @@ function bytesText(actual: Uint8Array, expected: Uint8Array): string {
     `${actual.length} bytes, not ${expected.length}, which differ from byte ${at} on ` +
     `(…${around(actual)}…, not …${around(expected)}…)`
   );
+}
+
+function sectionsText(actual: Uint8Array, expected: Uint8Array): string {
+  const found = decodeBundle(actual) ?? [];
+  for (const [index, { body }] of decodeBundle(expected)!.entries()) {
+    const other = found[index]?.body;
+    if (other !== undefined && Buffer.compare(other, body) !== 0)
+      return `section ${index}: ${resultsText(other, body)}`;
+  }
+  return "the table of sections differs";
 }

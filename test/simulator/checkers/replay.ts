@@ -8,6 +8,7 @@
  * that was acknowledged before the request was first sent (checkers/replies.ts), so that no answer
  * shows an older state.
  */
+import { BundleOperation, readBundleFault } from "../../reference/books/bundles.ts";
 import { readFault } from "../../reference/books/reads.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
 import { feedFault, readFeed } from "../../reference/feed.ts";
@@ -30,7 +31,7 @@ export interface Executed {
 
 /** Operations whose replies are not kept, since they change nothing. */
 export const reads: ReadonlySet<number> = new Set([
-  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242, 243,
+  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242, 243, 247,
 ]);
 
 /** The way in which an answer was found to be correct. */
@@ -120,7 +121,10 @@ export class Replay {
     to: number,
   ): number | string {
     this.counts.queries += 1;
-    if (operation === BookOperation.read) return this.placePages(request, body, from, to);
+    if (operation === BookOperation.read)
+      return this.placePages(readFault, request, body, from, to);
+    if (operation === BundleOperation.read)
+      return this.placePages(readBundleFault, request, body, from, to);
     if (operation === readFeed) return this.placeFeed(request, body, from);
     const answer = (op: number) => executeRequest(this.past.after(op), operation, request, 0n);
     for (let op = from; op <= to; op += 1) {
@@ -154,13 +158,14 @@ export class Replay {
   }
 
   private placePages(
+    faultOf: typeof readFault,
     request: Uint8Array,
     body: Uint8Array,
     from: number,
     to: number,
   ): number | string {
     const faultAt = (op: number) =>
-      readFault(this.ledger.books, request, body, {
+      faultOf(this.ledger.books, request, body, {
         moment: this.moments.get(op) ?? 0n,
         level: this.levels.find((raise) => raise.op <= op)!.level,
       });

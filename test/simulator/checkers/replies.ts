@@ -15,6 +15,7 @@
  */
 
 import { frame, replyHeader, requestHeader } from "../../../src/wire/header.ts";
+import { BundleOperation } from "../../reference/books/bundles.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
@@ -162,7 +163,9 @@ export class Replies {
       true,
     );
     // A read of books names the last moment that the next op cannot have.
-    const quiet = sent.operation === BookOperation.read ? 999n : 0n;
+    const readsBooks =
+      sent.operation === BookOperation.read || sent.operation === BundleOperation.read;
+    const quiet = readsBooks ? 999n : 0n;
     if (timestamp - quiet !== this.timestamps.get(op)) {
       this.fail(`${name}: no such op with timestamp ${timestamp} lets reads skip the log`);
     }

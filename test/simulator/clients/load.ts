@@ -83,7 +83,7 @@ class SimulatedLoad implements Load {
     const options = { names: 2, itemsMax: 12, now: () => timestamps.last };
     const books = new BookWorkload(random, ledger.books, options);
     return (bodySizeMax) =>
-      this.keepsBooks && random.chance(bookShare) ? books.next(bodySizeMax) : null;
+      this.keepsBooks && random.chance(bookShare) ? books.nextOrBundle(bodySizeMax) : null;
   }
 
   /** Copies come in runs, because any ordinary transfer finishes a copy, and overtakes the copies on their way. */
@@ -232,6 +232,7 @@ class SimulatedLoad implements Load {
       "transfers expired": replay.expired,
       "transfer ids burnt": ledger.usedUpIds.size,
       "seeds with entries": Math.min(1, ledger.books.booked.length),
+      "seeds with several books in a request": +ledger.books.seen.has("bundle of several books"),
       "entries and their expiries": ledger.books.booked.length,
       "calls of programs answered": programCounts.answered,
       "calls surely not executed": programCounts.notExecuted,

@@ -5,6 +5,7 @@
 import type { Prng } from "../../../src/core/prng.ts";
 import { Book, type Booked, heldBy, isForcedHold } from "../../reference/books/book.ts";
 import { idAt, type ReferenceBooks } from "../../reference/books/books.ts";
+import { BundleOperation, encodeBundle, type Section } from "../../reference/books/bundles.ts";
 import type { Chart, Limit, Rule, Settings } from "../../reference/books/chart.ts";
 import {
   type AccountKey,
@@ -120,10 +121,35 @@ export class BookWorkload {
     }
   }
 
-  request(operation: number, name = "main"): BookRequest {
+  /** As `next`, but often a bundle once the level has them. */
+  nextOrBundle(bodySizeMax = 1_048_320): GeneratedRequest {
+    const { random } = this;
+    if (this.books.level < 6 || !random.chance(0.25)) return this.next(bodySizeMax);
+    const writes = random.chance(0.75);
+    const count = random.range(1, this.pick([3, 3, 6]));
+    const sections = Array.from({ length: count }, (_, index) => ({
+      ...this.section(writes, Math.floor((rowsMax - 1) / count)),
+      follows: writes && index > 0 && random.chance(0.4),
+    }));
+    const body = encodeBundle(sections);
+    const operation = writes ? BundleOperation.write : BundleOperation.read;
+    return body.length <= bodySizeMax ? { operation, body } : this.next(bodySizeMax);
+  }
+
+  private section(writes: boolean, writeRowsMax: number): Section {
+    const { post, change, read } = BookOperation;
+    const name = this.pick(["main", "side"]);
+    const changes = this.random.chance(this.books.byName.has(name) ? 0.2 : 0.85);
+    const operation = writes ? (changes ? change : post) : read;
+    const request = this.request(operation, name, Math.ceil(this.options.itemsMax / 2));
+    if (writes) request.rows = Math.min(request.rows, writeRowsMax);
+    return { operation, body: encodeBookRequest(request) };
+  }
+
+  request(operation: number, name = "main", entriesMax = this.options.itemsMax): BookRequest {
     const { random } = this;
     this.use(name);
-    const length = random.range(1, operation === BookOperation.post ? this.options.itemsMax : 4);
+    const length = random.range(1, operation === BookOperation.post ? entriesMax : 4);
     const items: Item[] = [];
     while (items.length < length) {
       if (operation !== BookOperation.post || !this.marks(0.12)) items.push(this.item(operation));

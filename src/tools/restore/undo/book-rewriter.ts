@@ -175,7 +175,7 @@ export class BookRewriter {
         makeUndone(words, at);
       else if (isEntry(item.kind)) makeCopy(words, at, books.open(time), books.dayOf(time));
     }
-    let spare = roomMax;
+    let spare = roomMax - books.tableRows;
     for (const { count } of batches) spare -= count;
     for (const at of books.rooms) spare -= words[at]!;
     for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));

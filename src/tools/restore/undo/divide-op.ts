@@ -1,6 +1,6 @@
 /**
  * Divides an op into several, so that its writes to books get more room than one op has. Each request becomes an op of
- * its own, and a write to a book one op for every few items.
+ * its own, and a write to a book, also within a bundle, one op for every few items.
  *
  * Invariant: every event and item keeps its order and its time. An item's time counts back from the end of its request,
  * so a part that ends at the time of its last item gives each of them the old one. An item whose span has shrunk begins
@@ -11,14 +11,13 @@ import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts
 import { assert } from "../../../core/assert.ts";
 import { headerSize, headerWords } from "../../../core/limits.ts";
 import { u128Copy } from "../../../core/u128.ts";
-import { envelopeOf } from "../../../protocol/body.ts";
 import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
 import { cellWords } from "../../../protocol/books/format.ts";
 import { wordsOf } from "../../../protocol/books/integers.ts";
 import { listPosition } from "../../../protocol/books/marks.ts";
 import type { Memory } from "../../../wal/headers.ts";
 import { frame, prepareHeader } from "../../../wire/header.ts";
-import { listWordAt, writesBook } from "./watched-books.ts";
+import { type BookWrite, bookWritesOf, listWordAt, writesBook } from "./watched-books.ts";
 
 const { word, at: byte } = prepareHeader;
 
@@ -36,7 +35,23 @@ export function* divideOp(
   assert(requests.open(logged), "a committed prepare has a sound table");
   while (requests.next()) {
     if (writesBook(requests.operation)) {
-      yield* divideWrite(logged, whole, requests, itemsMax, part);
+      const writes = bookWritesOf(logged, requests);
+      for (const write of writes) {
+        for (const { bodySize, time, isLast } of divideWrite(
+          logged,
+          whole,
+          write,
+          itemsMax,
+          part,
+        )) {
+          writeHeader(whole, requests, part, bodySize, time);
+          part.bytes[byte.operation] = write.operation;
+          // A session executes each request once. The prepare's checksum is no client's id.
+          if (!isLast || write !== writes.at(-1))
+            u128Copy(part.words, word.client, whole.words, frame.word.checksum);
+          yield part;
+        }
+      }
       continue;
     }
     const { bodyAt, bodySize, timestamp } = requests;
@@ -46,18 +61,17 @@ export function* divideOp(
   }
 }
 
+/** Writes only the bodies. */
 function* divideWrite(
   logged: Memory,
-  whole: Memory,
-  requests: PrepareRequests,
+  { words }: Memory,
+  write: BookWrite,
   itemsMax: number,
   part: Memory,
-): Generator<Memory> {
-  const { words } = whole;
-  const { bodyAt, bodySize, timestamp } = requests;
-  const { items, itemsAt, span } = envelopeOf(logged.bytes, bodyAt, bodySize)!;
-  const head = words.subarray(bodyAt / 4, itemsAt);
-  let time = readU64(timestamp, 0) - BigInt(span);
+): Generator<{ bodySize: number; time: bigint; isLast: boolean }> {
+  const { items, itemsAt } = write.envelope;
+  const head = words.subarray(write.at, itemsAt);
+  let time = write.timeBefore;
   let at = itemsAt;
   let left = items;
   do {
@@ -75,10 +89,7 @@ function* divideWrite(
     body.set(head);
     body.set([roomMax, count]);
     body.set(words.subarray(first, at), head.length);
-    writeHeader(whole, requests, part, 4 * bodyWords, time);
-    // A session executes each request once. The prepare's checksum is no client's id.
-    if (left > 0) u128Copy(part.words, word.client, words, frame.word.checksum);
-    yield part;
+    yield { bodySize: 4 * bodyWords, time, isLast: left === 0 };
   } while (left > 0);
 }
 

@@ -5,12 +5,20 @@ import { listBooks } from "../../../books/list-books.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
 import { assert } from "../../../core/assert.ts";
-import { headerWords } from "../../../core/limits.ts";
+import { headerSize } from "../../../core/limits.ts";
 import { cellsFor } from "../../../ledger/books/records.ts";
-import { envelopeOf } from "../../../protocol/body.ts";
+import { timestampDelta } from "../../../protocol/body.ts";
+import { SectionCursor } from "../../../protocol/books/bundle.ts";
 import { placedRecordAt } from "../../../protocol/books/decode.ts";
 import { EntryView } from "../../../protocol/books/entry.ts";
-import { entryAt, isPadded, itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
+import {
+  Envelope,
+  entryAt,
+  isPadded,
+  itemEnd,
+  itemSpan,
+  roomMax,
+} from "../../../protocol/books/envelope.ts";
 import {
   BookStatus,
   cellWords,
@@ -21,9 +29,9 @@ import {
 import { listPosition, listSize } from "../../../protocol/books/marks.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { allocateWords, textAt } from "../../../protocol/books/words.ts";
-import { Operation } from "../../../protocol/operations.ts";
+import { isOfBooks, isRead } from "../../../protocol/operations.ts";
 import { statusName } from "../../../protocol/status.ts";
-import type { Memory } from "../../../wal/headers.ts";
+import { headerMessageSize, type Memory } from "../../../wal/headers.ts";
 
 const head = recordLayout.word;
 
@@ -31,7 +39,33 @@ const head = recordLayout.word;
 export const unexecuted = 0;
 
 export const writesBook = (operation: number): boolean =>
-  operation === Operation.postEntries || operation === Operation.changeBook;
+  isOfBooks(operation) && !isRead(operation);
+
+/** A write to one book: a request, or a section of a bundle. */
+export interface BookWrite {
+  readonly operation: number;
+  /** The word of the prepare at which it begins, with its room. */
+  readonly at: number;
+  readonly envelope: Envelope;
+  /** Its first item counts from this time. */
+  readonly timeBefore: bigint;
+}
+
+export function bookWritesOf(prepare: Memory, request: PrepareRequests): BookWrite[] {
+  const { operation, bodyAt, bodySize, timestamp } = request;
+  const sections = new SectionCursor().begin(operation, prepare.words, bodyAt, bodySize);
+  const writes: BookWrite[] = [];
+  let timeBefore =
+    readU64(timestamp, 0) - BigInt(timestampDelta(operation, prepare.bytes, bodyAt, bodySize));
+  while (sections.next()) {
+    const envelope = new Envelope();
+    assert(sections.open(envelope, prepare), "a committed request was validated");
+    if (sections.tableCells > 0) timeBefore += 1n;
+    writes.push({ operation: sections.operation, at: sections.at, envelope, timeBefore });
+    timeBefore += BigInt(envelope.span);
+  }
+  return writes;
+}
 
 export interface Item {
   readonly book: string;
@@ -62,6 +96,8 @@ export const statusOf = ({ status }: Item): string =>
 export class WatchedBooks {
   /** For each write, the word of the prepare that has its room. */
   readonly rooms: number[] = [];
+  /** The room that the tables of bundles take. */
+  tableRows = 0;
   readonly items: Item[] = [];
   private cells = allocateWords(roomMax * cellWords);
   private cellsEnd = 0;
@@ -75,23 +111,35 @@ export class WatchedBooks {
 
   begin(): void {
     this.rooms.length = 0;
+    this.tableRows = 0;
     this.items.length = 0;
     this.records.clear();
     this.cellsEnd = 0;
   }
 
   noteResults(prepare: Memory, request: PrepareRequests, reply: Memory): void {
-    const { operation, bodyAt, bodySize, timestamp } = request;
-    if (!writesBook(operation)) return;
-    const { bookAt, items, itemsAt, span } = envelopeOf(prepare.bytes, bodyAt, bodySize)!;
+    if (!writesBook(request.operation)) return;
+    const size = headerMessageSize(reply.words, 0) - headerSize;
+    const replies = new SectionCursor().begin(request.operation, reply.words, headerSize, size);
+    this.tableRows += replies.tableCells;
+    for (const write of bookWritesOf(prepare, request)) {
+      assert(replies.next(), "a reply has the sections of its request");
+      const { at, cells } = replies;
+      this.noteWrite(prepare, write, reply.words.subarray(at, at + cellWords * cells));
+    }
+  }
+
+  /** @param results - Empty if the write was not executed. */
+  private noteWrite(prepare: Memory, write: BookWrite, results: Uint32Array): void {
+    const { bookAt, items, itemsAt } = write.envelope;
     const { words } = prepare;
     const book = textAt(prepare, bookAt);
-    let time = readU64(timestamp, 0) - BigInt(span);
-    let result = headerWords + 1;
-    this.rooms.push(bodyAt / 4);
+    let time = write.timeBefore;
+    let result = 1;
+    this.rooms.push(write.at);
     for (let index = 0, at = itemsAt; index < items; index += 1, at = itemEnd(words, at)) {
-      const status = index < reply.words[headerWords]! ? reply.words[result]! : unexecuted;
-      if (status !== unexecuted) result = itemEnd(reply.words, result);
+      const status = index < (results[0] ?? 0) ? results[result]! : unexecuted;
+      if (status !== unexecuted) result = itemEnd(results, result);
       time += BigInt(itemSpan(words, at));
       const list = status === BookStatus.ok ? listWordAt(words, at) : 0;
       const first = this.items.length - listPosition(list);

@@ -1,0 +1,132 @@
+/**
+ * Requests to books that travel as one (protocol/books/bundle.ts). Each waits in a batch of its own until the session is
+ * free, and keeps it, so that it can be sent again in other company.
+ *
+ * Invariants:
+ * - A bundle begins with the oldest batch. Later ones may pass a batch that does not fit, which then is the next to go.
+ * - The sections of one call stay together, and each follows the one before.
+ */
+import { headerSize, headerWords } from "../core/limits.ts";
+import {
+  hasSoundTable,
+  SectionCursor,
+  sectionsMax,
+  sectionWord,
+  tableCells,
+} from "../protocol/books/bundle.ts";
+import { roomMax } from "../protocol/books/envelope.ts";
+import { cellWords } from "../protocol/books/format.ts";
+import { bundleFor } from "../protocol/operations.ts";
+import type { Batch, BatchCall, Section } from "./batch.ts";
+import { allocateMemory, type Memory } from "./fields.ts";
+import type { Rejection } from "./link.ts";
+
+const cellSize = 4 * cellWords;
+
+const sectionsOf = ({ calls }: Batch): readonly Section[] => calls[0]!.sections!;
+
+export const mayShare = (batch: Batch): boolean =>
+  !batch.isSuspect && batch.calls[0]!.sections !== undefined;
+
+/** The table that a call needs even if it travels alone. */
+export const ownTableCells = ({ sections }: BatchCall): number =>
+  sections === undefined || sections.length === 1 ? 0 : tableCells(sections.length);
+
+/** Removes those of `waiting` that can travel with `first`, and returns them behind it. */
+export function gather(first: Batch, waiting: Batch[], sizeLimit: number): Batch[] {
+  const operation = bundleFor(first.operation);
+  let [count, cells, rows] = [0, 0, 0];
+  const admits = (batch: Batch): boolean => {
+    if (!mayShare(batch) || bundleFor(batch.operation) !== operation) return false;
+    const sections = sectionsOf(batch);
+    const table = tableCells(count + sections.length);
+    const allRows = sections.reduce((sum, section) => sum + section.rows, rows);
+    if (count + sections.length > sectionsMax || table + allRows > roomMax) return false;
+    if (cellSize * (table + cells + batch.events) > sizeLimit) return false;
+    count += sections.length;
+    cells += batch.events;
+    rows = allRows;
+    return true;
+  };
+  const members = [first];
+  if (!admits(first)) return members;
+  let kept = 0;
+  for (const batch of waiting) {
+    if (admits(batch)) members.push(batch);
+    else waiting[kept++] = batch;
+  }
+  waiting.length = kept;
+  return members;
+}
+
+/** The message for these batches, which were gathered. */
+export function pack(members: readonly Batch[]): Batch | Bundle {
+  const first = members[0]!;
+  if (members.length > 1 || ownTableCells(first.calls[0]!) > 0) return new Bundle(members);
+  first.seal();
+  return first;
+}
+
+export class Bundle {
+  readonly operation: number;
+  readonly memory: Memory;
+  readonly bodySize: number;
+  /** One for each member. */
+  readonly calls: readonly BatchCall[];
+  readonly events: number;
+  /** The word of a reply at which the results begin. */
+  readonly resultsAt: number;
+
+  constructor(readonly members: readonly Batch[]) {
+    const count = members.reduce((sum, batch) => sum + sectionsOf(batch).length, 0);
+    this.operation = bundleFor(members[0]!.operation);
+    this.calls = members.map(({ calls }) => calls[0]!);
+    this.events = members.reduce((sum, { events }) => sum + events, 0);
+    this.resultsAt = headerWords + cellWords * tableCells(count);
+    this.bodySize = cellSize * (tableCells(count) + this.events);
+    this.memory = allocateMemory(headerSize + this.bodySize);
+    const { words } = this.memory;
+    let [tableAt, at] = [headerWords, this.resultsAt];
+    words.fill(0, tableAt, at);
+    words[tableAt++] = count;
+    for (const batch of members) {
+      for (const [index, { cells, operation }] of sectionsOf(batch).entries())
+        words[tableAt++] = sectionWord(cells, operation, index > 0);
+      const length = cellWords * batch.events;
+      words.set(batch.memory.words.subarray(headerWords, headerWords + length), at);
+      at += length;
+    }
+  }
+
+  /** The cells that a reply has for each call: 0 if it was not executed. Null if the reply does not match the calls. */
+  countResults({ words }: Memory, length: number): number[] | null {
+    if (!hasSoundTable(words, headerSize, length)) return null;
+    if (words[headerWords] !== this.memory.words[headerWords]) return null;
+    const replies = new SectionCursor().begin(this.operation, words, headerSize, length);
+    const counts: number[] = [];
+    for (const { sections, results } of this.calls) {
+      let cells = 0;
+      let hasEnded = false;
+      for (const { operation } of sections!) {
+        replies.next();
+        if (replies.cells > 0 && (hasEnded || replies.operation !== operation)) return null;
+        hasEnded = replies.cells === 0;
+        cells += replies.cells;
+      }
+      if (cells > results) return null;
+      counts.push(cells);
+    }
+    return counts[0] === 0 ? null : counts;
+  }
+
+  /** Sets `isSuspect` for the members that the server has named. If it named none, all are. */
+  markSuspects(rejection: Rejection): void {
+    let first = 0;
+    for (const batch of this.members) {
+      batch.isSuspect = sectionsOf(batch).some((_, index) => rejection.marks(first + index));
+      first += sectionsOf(batch).length;
+    }
+    if (this.members.some(({ isSuspect }) => isSuspect)) return;
+    for (const batch of this.members) batch.isSuspect = true;
+  }
+}
