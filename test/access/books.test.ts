@@ -9,11 +9,12 @@ import { senderOf } from "../../src/client/raw-requests.ts";
 import { paddingShift, writeEnvelopeHead } from "../../src/protocol/books/envelope.ts";
 import { cellWords, EntryFlag, ItemKind } from "../../src/protocol/books/format.ts";
 import { allocateWords, WordWriter } from "../../src/protocol/books/words.ts";
-import { Operation } from "../../src/protocol/operations.ts";
+import { bundleFor, Operation } from "../../src/protocol/operations.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { ada, all, chart, codeOf, line } from "../books/shop.ts";
 import { makeHello } from "../interop/messages.ts";
 import { scrape } from "../monitoring/scrape.ts";
+import { encodeBundle } from "../reference/books/bundles.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { ConnectorProcess } from "../support/processes/connector.ts";
@@ -329,4 +330,74 @@ test("the right to post is enough to ask for the level, but not to force within 
     { code: "ERR_FORBIDDEN" },
   ]);
   expect(await books.entry("listed")).toBeUndefined();
+});
+
+test("one forbidden section rejects its bundle, whether or not its book exists", async () => {
+  const visitor = await Visitor.enter(server.port, tls, { hello: makeHello("neighbour") });
+  const own = { by: "neighbour", verified: true };
+  const answerTo = (operation: number, book: string, poster = own) => {
+    const bodies = [emptyRequest(own, "main2"), emptyRequest(poster, book)];
+    const bundle = encodeBundle(bodies.map((body) => ({ operation, body })));
+    return visitor.answerTo(visitor.build(bundleFor(operation), bundle));
+  };
+  for (const operation of [readBook, postEntries, changeBook]) {
+    expect(await answerTo(operation, "Main")).toMatchObject({ kind: "reply" });
+    for (const book of ["main", "none"]) {
+      const text = expect.stringMatching(`needs the right '\\w+' for the book '${book}'$`);
+      expect(await answerTo(operation, book)).toMatchObject({ kind: "rejection", text });
+    }
+  }
+  const forged = await answerTo(postEntries, "Main", { by: "owner", verified: true });
+  expect(forged).toMatchObject({ kind: "rejection" });
+});
+
+test("a client that loses one book changes and learns nothing there, and keeps its others", async () => {
+  const allow = async (books: object) => {
+    files.withAccess([...identities, { name: "host", tokens: [digestOf("host")], books }]);
+    await reload(server);
+  };
+  await allow({ "*": "admin" });
+  const client = connect([server.port], { tls, token: "host" });
+  const names = ["a", "b", "lost", "c"];
+  const books = await Promise.all(names.map((book) => openBooks(client, { book, chart })));
+  const inAll = (call: (each: (typeof books)[number]) => Promise<unknown>) =>
+    Promise.all(books.map((each) => call(each).catch((error) => error)));
+  await inAll((each) => each.post("first", entry));
+  await allow({ a: "post", b: "post", c: "post" });
+  const before = await scrape(metrics);
+  const denied = { ...forbidden, message: expect.stringContaining("for the book 'lost'") };
+  const butLost = (answer: object) => names.map((name) => (name === "lost" ? denied : answer));
+  const posted = inAll((each) => each.post("second", entry));
+  await books[3]!.post("tried", entry, { dryRun: true });
+  expect(await posted).toMatchObject(butLost({ by: "host", replayed: false }));
+  const after = await scrape(metrics);
+  expect(await inAll((each) => each.balance(ada, "USD"))).toMatchObject(
+    butLost({ posted: "2.00 USD" }),
+  );
+  const series = [
+    'entries_total{result="booked"}',
+    'events_total{operation="post_entries"}',
+    'requests_total{operation="post_entries"}',
+  ];
+  expect(series.map((name) => after[`pacioli_${name}`]! - before[`pacioli_${name}`]!)).toEqual([
+    3, 4, 2,
+  ]);
+  await allow({ "*": "read" });
+  expect(await books[2]!.entry("second")).toBeUndefined();
+});
+
+test("a forbidden lock fails none of the entries around it", async () => {
+  const books = await booksOf("shop");
+  await books.post("alone", entry);
+  const calls = [
+    books.post("before the lock", entry),
+    books.lock({ through: "2024-01-01" }),
+    books.post("after the lock", entry),
+  ];
+  const booked = { replayed: false };
+  expect(await Promise.all(calls.map((call) => call.catch((error) => error)))).toMatchObject([
+    booked,
+    forbidden,
+    booked,
+  ]);
 });

@@ -23,8 +23,15 @@ import {
   rejectionSizeMax,
   writeRejection,
 } from "../../src/wire/access-messages.ts";
-import { ReplyFields, writeEviction, writePongClient, writeReply } from "../../src/wire/build.ts";
-import { Command, frame, requestHeader } from "../../src/wire/header.ts";
+import {
+  ReplyFields,
+  resealHeader,
+  writeEviction,
+  writePongClient,
+  writeReply,
+} from "../../src/wire/build.ts";
+import { writePongLevels } from "../../src/wire/cluster-size.ts";
+import { Command, frame, pongClientHeader, requestHeader } from "../../src/wire/header.ts";
 
 export interface Received {
   readonly operation: number;
@@ -32,6 +39,7 @@ export interface Received {
   readonly bytes: Uint8Array;
   /** Answers it: each event of a create with its id as the timestamp and `created`, lookups with nothing. */
   reply(): void;
+  replyWith(body: Uint8Array): void;
   evict(reason: number): void;
   /** Rejects it, and marks these sub-batches. */
   reject(marked: readonly number[], text?: string): void;
@@ -53,6 +61,8 @@ export class FakeReplica {
   /** Results that are missing in the answer to each call. */
   resultsMissing = 0;
   view = 0;
+  /** The format level that it shows as a single server. Null: it does not know the question. */
+  level: number | null = null;
   /** Of this replica, and of the one that it names as the author of its replies. */
   index = 0;
   primary = 0;
@@ -176,6 +186,12 @@ export class FakeReplica {
       const pongWords = new Uint32Array(pong.buffer);
       const { cluster, view, index } = this;
       writePongClient(pong, pongWords, 0, words, 0, cluster, view, ownRelease, index);
+      const { level } = this;
+      if (level !== null) {
+        pongWords[pongClientHeader.word.pingTimestampMonotonic] = 1;
+        writePongLevels(pongWords, { level, levelMin: 1, supported: level, max: level });
+        resealHeader(pong, 0);
+      }
       socket.write(pong);
       return;
     }
@@ -185,6 +201,7 @@ export class FakeReplica {
       request: words[requestHeader.word.request]!,
       bytes,
       reply: () => socket.write(this.replyTo(bytes, words, operation)),
+      replyWith: (body) => socket.write(this.replyTo(bytes, words, operation, body)),
       evict: (reason) => {
         const message = new Uint8Array(headerSize);
         const target = new Uint32Array(message.buffer);
@@ -204,7 +221,12 @@ export class FakeReplica {
     else if (this.registers) received.reply();
   }
 
-  private replyTo(request: Uint8Array, requestWords: Uint32Array, operation: number): Uint8Array {
+  private replyTo(
+    request: Uint8Array,
+    requestWords: Uint32Array,
+    operation: number,
+    body?: Uint8Array,
+  ): Uint8Array {
     const register = operation === Operation.register;
     const bytes = new Uint8Array(headerSize + messageBodySizeMax);
     const words = new Uint32Array(bytes.buffer);
@@ -220,7 +242,10 @@ export class FakeReplica {
     fields.timestampLow = this.op;
     fields.request = requestWords[requestHeader.word.request]!;
     fields.operation = operation;
-    fields.bodySize = register ? registerReplyBodySize : this.answer(request, bytes, operation);
+    if (body !== undefined) bytes.set(body, headerSize);
+    fields.bodySize = register
+      ? registerReplyBodySize
+      : (body?.length ?? this.answer(request, bytes, operation));
     if (register) words[headerSize / 4] = this.batchSizeLimit;
     writeReply(bytes, words, 0, fields);
     return bytes.subarray(0, headerSize + fields.bodySize);

@@ -11,6 +11,7 @@ import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
 import { writePrepareLevel } from "../../src/wire/upgrade.ts";
 import { emptyRequest } from "../books/empty-request.ts";
+import { encodeBundle } from "../reference/books/bundles.ts";
 import { frameFrom } from "../wire/bytes.ts";
 import * as make from "../wire/replica-samples.ts";
 import { Cluster, fromReplica, type Node } from "./cluster.ts";
@@ -71,9 +72,16 @@ describe("a cluster", () => {
     expectRaised(cluster);
   });
 
-  test("lets a request to a book wait while the raise is in progress", () => {
+  test.each([
+    ["request to a book", Operation.postEntries, emptyRequest()],
+    [
+      "bundle",
+      Operation.writeBundle,
+      encodeBundle([{ operation: Operation.postEntries, body: emptyRequest() }]),
+    ],
+  ])("lets a %s wait while the raise is in progress", (_, operation, body) => {
     const cluster = postponed();
-    const request = cluster.client.request(Operation.postEntries, emptyRequest());
+    const request = cluster.client.request(operation, body);
     cluster.primary!.receive(request, fromReplica);
     expect(cluster.evictions.splice(0)).toMatchObject([{ reason: 4 }]);
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);

@@ -400,6 +400,16 @@ export const kinds: readonly Kind[] = [
     const floor = caller.life.pick([0, 0, 10]);
     await caller.post({ lines: [{ ...payout, asks: "all", floor, branch }] });
   }),
+  ofLists("payments of all books in one request", 6, async ({ life, application }) => {
+    const callers = [...life.model.books.keys()].map(
+      (book) => new Caller(life, application, { book }),
+    );
+    // No book then needs a request of its own first, which would change the order.
+    for (const caller of callers) await topUp(caller);
+    const payments = callers.map((caller) => caller.entry({ lines: caller.spending() }));
+    // The transfer occupies the session while they gather.
+    await life.perform([{ kind: "transfers", chain: [transfer(life)] }, ...payments], application);
+  }),
   plain("transfer", 6, (life) => [transfer(life)]),
   {
     name: "transfer that is spent at once",

@@ -46,6 +46,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     ...files("test/consensus", "odd-file odd-format outage reads restored stop-opening"),
     ...files("test/consensus", "full-disks late-messages without-vote"),
     ...files("test/books", "budgets fuzz groups history kernel model padding post-many races"),
+    ...files("test/books", "bundles shared-requests"),
     ...files("test/bus", "message-bus-fuzz"),
     ...files("test/docs", "samples"),
     ...files("test/embedded", "books-file memory opening test-clock"),
