@@ -14,6 +14,8 @@ namespace {
 // Of a transfer: the code of a line, and the internal flags that say that both accounts are closed.
 constexpr uint32_t line_code = 1, both_closed = 0xc000;
 constexpr uint64_t term_first = uint64_t{1} << 45;
+// What find-branches.ts spends of the room on a branch with one account.
+constexpr size_t lone_branch_work = 2;
 // Accounts between a prefetch and its use.
 constexpr size_t prefetch_ahead = 12;
 
@@ -35,8 +37,8 @@ bool is_below(const Wide& a, const Wide& b) {
 
 bool grows_by_debit(const uint32_t* account) { return account[account_type] <= 2; }
 
-uint64_t term_of(const uint32_t* key) {
-  return term_first + (uint64_t{key[3] & 0x1fff} << 32) + (key[2] ^ list_entries);
+uint64_t term_of(const uint32_t* key, uint32_t list = list_entries) {
+  return term_first + (uint64_t{key[3] & 0x1fff} << 32) + (key[2] ^ list);
 }
 
 enum class Verdict { book, unusual, prepare, run_ends };
@@ -44,6 +46,10 @@ enum class Verdict { book, unusual, prepare, run_ends };
 // As they lie in a plain account.
 struct Totals {
   Wide debits_held, debits, credits_held, credits;
+
+  Wide posted(bool by_debit) const { return by_debit ? debits - credits : credits - debits; }
+  Wide available(bool by_debit) const { return posted(by_debit) - (by_debit ? credits_held : debits_held); }
+  Wide highest(bool by_debit) const { return posted(by_debit) + (by_debit ? debits_held : credits_held); }
 };
 static_assert(sizeof(Totals) == 4 * (credit_posted + 4 - debit_pending));
 
@@ -73,6 +79,9 @@ class Booking {
       if (posts(index) && day_ < place.account[account_last_day]) late_ |= 1U << index;
       touched = touched && is_touched(memory_.book_pages, place.row) &&
                 is_touched(memory_.plain_pages, place.plain_row);
+    }
+    for (const Expectation& expectation : entry_.expectations()) {
+      if (!is_met(expectation)) return Verdict::unusual;
     }
     // The nodes of a prepared entry have been appended.
     if (!fits_request(prepared ? 0 : std::popcount(late_) * node_cells_max)) return Verdict::unusual;
@@ -108,6 +117,9 @@ class Booking {
     uint32_t* moved = std::ranges::copy(settlement_.movement_words, result + 2 + booked_words).out;
     used_[of_reply] += result_words();
     used_[of_work] += settlement_.head.work;
+    for (const Expectation& each : entry_.expectations()) {
+      if ((each.flags & flag_branch) != 0) used_[of_work] += lone_branch_work;
+    }
     for (size_t index = 0; index < moves_.account_count; index += 1) {
       write_posting(index, row, moved + index * moved_words);
     }
@@ -207,10 +219,21 @@ class Booking {
     const auto& [debits_held, debits, credits_held, credits] = after;
     if ((debits_held.high | debits.high | credits_held.high | credits.high) >> 61 != 0) return false;
     const bool by_debit = grows_by_debit(account);
-    const Wide posted = by_debit ? debits - credits : credits - debits;
-    const Wide available = posted - (by_debit ? credits_held : debits_held);
-    const Wide highest = posted + (by_debit ? debits_held : credits_held);
-    return !is_below(available, load(account + account_min)) && !is_below(load(account + account_max), highest);
+    return !is_below(after.available(by_debit), load(account + account_min)) &&
+           !is_below(load(account + account_max), after.highest(by_debit));
+  }
+
+  // One on a branch is left to the twin, unless the account is known to have none below it.
+  bool is_met(const Expectation& expectation) const {
+    const auto& [place, flags, words] = expectation;
+    if (place >= moves_.account_count) return false;
+    const uint32_t* account = places_[place].account;
+    const uint64_t term = term_of(account, list_accounts + account[account_currency]);
+    const Wide available = after_[place].available(grows_by_debit(account));
+    return ((flags & flag_branch) == 0 || work_.lone_terms[term % lone_term_slots] == static_cast<double>(term)) &&
+           ((flags & flag_version) == 0 || load_64(account + account_version) == load_64(words + expect_version)) &&
+           ((flags & flag_min) == 0 || !is_below(available, load(words + expect_min))) &&
+           ((flags & flag_max) == 0 || !is_below(load(words + expect_max), available));
   }
 
   [[gnu::cold]] bool report(std::string_view invariant) const {
@@ -284,6 +307,10 @@ class Booking {
     uint32_t* next = record + head_words;
     for (const auto& part : {entry_.content, entry_.poster, settlement_.movement_words}) {
       next = std::ranges::copy(part, next).out;
+    }
+    // Marks are not stored.
+    for (const Expectation& each : entry_.expectations()) {
+      record[head_words + (each.words - entry_.content.data()) + expect_flags] &= ~flag_branch;
     }
     used_[of_cells] += record_cells();
   }

@@ -11,6 +11,8 @@
   X(item_entry, 1) X(item_entry_by, 4) X(padding_shift, 8) X(flag_has_lines, 1) X(flag_hold, 2) X(flag_settles, 4)   \
   X(flag_copied, 16) X(flag_extended, 32) X(extension_action, 1) X(action_capture, 1) X(action_release, 2)           \
   X(free_kinds_first, 128)                                                                                           \
+  X(expect_words, 12) X(expect_account, 0) X(expect_flags, 1) X(expect_version, 2) X(expect_min, 4)                  \
+  X(expect_max, 8) X(flag_min, 1) X(flag_max, 2) X(flag_version, 4) X(flag_branch, 8) X(list_accounts, 4)            \
   X(status_ok, 1) X(booked_words, 3) X(moved_words, 13) X(place_shift, 8)                                            \
   X(domain_entry, 0) X(domain_name, 1) X(domain_tag, 2) X(list_records, 0) X(list_entries, 1) X(list_holds, 2)       \
   X(list_by_day, 0) X(list_day_openers, 1) X(list_as_recorded, 2) X(node_cells_max, 6) X(id_mark, 0x626f'6f6b)       \

@@ -23,6 +23,9 @@ constexpr size_t term_keys_max = 8 * items_max;
 constexpr size_t settlement_words_max = 32 * items_max;
 constexpr size_t holds_max = 256;
 
+// See src/ledger/books/lone-terms.ts.
+constexpr size_t lone_term_slots = 1 << 18;
+
 // Accounts that one call of `guess_accounts` or `book_entries` takes. An entry has at least two.
 constexpr size_t run_accounts_max = 256;
 constexpr size_t run_entries_max = run_accounts_max / 2;
@@ -48,7 +51,8 @@ struct IndexEntry {
   X(uint32_t, item_keys, items_max) X(uint32_t, item_accounts, items_max) X(uint32_t, item_lines, items_max)         \
   X(uint32_t, item_voids, items_max) X(uint32_t, item_account, items_max) X(uint32_t, item_places, items_max)        \
   X(uint32_t, item_term, items_max) X(uint32_t, item_terms, items_max) X(uint32_t, item_settlement, items_max)       \
-  X(uint64_t, item_time, items_max)                                                                                  \
+  X(uint64_t, item_time, items_max) X(uint32_t, item_branches, items_max)                                            \
+  X(uint32_t, marks, 1) X(double, lone_terms, lone_term_slots) X(uint32_t, account_currencies, rows_max)             \
   X(uint32_t, keys, keys_max * key_words) X(double, key_rows, keys_max) X(uint8_t, repeated, keys_max)               \
   X(uint32_t, seen, 2 * keys_max)                                                                                    \
   X(uint32_t, account_keys, rows_max * key_words) X(uint32_t, account_days, rows_max)                                \

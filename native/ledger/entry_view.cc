@@ -124,6 +124,19 @@ void read_movements(WordReader<thorough>& reader, Movements* moves) {
   moves->lined = read_lines(reader, *moves, &moves->lines);
 }
 
+template <bool thorough>
+void read_expectations(WordReader<thorough>& reader, EntryView* entry) {
+  entry->expectation_count = reader.word(entry_expectations_max);
+  entry->branches = 0;
+  for (Expectation& each : std::span(entry->expected, entry->expectation_count)) {
+    const auto words = reader.take(expect_words);
+    if (!reader.sound) break;
+    each = {words[expect_account], words[expect_flags], words.data()};
+    reader.require(each.place < entry->moves.account_count && each.flags < 2 * flag_branch);
+    if (reader.sound && (each.flags & flag_branch) != 0) entry->branches |= 1U << each.place;
+  }
+}
+
 // The only extension with a meaning that passes is an action which says what the entry does anyway.
 template <bool thorough>
 void read_extensions(WordReader<thorough>& reader, const EntryView& entry) {
@@ -158,7 +171,7 @@ bool read_content(WordReader<thorough>& reader, EntryView* entry) {
   read_movements(reader, &entry->moves);
   reader.require(moves.lined + 1 == uint64_t{1} << moves.account_count);
   reader.require(moves.lines.count == 0 ? settles : entry->has(flag_has_lines));
-  reader.word(0);  // Expectations.
+  read_expectations(reader, entry);
   if (entry->has(flag_extended)) read_extensions(reader, *entry);
   return reader.sound && reader.rest().empty();
 }

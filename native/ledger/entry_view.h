@@ -1,7 +1,8 @@
 // Reads an untrusted item of `post_entries` (src/protocol/books/entry.ts).
 //
 // Invariant: what `validate_entry` accepts, `PostEntries.open` accepts too. The reverse does not hold. It takes only
-// entries of moderate size that post, hold, or end a hold. They have no expectations, asked amounts or `force`.
+// entries of moderate size that post, hold, or end a hold. They have no asked amounts or `force`, and each of their
+// accounts has a line.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,7 @@ namespace pacioli::books {
 
 constexpr size_t entry_accounts_max = 32;
 constexpr size_t entry_lines_max = 64;
+constexpr size_t entry_expectations_max = 8;
 constexpr size_t entry_words_max = 4096;
 constexpr size_t movement_words_max = 2 + entry_accounts_max * (2 + name_bytes / 4) + 5 * entry_lines_max;
 
@@ -48,6 +50,13 @@ struct Movements {
   uint64_t lined;
 };
 
+struct Expectation {
+  uint32_t place;
+  uint32_t flags;
+  // All its words, within the entry's content.
+  const uint32_t* words;
+};
+
 // Every length and position in it was checked, and is a copy. So it stays safe to use if the request's memory changes.
 struct EntryView {
   // The word after the item.
@@ -63,7 +72,12 @@ struct EntryView {
   size_t tag_count;
   Text tags[tags_max];
   Movements moves;
+  size_t expectation_count;
+  Expectation expected[entry_expectations_max];
+  // A bit for each account with an expectation on its branch.
+  uint32_t branches;
 
+  std::span<const Expectation> expectations() const { return {expected, expectation_count}; }
   bool has(uint32_t flag) const { return (flags & flag) != 0; }
   bool releases() const { return has(flag_settles) && has(flag_has_lines) && moves.lines.count == 0; }
 };

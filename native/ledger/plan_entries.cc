@@ -18,6 +18,7 @@ bool fits_book(const Work& work, std::span<const uint32_t> request, const EntryV
     if (*work.extends == 0 || at >= request.size() || (request[at] & poster_verified) != 0) return false;
   }
   if (entry.has(flag_extended) && *work.extends == 0) return false;
+  if (entry.branches != 0 && *work.marks == 0) return false;
   const auto is_known = [&](uint32_t currency) { return currency < *work.currencies; };
   return std::all_of(entry.moves.currencies, entry.moves.currencies + entry.moves.account_count, is_known);
 }
@@ -30,6 +31,7 @@ void hash_accounts(Work& work, size_t item, const EntryView& entry, size_t first
     uint32_t* key = work.account_keys + (first + place) * key_words;
     hashes.add(domain_name, name.bytes, name.length, key, moves.currencies[place]);
     work.account_days[first + place] = entry.date;
+    work.account_currencies[first + place] = moves.currencies[place];
   }
   work.item_account[item] = static_cast<uint32_t>(first);
   work.item_places[item] = static_cast<uint32_t>(moves.account_count);
@@ -174,6 +176,7 @@ size_t plan_entries(Work& work, std::span<const uint32_t> request, Position next
     work.item_keys[item] = settles ? 2 : 1;
     work.item_accounts[item] = static_cast<uint32_t>(entry.moves.account_count);
     work.item_lines[item] = static_cast<uint32_t>(entry.moves.lines.count);
+    work.item_branches[item] = entry.branches;
     next.at = entry.end;
     next.key += settles ? 2 : 1;
     next.account += entry.moves.account_count;

@@ -4,7 +4,8 @@
  * and indexes. scripts/test-native.mjs also runs the damaged requests with the sanitized addon.
  */
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { RecordIndex } from "../../src/ledger/books/record-index.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { paddingShift } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
@@ -28,7 +29,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
-import { chartItem, entryItem, one, times } from "./items.ts";
+import { chartItem, entryItem, guarded, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
 const addon = loadAddon()!;
@@ -165,6 +166,13 @@ function ordinaryItem(pair: Pair): Item {
     memo: workload.pick(["", "Büro €𝄞"]),
     data: "d".repeat(workload.pick([0, 0, 0, 1, 3000])),
     tags: times(random.below(4), () => `a\0${"é".repeat(random.below(workload.pick([2, 255])))}`),
+    expectations: own.slice(0, workload.pick([0, 0, 0, 1, 9])).map(({ credit }) => ({
+      account: credit,
+      flags: workload.pick([1, 2, 4, 9, 9, 11]),
+      version: 0n,
+      min: workload.pick([0n, -amountMax]),
+      max: amountMax,
+    })),
     free: random.chance(0.05) ? [{ kind: 128, content: [7] }] : [],
   });
   return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
@@ -231,6 +239,7 @@ test.each(firstInCi(1, [6, 5, 4]))(
       () => postedBy("ada", pair.entry(lines, { free })),
       () => postedBy("", pair.entry([], { ...holds.pop(), action: level >= 5 ? "capture" : "" })),
       () => pair.entry([one], holds.pop()),
+      () => pair.entry([one], { ...holds.pop(), ...guarded([one], "0 a", 0n, amountMax) }),
     ];
     pair.post([makers[0]!()]);
     for (const [number, make] of makers.entries()) {
@@ -300,6 +309,64 @@ test("the kernel books up to a limit, a lock and today, and leaves the next step
     pair.entry([{ ...one, amount: 0n }], { date: pair.today + days }),
   );
   expect(pair.post(dated)).toEqual([["period_locked", "ok", "ok", "future_date"], 2]);
+  pair.compare();
+});
+
+test("the kernel books while an expectation is met", () => {
+  const pair = openPair();
+  const expecting = (flags: number, bound: bigint, hold = false) =>
+    pair.entry([one], {
+      hold,
+      expectations: [
+        { account: "0 b", flags, version: pair.rig.model.moment, min: bound, max: bound },
+      ],
+    });
+  expect(pair.post([expecting(4, 0n), expecting(4, 0n)])).toEqual([["ok", "version_changed"], 1]);
+  const items = [
+    expecting(1, -1n, true),
+    expecting(1, -2n, true),
+    expecting(2, -4n),
+    expecting(2, -3n),
+  ];
+  expect(pair.post(items)).toEqual([["expectation_failed", "ok", "expectation_failed", "ok"], 2]);
+  pair.compare();
+});
+
+test("the kernel judges a branch only until an account opens below it, even in the same request", () => {
+  const pair = openPair();
+  const upTo = (max: bigint) => pair.entry([one], guarded([one], "0 a", 0n, max));
+  const below = (currency: number) =>
+    pair.entry([{ debit: `${currency} a:x:y`, credit: `${currency} b`, amount: 10n }]);
+  expect(pair.post([upTo(1n), below(1), upTo(2n), below(0), upTo(3n), upTo(13n)])).toEqual([
+    ["ok", "ok", "ok", "ok", "expectation_failed", "ok"],
+    2,
+  ]);
+  expect(pair.post([upTo(4n)])).toEqual([["expectation_failed"], 0]);
+  pair.compare();
+});
+
+test("guards on branches end a request when its work is spent, and need level 6", () => {
+  const pair = openPair(5);
+  const expectations = times(8, () => guarded([one], "0 a", 0n, 99n).expectations[0]!);
+  const items = times(5, () => pair.entry([one], { expectations }));
+  expect(pair.post(items)).toEqual([times(5, () => "malformed"), 0]);
+  pair.rig.raise(6);
+  const holds = pair.holds(12, [one], { memo: "m".repeat(1800) });
+  const releases = holds.map((hold) => pair.entry([], { ...hold, hasLines: true }));
+  expect(pair.post([items[0]!, ...releases], { rows: 20 })).toEqual([times(5, () => "ok"), 5]);
+  pair.compare();
+});
+
+test("the names of a request's new accounts are looked up together", () => {
+  const pair = openPair();
+  const lookups = vi.spyOn(RecordIndex.prototype, "find");
+  const opening = (currency: number, name: string) =>
+    pair.entry([{ debit: `${currency} ${name}`, credit: `${currency} ${name}:x`, amount: 1n }]);
+  pair.post(times(50, (index) => opening(0, `n${index}`)));
+  expect(lookups).not.toHaveBeenCalled();
+  lookups.mockRestore();
+  // A name gets its first record once, whether that is older than the request or not.
+  pair.post([opening(1, "n0"), opening(0, "fresh"), opening(1, "fresh")]);
   pair.compare();
 });
 

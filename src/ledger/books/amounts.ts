@@ -60,6 +60,7 @@ export function writeLimit(
   isMin: boolean,
 ): void {
   target.fill(0, at, at + 4);
+  if (limit === "0") return;
   if (limit === null) {
     target[at + 3] = isMin ? 0x8000_0000 : 0x7fff_ffff;
     return;

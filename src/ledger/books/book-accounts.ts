@@ -58,6 +58,18 @@ export function writeAccountKey(
   target[at] = nameKey[0]! + currency;
 }
 
+/** The reverse: writes the name's key, from that of its account at keys[at]. */
+export function writeNameKey(
+  target: Uint32Array,
+  keys: Uint32Array,
+  at: number,
+  currency: number,
+): Uint32Array {
+  u128Copy(target, 0, keys, at);
+  target[0] = keys[at]! - currency;
+  return target;
+}
+
 /** Writes those limits of the row at words[at] that `which` names. Returns the ones that `limits` has. */
 function writeLimits(
   words: Uint32Array,

@@ -24,13 +24,18 @@ import { settingsAt } from "../../protocol/books/records.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import { heldTotal, Total } from "./amounts.ts";
-import { applySettings, bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import {
+  applySettings,
+  bookAccountLayout,
+  bookAccountWords,
+  writeNameKey,
+} from "./book-accounts.ts";
 import { nodeCellsMax, sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import { type Draft, Stage } from "./draft.ts";
 import { Invariants } from "./invariants.ts";
-import { Domain } from "./keys.ts";
+import { keyWords } from "./keys.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
 import { cellsFor } from "./records.ts";
@@ -41,6 +46,7 @@ const posting = postingLayout.word;
 
 export class Booking {
   private readonly change = new Uint32Array(sumWords);
+  private readonly nameKey = new Uint32Array(keyWords);
   private readonly invariants: Invariants;
 
   constructor(
@@ -56,7 +62,7 @@ export class Booking {
     const { moves } = draft;
     assert(draft.stage === Stage.applied, "settings reach a draft before the rules judge it");
     for (let place = 0; place < draft.count; place += 1) {
-      if (draft.rows[place] !== none) continue;
+      if (draft.rows[place] !== none || parts.index.isKnownAbsent(this.keyOfName(place))) continue;
       const { version } = yield* loadSettings(parts, book, moves.memory, moves.nameAt(place));
       if (version === 0) continue;
       parts.room.spend(cellsFor(parts.loaded.word(head.words)));
@@ -67,6 +73,11 @@ export class Booking {
         settingsAt(parts.loaded.memory, 0),
       );
     }
+  }
+
+  private keyOfName(place: number): Uint32Array {
+    const { accountKeys, moves } = this.draft;
+    return writeNameKey(this.nameKey, accountKeys, place * keyWords, moves.currency(place));
   }
 
   /** Whether the request has room for all that the draft may append. With `reserves`, it then keeps that room. */
@@ -90,11 +101,13 @@ export class Booking {
 
   /** Whether no plain client has taken an id that the draft needs. */
   *idsAreFree(): Work<boolean> {
-    const { time, transfers, opens } = this.draft;
+    const { entry, time, transfers, opens } = this.draft;
     const { plain } = this.parts;
     for (let back = transfers; back < transfers + opens; back += 1) {
       if (!(yield* plain.isAccountFree(time, back))) return false;
     }
+    // The ids of its own lines were looked up with the whole request.
+    if (!entry.has(linkFlags)) return true;
     plain.planTransfers(time, transfers);
     return (yield* plain.freeIds()) === transfers;
   }
@@ -124,9 +137,9 @@ export class Booking {
     const { draft } = this;
     const { moves, time } = draft;
     const nameAt = moves.nameAt(place);
-    if (
-      (yield* index.find(index.hash.of(book.number, Domain.name, moves.memory, nameAt))) === none
-    ) {
+    const key = this.keyOfName(place);
+    index.hash.remember(book.number, moves.memory, nameAt, key);
+    if (index.isKnownAbsent(key) || (yield* index.find(key)) === none) {
       this.beginRecord(RecordKind.settings, book);
       record.copyText(moves.memory.words, nameAt);
       record.text("{}");

@@ -1,7 +1,7 @@
 /**
  * Drives the addon's kernel for entries (core/entry-kernels.ts) through one request:
  *
- *     begin ─▶ plan ─▶ (keys are found) ─▶ settlements.plan ─▶ (accounts are loaded) ─▶ findAccounts ─▶ book …
+ *     begin ─▶ plan ─▶ (keys are found) ─▶ settlements.plan ─▶ (accounts are loaded) ─▶ findAccounts ─▶ sift ─▶ book …
  *
  * The kernel changes accounts in place and writes the reply. Its new rows and index entries are appended here.
  *
@@ -21,7 +21,8 @@ import { none, type Work } from "./disk.ts";
 import { assertSameFormat } from "./kernel-format.ts";
 import { allocateKernelMemory, Counted, ItemState, type KernelMemory } from "./kernel-memory.ts";
 import { KernelSettlements } from "./kernel-settlements.ts";
-import { Chain, keyWords, writeChainKey } from "./keys.ts";
+import { Chain, keyWords, List, termOf, writeChainKey } from "./keys.ts";
+import { LoneTerms } from "./lone-terms.ts";
 import type { BookParts } from "./parts.ts";
 import { markVoided, writeTime } from "./plain-rows.ts";
 import { checkDate } from "./rules.ts";
@@ -41,6 +42,7 @@ function appendRows(table: AppendTable, rows: Uint32Array, count: number): void 
 export class EntryKernel {
   readonly memory: KernelMemory;
   readonly settlements: KernelSettlements;
+  private readonly loneTerms: LoneTerms;
   /** Whether it may book entries of this request. It plans them in any case. */
   private mayBook = false;
   private readonly key = new Uint32Array(keyWords);
@@ -53,10 +55,12 @@ export class EntryKernel {
     assertSameFormat(kernels.bookFormat);
     this.memory = allocateKernelMemory(kernels);
     this.settlements = new KernelSettlements(parts, kernels, this.memory);
+    this.loneTerms = new LoneTerms(parts.disk, this.memory.loneTerms);
+    parts.index.loneTerms = this.loneTerms;
   }
 
   begin(book: Book, end: Uint32Array): void {
-    const { envelope, accounts, extendsEntries } = this.parts;
+    const { envelope, accounts, extendsEntries, marksEntries } = this.parts;
     const { memory, start } = this;
     const { today } = envelope;
     writeTime(start, 0, end, envelope.span);
@@ -68,6 +72,7 @@ export class EntryKernel {
     memory.book[0] = book.number;
     memory.currencies[0] = book.ledgers.length;
     memory.extends[0] = extendsEntries ? 1 : 0;
+    memory.marks[0] = marksEntries ? 1 : 0;
     memory.seed[0] = accounts.search.table.seed;
     memory.today[0] = today;
     memory.lockedThrough[0] = book.lockedThrough;
@@ -104,6 +109,27 @@ export class EntryKernel {
         shift,
         moved,
       );
+    }
+  }
+
+  /** Leaves the items with a new account to the twin, and searches the branches that the others guard. */
+  *sift(items: number): Work {
+    const { loneTerms } = this;
+    const { state, itemAccount, itemPlaces, itemBranches } = this.memory;
+    const { accountRows, accountKeys, accountCurrencies } = this.memory;
+    for (let item = 0; item < items; item += 1) {
+      const first = itemAccount[item]!;
+      for (let place = 0; place < itemPlaces[item]! && this.takes(item); place += 1) {
+        const account = first + place;
+        if (accountRows[account] === none) {
+          state[item] = ItemState.forTwin;
+        } else if (((itemBranches[item]! >>> place) & 1) !== 0) {
+          const list = List.accounts + accountCurrencies[account]!;
+          const term = termOf(list, accountKeys, account * keyWords);
+          if (!loneTerms.has(term)) yield* loneTerms.search(term);
+          if (!loneTerms.has(term)) state[item] = ItemState.forTwin;
+        }
+      }
     }
   }
 

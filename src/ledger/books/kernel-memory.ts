@@ -32,10 +32,14 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
   return {
     work: new Float64Array(buffer),
 
+    // See lone-terms.ts. Only these outlast a request.
+    loneTerms: rows("lone_terms"),
+
     // One word each, set for a request. `seed` is that of the hash table of accounts.
     book: words("book"),
     currencies: words("currencies"),
     extends: words("extends"),
+    marks: words("marks"),
     seed: words("seed"),
     today: words("today"),
     lockedThrough: words("locked_through"),
@@ -59,6 +63,8 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     itemPlaces: words("item_places"),
     itemLines: words("item_lines"),
     itemVoids: words("item_voids"),
+    // A bit for each of its accounts with an expectation on its branch.
+    itemBranches: words("item_branches"),
     // For `planSettlements`.
     holdItems: words("hold_items"),
     holdAt: words("hold_at"),
@@ -67,6 +73,7 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     keys: words("keys"),
     keyRows: rows("key_rows"),
     accountKeys: words("account_keys"),
+    accountCurrencies: words("account_currencies"),
     accountDays: words("account_days"),
     // By account key: its rows, and its day tree if the entry is probably late.
     accountRows: rows("account_rows"),

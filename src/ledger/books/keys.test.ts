@@ -28,11 +28,11 @@ test("a text's key is the SHA-256 of book, domain and text, at every length", ()
 
 test("names that are remembered keep their keys, across books, ancestors and shared slots", () => {
   const hash = new TextHash();
-  const memory = allocateWords(20);
+  const memory = allocateWords(40);
   const wrong: string[] = [];
   for (let turn = 0; turn < 20_000; turn += 1) {
     const number = turn % 10_000;
-    const text = "wallets:".padEnd(number % 43, "x") + (number >> 1);
+    const text = "wallets:".padEnd(number % 113, "x") + (number >> 1);
     const [book, length] = [1 + (number & 1), text.length - (number % 5)];
     new WordWriter().open(memory).text(text);
     const key = hash.of(book, Domain.name, memory, 0, length);

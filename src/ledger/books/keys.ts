@@ -33,10 +33,12 @@ export const PostingList = { byDay: 0, dayOpeners: 1, asRecorded: 2 } as const;
 const blockBytes = 64;
 const prefixBytes = 3;
 
-/** A remembered name fills one line of the processor's cache: its key, its book and length, and its text. */
-const slotWords = 16;
+/** A remembered name fills two lines of the processor's cache: its key, its book and length, and its text. */
+const slotWords = 32;
 const slotTextWord = keyWords + 1;
 const slotBits = 12;
+const fitsSlot = (length: number): boolean =>
+  length > 0 && length <= 4 * (slotWords - slotTextWord);
 
 /** SHA-256 of book, domain and text, without the allocations and checks of the library's general interface. */
 export class TextHash extends _SHA256 {
@@ -49,14 +51,24 @@ export class TextHash extends _SHA256 {
 
   /** @param length - Fewer bytes than the text has, for a name's ancestor. */
   of(book: number, domain: number, text: Words, at: number, length = text.words[at]!): Uint32Array {
-    const isShort = length > 0 && length <= 4 * (slotWords - slotTextWord);
-    if (domain === Domain.name && isShort) this.recall(book, text, at, length);
+    if (domain === Domain.name && fitsSlot(length)) this.recall(book, text, at, length, null);
     else this.compute(book, domain, text, at, length);
     return this.key;
   }
 
+  /** Saves `of` the work for a name whose key is known. */
+  remember(book: number, name: Words, at: number, key: Uint32Array): void {
+    if (fitsSlot(name.words[at]!)) this.recall(book, name, at, name.words[at]!, key);
+  }
+
   /** Ancestors and busy accounts recur in most entries. The whole text is compared, so only speed depends on the slots. */
-  private recall(book: number, text: Words, at: number, length: number): void {
+  private recall(
+    book: number,
+    text: Words,
+    at: number,
+    length: number,
+    known: Uint32Array | null,
+  ): void {
     const { names, key } = this;
     const { words } = text;
     const count = (length + 3) >>> 2;
@@ -76,8 +88,8 @@ export class TextHash extends _SHA256 {
     if (differs === 0) {
       u128Copy(key, 0, names, slot);
     } else {
-      this.compute(book, Domain.name, text, at, length);
-      u128Copy(names, slot, key, 0);
+      if (known === null) this.compute(book, Domain.name, text, at, length);
+      u128Copy(names, slot, known ?? key, 0);
     }
   }
 

@@ -34,7 +34,7 @@ import {
 } from "../../protocol/books/format.ts";
 import { listBits } from "../../protocol/books/marks.ts";
 import { textWords } from "../../protocol/books/words.ts";
-import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
+import { bookAccountLayout, writeAccountKey, writeNameKey } from "./book-accounts.ts";
 import type { Booking } from "./booking.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
@@ -67,6 +67,7 @@ export class PostEntries {
   private readonly keys: Uint32Array;
   private readonly keyRows: Float64Array;
   private readonly accountKeys: Uint32Array;
+  private readonly accountCurrencies: Uint32Array;
   private readonly accountDays: Uint32Array;
   /** The next item to execute. Before that, its `key` and `account` are the next of each to write. */
   private readonly next = new ItemPosition();
@@ -75,6 +76,7 @@ export class PostEntries {
   /** By item: the lines of all entries up to it. */
   private readonly linesThrough = new Uint32Array(itemsMax);
   private readonly likelyRows = new Float64Array(lookupsMax);
+  private readonly nameKey = new Uint32Array(keyWords);
   private readonly latePaths: LatePaths;
   /** Of the entry in progress: the record with its key, and its target. */
   private existing = none;
@@ -96,6 +98,7 @@ export class PostEntries {
     this.keys = shared?.keys ?? new Uint32Array(lookupsMax * keyWords);
     this.keyRows = shared?.keyRows ?? new Float64Array(lookupsMax);
     this.accountKeys = shared?.accountKeys ?? new Uint32Array(roomMax * keyWords);
+    this.accountCurrencies = shared?.accountCurrencies ?? new Uint32Array(roomMax);
     this.accountDays = shared?.accountDays ?? new Uint32Array(roomMax);
   }
 
@@ -166,6 +169,8 @@ export class PostEntries {
     const all = kernel === null ? own : yield* kernel.settlements.plan(items, own);
     yield* accounts.load(this.accountKeys, 0, all);
     kernel?.findAccounts(all);
+    if (kernel !== null) yield* kernel.sift(items);
+    if (this.wantNewNames(own)) yield* index.findWanted();
     if (items > 1) yield* this.readAhead(all);
     this.next.begin(this.parts.envelope);
     return items;
@@ -216,6 +221,7 @@ export class PostEntries {
     for (let account = 0; account < moves.accounts; account += 1, this.next.account += 1) {
       const key = this.parts.index.hash.of(book.number, Domain.name, memory, moves.nameAt(account));
       writeAccountKey(this.accountKeys, this.next.account * keyWords, key, moves.currency(account));
+      this.accountCurrencies[this.next.account] = moves.currency(account);
       this.accountDays[this.next.account] = entry.date;
     }
   }
@@ -225,6 +231,20 @@ export class PostEntries {
     const key = index.hash.of(book.number, Domain.entry, envelope.memory, at);
     u128Copy(this.keys, this.next.key * keyWords, key, 0);
     this.next.key += 1;
+  }
+
+  /** Returns false if all of these accounts are open. */
+  private wantNewNames(count: number): boolean {
+    const { accountKeys, accountCurrencies, nameKey } = this;
+    const { accounts, index } = this.parts;
+    const rows = this.kernel?.memory.accountRows;
+    let wanted = false;
+    for (let account = 0, at = 0; account < count; account += 1, at += keyWords) {
+      if ((rows?.[account] ?? accounts.find(accountKeys, at)) !== none) continue;
+      index.want(writeNameKey(nameKey, accountKeys, at, accountCurrencies[account]!));
+      wanted = true;
+    }
+    return wanted;
   }
 
   /** Reads what entries will probably load: repeated ones, targets, and the sums of late postings. */

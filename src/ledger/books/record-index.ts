@@ -39,7 +39,8 @@ import {
   termOf,
   writeChainKey,
 } from "./keys.ts";
-import { Places } from "./places.ts";
+import type { LoneTerms } from "./lone-terms.ts";
+import { KeyPlaces, Places } from "./places.ts";
 
 const head = recordLayout.word;
 const termsMax = (accounts: number): number =>
@@ -61,8 +62,14 @@ export interface ChainEnd {
 
 export class RecordIndex {
   readonly hash = new TextHash();
+  /** Only the kernel needs them. */
+  loneTerms: LoneTerms | null = null;
   /** The keys that no complete run has yet. */
   private readonly recent: TransferIds;
+  /** Keys that were looked up ahead, with their cells at that time. `recent` has all that were added since. */
+  private readonly ahead = new KeyPlaces(lookupsMax);
+  private readonly aheadRows = new Float64Array(lookupsMax);
+  private aheadFound = 0;
   private readonly key = new Uint32Array(keyWords);
   private readonly one = new Float64Array(1);
   private readonly offsets = new Uint32Array(lookupsMax);
@@ -92,6 +99,8 @@ export class RecordIndex {
     const cut = { transfers: keys.cut, usedUpIds: 0 };
     if (reset) this.recent.reset(covered, cut);
     else this.recent.follow(covered, cut);
+    this.ahead.clear(lookupsMax);
+    this.aheadFound = 0;
   }
 
   /** After at most one op's worth of records. */
@@ -120,6 +129,26 @@ export class RecordIndex {
     for (let index = 0; index < asked; index += 1) {
       rows[offsets[index]! / keyWords] = references[index]! - 1;
     }
+  }
+
+  /** Notes a key that the request will probably add. Only speed depends on it. */
+  want(key: Uint32Array): void {
+    if (this.ahead.count < lookupsMax) this.ahead.place(key, 0);
+  }
+
+  /** Looks up the wanted keys together, which costs far less than one by one. */
+  *findWanted(): Work {
+    const { ahead, aheadRows, aheadFound: first } = this;
+    const keys = ahead.keys.subarray(first * keyWords);
+    yield* this.findAll(keys, ahead.count - first, aheadRows.subarray(first));
+    this.aheadFound = ahead.count;
+  }
+
+  /** Whether the key was wanted, and no record has it even now. */
+  isKnownAbsent(key: Uint32Array): boolean {
+    const place = this.ahead.find(key, 0);
+    if (place === none || place >= this.aheadFound) return false;
+    return this.aheadRows[place] === none && this.findRecent(key, 0) === none;
   }
 
   *find(key: Uint32Array): Work<number> {
@@ -161,6 +190,7 @@ export class RecordIndex {
     times.addShort(row, words[at + head.time]!, words[at + head.time + 1]!);
     const all = bookTerm(List.records, book);
     terms.addShort(row, keyLow(all, 0), keyHigh(all));
+    this.loneTerms?.forget(all);
     const sequence = words[at + head.sequence]!;
     if (kind === RecordKind.chart) this.addToChain(row, Chain.charts, book, sequence);
     else if (kind === RecordKind.lock) this.addToChain(row, Chain.locks, book, sequence);
@@ -227,6 +257,8 @@ export class RecordIndex {
     const freeze = words[at + head.row]!;
     if (freeze !== 0) this.addToChain(row + 1, Chain.freezes, book, freeze);
     this.addName(List.names, memory, at);
+    const nameAt = at + recordHeadWords;
+    if (words[nameAt + textWords(words, nameAt)] === "{}".length) return;
     for (const [name, value] of Object.entries(settingsAt(memory, at).tags ?? {})) {
       new WordWriter().open(this.tag).text(`${name}\0${value}`);
       this.addTerm(termOf(List.names, hash.of(book, Domain.tag, this.tag, 0), 0));
@@ -254,6 +286,7 @@ export class RecordIndex {
     // An index takes each pair of key and row once.
     if (term === bookTerm(List.records, this.book) || this.terms.claim(term, 0) !== none) return;
     this.disk.books.terms.addShort(this.row, keyLow(term, this.day), keyHigh(term));
+    if (this.day === 0) this.loneTerms?.forget(term);
   }
 
   private addToChain(row: number, chain: number, owner: number, sequence: number): void {
