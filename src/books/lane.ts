@@ -297,11 +297,10 @@ export class Lane {
       if (this.flight?.abandoned && isTimeout(error)) return null;
       const failed = error as RequestError | undefined;
       this.wasRejected = failed?.code === ErrorCodes.ERR_FORBIDDEN;
-      if (this.wasRejected && !waiters.every(({ item }) => needSameRight(item, waiters[0]!.item))) {
-        this.mixesRights = false;
-        if (failed!.outcome === "none") return null;
-      }
-      throw error;
+      const isMixed = !waiters.every(({ item }) => needSameRight(item, waiters[0]!.item));
+      if (!this.wasRejected || !isMixed || failed!.outcome !== "none") throw error;
+      this.mixesRights = false;
+      return null;
     } finally {
       this.flight = null;
     }

@@ -90,6 +90,8 @@ export class Batch {
   bodySize = 0;
   /** A bundle was rejected because of it. It is sent alone, to get a reason of its own. */
   isSuspect = false;
+  /** Its place in the order of the queue. */
+  turn = 0;
   private eventsSize = 0;
   private results = 0;
   private readonly eventSize: number;

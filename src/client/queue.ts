@@ -72,6 +72,7 @@ export class Queue implements SessionOwner {
   /** Calls that are not settled. */
   private open = 0;
   private batches: Batch[] = [];
+  private turns = 0;
   private sent: Batch | Bundle | null = null;
   /** Memory of the last request. */
   private spare: Memory | undefined;
@@ -205,7 +206,15 @@ export class Queue implements SessionOwner {
     const batch = new Batch(operation, this.spare);
     this.spare = undefined;
     batch.take(call, write);
+    batch.turn = ++this.turns;
     this.batches.push(batch);
+  }
+
+  /** Members of a bundle return to their old places. In front, they could keep a batch that they passed waiting forever. */
+  private putBack(members: readonly Batch[]): void {
+    if (members.length === 0) return;
+    this.batches.push(...members.filter(isAwaited));
+    this.batches.sort((a, b) => a.turn - b.turn);
   }
 
   private waitForSession(call: BatchCall): void {
@@ -330,10 +339,7 @@ export class Queue implements SessionOwner {
     if (isWrite(batch)) this.bookLevel.onOp(this.session.replyView);
     // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
-    if (isBundle) {
-      const omitted = batch.members.filter((_, index) => counts?.[index] === 0);
-      this.batches.unshift(...omitted.filter(isAwaited));
-    }
+    if (isBundle) this.putBack(batch.members.filter((_, index) => counts?.[index] === 0));
     // The cluster works on the next request while the client reads these results.
     this.sendNext();
     if (counts === null) {
@@ -369,12 +375,11 @@ export class Queue implements SessionOwner {
       return;
     }
     bundle.markSuspects(rejection);
-    const awaited = members.filter(isAwaited);
-    const allowed = awaited.filter(mayShare);
-    this.batches.unshift(...awaited.filter(({ isSuspect }) => isSuspect));
+    const allowed = members.filter(isAwaited).filter(mayShare);
+    this.putBack(members.filter(({ isSuspect }) => isSuspect));
     // No other call joins them, or new rejections could delay them forever.
     if (this.ready && allowed.length > 0) this.send(allowed);
-    else this.batches.unshift(...allowed);
+    else this.putBack(allowed);
   }
 
   private divideRejected(batch: Batch, rejection: Rejection, mayExecute: boolean): void {

@@ -344,7 +344,11 @@ test("one forbidden section rejects its bundle, whether or not its book exists",
     expect(await answerTo(operation, "Main")).toMatchObject({ kind: "reply" });
     for (const book of ["main", "none"]) {
       const text = expect.stringMatching(`needs the right '\\w+' for the book '${book}'$`);
-      expect(await answerTo(operation, book)).toMatchObject({ kind: "rejection", text });
+      expect(await answerTo(operation, book)).toMatchObject({
+        kind: "rejection",
+        text,
+        subBatches: [1],
+      });
     }
   }
   const forged = await answerTo(postEntries, "Main", { by: "owner", verified: true });

@@ -1,12 +1,13 @@
 /** What passes the gate in both directions, with the test in the replica's place. */
 import { expect, test } from "vitest";
 import { u128Copy } from "../../src/core/u128.ts";
-import { Operation } from "../../src/protocol/operations.ts";
+import { bundleFor, Operation } from "../../src/protocol/operations.ts";
 import { ReplyFields, sealHeader, writeReply } from "../../src/wire/build.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import { writeStatusQuestion } from "../../src/wire/status-message.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { changed, cluster, internal, ping, request } from "../bus/bus-harness.ts";
+import { encodeBundle } from "../reference/books/bundles.ts";
 import { type Frame, frameFrom, frameOf } from "../wire/bytes.ts";
 import { app, Gated, hello, identities, other, policyOf, replica, stranger } from "./gated.ts";
 
@@ -96,6 +97,30 @@ test.each([Operation.readBook, Operation.postEntries, Operation.changeBook, Oper
       grant(gated, { second: "admin" });
       expect(answer(gated, bound)).toBe(false);
     }
+  },
+);
+
+test.each([Operation.readBook, Operation.postEntries])(
+  "the reply to a bundle of operation %i needs a right to each of its books",
+  (operation) => {
+    const gated = new Gated();
+    const grant = (books: object): void =>
+      gated.gate.reload(policyOf([{ name: "other", certificates: ["other"], books }]), () => true);
+    const poster = { by: "other", verified: true };
+    const body = encodeBundle(
+      ["a", "b"].map((book) => ({ operation, body: emptyRequest(poster, book) })),
+    );
+    const sent = changed(request(5n, 1, body.length), ({ bytes, words }) => {
+      bytes[requestHeader.at.operation] = bundleFor(operation);
+      bytes.set(body, 256);
+      sealHeader(bytes, words, 0);
+    });
+    grant({ a: "post", b: "post" });
+    gated.dial(other, sent.bytes);
+    const bound = lastDelivered(gated);
+    expect(answer(gated, bound)).toBe(true);
+    grant({ a: "post" });
+    expect(answer(gated, bound)).toBe(false);
   },
 );
 

@@ -19,6 +19,7 @@ import {
   type Item,
   Kind,
   second,
+  text,
 } from "../reference/books/wire.ts";
 import { firstInCi, sweep } from "../support/sweeps.ts";
 import { emptyRequest } from "./empty-request.ts";
@@ -82,6 +83,17 @@ test("a chart ends its bundle", () => {
     operation: change,
   });
   expect(send(rig, [define("a"), define("b")])).toEqual([["ok"], null]);
+});
+
+test("sections that overspend their own work end a bundle only together", () => {
+  const rig = new Rig(1, { cutRows: 4000 });
+  // Settings cost a unit of work for each currency, and the largest request has 32,760.
+  rig.send(change, chartItem(1000));
+  const sections = times(40, (at) => ({
+    ...posting(rig, [{ kind: Kind.settings, content: [0, ...text(`n${at}`), ...text("{}")] }]),
+    operation: change,
+  }));
+  expect(send(rig, sections)).toEqual(times(40, (at) => (at < 33 ? ["ok"] : null)));
 });
 
 test("the most sections stop where the stored reply is full, and refuse nothing for that", () => {

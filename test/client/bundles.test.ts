@@ -85,6 +85,14 @@ test("small calls pass a large one and a read only once", async () => {
   expect(await Promise.all(ends)).toEqual([1, 2, 3, 4, 5]);
 });
 
+test("a call that was omitted waits again behind those that it had passed", async () => {
+  const { call, next } = await setUp({ operation: readBook });
+  const ends = [call(1), call(2, { kind: postEntries }), call(3)];
+  echo(await next(1, 3), 3);
+  for (const number of [2, 3]) echo(await next(number));
+  expect(await Promise.all(ends)).toEqual([1, 2, 3]);
+});
+
 test("a bundle keeps to the cluster's limit on size", async () => {
   const { replica, calls, next } = await setUp();
   replica.batchSizeLimit = 3 * 128;

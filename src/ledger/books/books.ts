@@ -21,6 +21,7 @@ import { PostEntries } from "./post-entries.ts";
 import { indexPosting, postingWords } from "./postings.ts";
 import { ReadBook } from "./read-book.ts";
 import { cellsFor } from "./records.ts";
+import { writeWorkPerRow } from "./room.ts";
 import { Upkeep } from "./totals/upkeep.ts";
 
 /** Answers `read_feed`, which shares the framing and the memory of books. */
@@ -40,6 +41,8 @@ export class Books {
   private madeFeed: Feed | null = null;
   private work: Work | null = null;
   private writes = false;
+  /** What the writes of a bundle have spent so far. */
+  private bundleWork = 0;
 
   constructor(
     disk: Disk,
@@ -77,21 +80,23 @@ export class Books {
     this.work = this.rebuild();
   }
 
-  /** After a request: it has used up its work. For a write, all replicas agree on that. */
+  /** After a section: its bundle has used up its work. For writes, all replicas agree on that. */
   get isTired(): boolean {
     const { room, disk } = this.parts;
-    return room.isSpent || (!this.writes && disk.waits >= disk.budgets.waitsMax);
+    if (this.writes) return this.bundleWork >= writeWorkPerRow * roomMax;
+    return room.isSpent || disk.waits >= disk.budgets.waitsMax;
   }
 
   /**
    * The other arguments are for a section of a bundle.
-   * @param goesOn - It is a read, and has only the work that the last one has left.
+   * @param goesOn - It is not the first. A read then has only the work that the last one has left.
    */
   startRequest(request: Request, replyCellsMax = roomMax, goesOn = false): void {
     const { disk } = this.parts;
     const { waits } = disk;
     this.start(this.answer(request, replyCellsMax, goesOn), !isRead(request.operation));
     if (goesOn) disk.waits = waits;
+    else this.bundleWork = 0;
   }
 
   startPulse(time: Uint32Array, plainExpiries: number, holdDue: boolean): void {
@@ -150,6 +155,7 @@ export class Books {
       yield* this.upkeep.after(this.posts.run(book, timestamp));
     else yield* this.reads.run(book);
     this.replyLength = reply.finish();
+    if (this.writes) this.bundleWork += writeWorkPerRow * envelope.rows - room.workLeft;
   }
 
   private refuseAll(): void {

@@ -2,9 +2,9 @@
  * Executes a bundle (protocol/books/bundle.ts): each section in turn, as if it were a request of its own.
  *
  * Invariants:
- * - The first section is executed, so a client that puts the omitted ones first makes progress with all.
+ * - The first section is executed, so a client that puts its oldest request first makes progress with all.
  * - An item's time follows from the sizes of the items alone, whichever sections are executed.
- * - A bundle does no more work than the largest request, and its reply is no longer.
+ * - No section begins after the work of the largest request is done, and the reply is no longer than that request's.
  */
 import { assert } from "../../core/assert.ts";
 import { timestampDelta } from "../../protocol/body.ts";
@@ -76,7 +76,7 @@ export class BundleRun {
     const reads = isRead(section.operation);
     writeTime(section.timestamp, 0, bundle.timestamp, reads ? 0 : this.back);
     this.beginWork();
-    books.startRequest(section, this.replyCellsLeft, reads && sections.index > 0);
+    books.startRequest(section, this.replyCellsLeft, sections.index > 0);
     return true;
   }
 

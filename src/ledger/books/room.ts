@@ -13,7 +13,7 @@ import type { Disk } from "./disk.ts";
 export const again = 0;
 
 /** Cells that a write may read for each row of its room. Small items can name large records. It decides results. */
-const writeWorkPerRow = 4;
+export const writeWorkPerRow = 4;
 
 export class Room {
   private rows = 0;

@@ -72,6 +72,7 @@ export function writeBundle(books: ReferenceBooks, body: Uint8Array, end: bigint
   const booked = new Set<string>();
   let time = end - BigInt(bundleSpan(body));
   let cellsLeft = 1919 - cellsOf(1 + sections.length);
+  let workLeft = 4 * rowsMax;
   let [hasEnded, isComplete] = [false, true];
   const replies = sections.map(({ operation, follows, body }) => {
     const request = decodeBookRequest(body)!;
@@ -86,7 +87,8 @@ export function writeBundle(books: ReferenceBooks, body: Uint8Array, end: bigint
     if (statuses.includes("ok")) booked.add(request.book);
     isComplete = statuses.length === request.items.length && !statuses.includes("outdated");
     cellsLeft -= reply.length / 128;
-    hasEnded = cellsLeft === 0 || write.room.work <= 0;
+    workLeft -= 4 * request.rows - write.room.work;
+    hasEnded = cellsLeft === 0 || workLeft <= 0;
     return { operation, body: reply };
   });
   if (booked.size > 1) books.count("bundle of several books");

@@ -106,7 +106,7 @@ export class Write {
     if (item === null || !/^[a-z\d][\w.-]*$/i.test(request.book)) return "malformed";
     const { version, chart } = item;
     if (version !== book.charts.length) return "outdated";
-    this.room.work = 0;
+    this.room.work = Number.NEGATIVE_INFINITY;
     if (version > 0 && conflicts(book.chart, chart)) return "chart_conflict";
     if (book.number > 1000) return "too_many_books";
     const others = [...books.byName.values()].filter((other) => other !== book);

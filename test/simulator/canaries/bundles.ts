@@ -15,8 +15,10 @@ export const bundleCanaries: readonly Canary[] = [
     "bundle-ends-by-cache",
     "a bundle of writes ends after a wait for the disk",
     (books) => {
-      const { room, disk } = books["parts"];
-      Object.defineProperty(books, "isTired", { get: () => room.isSpent || disk.waits > 0 });
+      const { disk } = books["parts"];
+      Object.defineProperty(books, "isTired", {
+        get: () => books["bundleWork"] === Infinity || disk.waits > 0,
+      });
     },
   ),
 ];
