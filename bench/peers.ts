@@ -1,12 +1,13 @@
 /**
  * Runs the same loads against Pacioli, PostgreSQL and, if its binary is given, TigerBeetle. Each load gets a fresh
- * database. The databases alternate, and each round begins with another one. Prints medians over the rounds, also of p99
- * and of the slowest batch.
+ * database. The databases alternate, and each round begins with another one. Prints medians over the rounds, also of p99,
+ * of the slowest batch, and of the CPU time per transfer or request. A first load meets servers that have just started.
  *
  * Usage: node scripts/bench.mjs peers [OPTIONS]
  *   --rows=A,B          only these rows: full, queries, restart, long, after-long, full-4, 253, single, single-32,
- *                       cluster, cluster-single, pending, hot, random (together: plain); chains, balance, statement,
- *                       page, mixed, cold, uncached, cluster-chains, cluster-balance (together: shop)
+ *                       cluster, cluster-warm, cluster-single, cluster-single-warm, pending, hot, random (together:
+ *                       plain); chains, page-cold, balance, statement, page, mixed, cold, uncached, cluster-chains,
+ *                       cluster-balance, cluster-chains-warm (together: shop)
  *   --rounds=N          default 3
  *   --scale=X           multiplies the numbers of transfers; 0.01 shows that everything works
  *   --seconds=X         how long each row of reads in `shop` is timed; default 3
@@ -139,12 +140,12 @@ async function playShop(
   contender: Contender,
   results: Results,
 ): Promise<void> {
-  const { orders, readings } = scenario;
+  const { orders, readings, again } = scenario;
   const database = await contender.create(resolve(values.directory), scenario.replicas);
   const add = async (row: Row, work: Promise<Figure>): Promise<void> =>
     console.error(results.add(row, contender, await database.watch(work)));
   await database.start();
-  const shop = new Shop(database.connect, orders.transfers);
+  const shop = new Shop(database.connect, orders.transfers, database.cpuS);
   await add(orders, shop.load());
   for (const reading of readings) {
     if (reading.restart === "tenth" && !contender.limitsCache) break;
@@ -155,6 +156,7 @@ async function playShop(
     }
     await add(reading, shop.read(reading, Number(values.seconds)));
   }
+  if (again !== undefined) await add(again, shop.loadAgain());
   await database.stop();
   cleanUp();
 }

@@ -14,6 +14,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
 import { Runner } from "../../src/tools/benchmark/runner.ts";
 import type { WorkloadOptions } from "../../src/tools/benchmark/workload.ts";
+import { measureCpu, type ServersCpu } from "./cpu.ts";
 import { Program } from "./processes.ts";
 import {
   accounts,
@@ -34,6 +35,7 @@ export type Generator = (
   load: Load,
   number: number,
   withQueries: boolean,
+  serversS: ServersCpu,
 ) => Promise<LoadFigures>;
 
 export function workloadOptions(load: Load, number: number): WorkloadOptions {
@@ -113,7 +115,9 @@ export async function withClient<T>(
 }
 
 /** The generator of `pacioli benchmark`. It checks every status, and the totals of all balances. */
-export const ownGenerator: Generator = async (ports, load, number, withQueries) => {
+export const ownGenerator: Generator = async (ports, load, number, withQueries, serversS) => {
+  let cpuPer = measureCpu(serversS);
+  let cpu = {};
   const result = await new Runner(
     {
       ...workloadOptions(load, number),
@@ -122,7 +126,14 @@ export const ownGenerator: Generator = async (ports, load, number, withQueries) 
       clients: load.clients,
       batch: load.batch,
     },
-    { onPhase() {}, onProgress() {}, onBatch() {} },
+    {
+      onPhase(phase) {
+        if (phase === "transfers") cpuPer = measureCpu(serversS);
+        if (phase === "balances") cpu = cpuPer(load.transfers);
+      },
+      onProgress() {},
+      onBatch() {},
+    },
   ).run();
   if (result.refused.size > 0) throw new Error(`refused with ${[...result.refused.keys()]}`);
   if (result.imbalance !== undefined) throw new Error(result.imbalance);
@@ -130,6 +141,7 @@ export const ownGenerator: Generator = async (ports, load, number, withQueries) 
     value: load.transfers / (result.transfersMs / 1000),
     p99Ms: result.latencyP99Ms,
     slowestMs: result.latencyMaxMs,
+    ...cpu,
   };
   if (!withQueries) return { transfers };
   const queries = await withClient(ports, async (client) => {

@@ -1,5 +1,6 @@
 /** Pacioli or TigerBeetle as a contender. Both take the same commands, and run with their default settings. */
 import { join } from "node:path";
+import { processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { clientSession, type Generator, host, withClient } from "./generators.ts";
 import { Program, temporaryFolder } from "./processes.ts";
@@ -43,7 +44,10 @@ async function create(
   let loads = 0;
   const unlessCrashed = <T>(work: Promise<T>): Promise<T> =>
     Promise.race([work, ...servers.map((server) => server.crash())]);
+  const cpuS = (): number =>
+    servers.reduce((sum, { pid }) => sum + (processUsage(pid!)?.cpuS ?? Number.NaN), 0);
   return {
+    cpuS,
     connect: () => clientSession(ports),
     watch: unlessCrashed,
     async start(cacheMiB) {
@@ -55,7 +59,7 @@ async function create(
     },
     load(load, withQueries) {
       loads += 1;
-      return unlessCrashed(generator(ports, load, loads - 1, withQueries));
+      return unlessCrashed(generator(ports, load, loads - 1, withQueries, cpuS));
     },
     async stop() {
       await Promise.all(servers.map((server) => server.stop("SIGTERM")));

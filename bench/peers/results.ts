@@ -20,6 +20,8 @@ function median(numbers: readonly number[]): number {
 /** A generator that counts whole milliseconds reports 0 for anything shorter. */
 const formatTime = (ms: number): string => (ms === 0 ? "<1 ms" : formatMilliseconds(ms));
 
+const formatCpu = (us: number): string => `${Number(us.toPrecision(3))} µs`;
+
 function formatValue(row: RowResults, value: number): string {
   return row.transfers === null ? formatTime(value) : `${formatCount(value)}/s`;
 }
@@ -55,22 +57,27 @@ export class Results {
           ...peers.map((peer) => (contender.isPeer ? "" : ratio(row, contender, peer))),
         ]),
     );
-    return formatTable([...head, ...peers.map(({ name }) => `× ${name}`)], lines);
+    return formatTable(
+      [...head, "servers' CPU", "client's CPU", ...peers.map(({ name }) => `× ${name}`)],
+      lines,
+    );
   }
 }
 
 function cells(row: RowResults, figures: readonly Figure[]): string[] {
   const values = figures.map(({ value }) => value);
-  const latency = (field: "p99Ms" | "slowestMs"): string => {
+  const cell = (field: keyof Figure, format: (value: number) => string): string => {
     const all = figures.flatMap((figure) => figure[field] ?? []);
-    return all.length === 0 ? "" : formatTime(median(all));
+    return all.length === 0 ? "" : format(median(all));
   };
   return [
     ...[median(values), Math.min(...values), Math.max(...values)].map((value) =>
       formatValue(row, value),
     ),
-    latency("p99Ms"),
-    latency("slowestMs"),
+    cell("p99Ms", formatTime),
+    cell("slowestMs", formatTime),
+    cell("serversUs", formatCpu),
+    cell("clientUs", formatCpu),
   ];
 }
 

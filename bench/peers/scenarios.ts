@@ -42,12 +42,16 @@ export interface Reading extends Row {
   readonly clients: number;
   /** The database first restarts, with this cache. */
   readonly restart?: "default" | "tenth";
+  /** No untimed requests come first. */
+  readonly cold?: true;
 }
 
 export interface ShopScenario {
   readonly replicas: number;
   readonly orders: Required<Row>;
   readonly readings: readonly Reading[];
+  /** As many orders again, after the readings. */
+  readonly again?: Row;
 }
 
 /** An application's connection. */
@@ -69,6 +73,9 @@ export interface Figure {
   readonly value: number;
   readonly p99Ms?: number;
   readonly slowestMs?: number;
+  /** CPU time per transfer or request: of all servers together, and of the load's own process. */
+  readonly serversUs?: number;
+  readonly clientUs?: number;
 }
 
 export interface LoadFigures {
@@ -82,6 +89,8 @@ export interface Database {
   /** Creates new accounts, and then the transfers. Only the transfers are timed. */
   load(load: Load, withQueries: boolean): Promise<LoadFigures>;
   connect(): Promise<Session>;
+  /** The CPU time of its processes since they started. Seconds. */
+  readonly cpuS?: () => number;
   /** Rejects if the database crashes during the work. */
   watch<T>(work: Promise<T>): Promise<T>;
   /** Asks for a clean stop, and resolves when every process has ended. */
@@ -114,6 +123,12 @@ function row(key: string, name: string, transfers: number, more: Partial<Load> =
 
 const one = (first: LoadRow): Scenario => ({ replicas: 1, first });
 
+/** The load on three replicas that have just started, and then once more. */
+function cluster(first: LoadRow): Scenario {
+  const second = { ...first, key: `${first.key}-warm`, name: `${first.name}, warm` };
+  return { replicas: 3, first, second };
+}
+
 const scenarios: readonly Scenario[] = [
   {
     ...one(row("full", "batches of 8,189", 2_000_000)),
@@ -134,11 +149,8 @@ const scenarios: readonly Scenario[] = [
   one(row("253", "batches of 253", 1_000_000, { batch: 253 })),
   one(row("single", "single transfers", 20_000, { batch: 1 })),
   one(row("single-32", "32 clients, single transfers", 40_000, { batch: 1, clients: 32 })),
-  { replicas: 3, first: row("cluster", "3 replicas, batches of 8,189", 2_000_000) },
-  {
-    replicas: 3,
-    first: row("cluster-single", "3 replicas, single transfers", 15_000, { batch: 1 }),
-  },
+  cluster(row("cluster", "3 replicas, batches of 8,189", 2_000_000)),
+  cluster(row("cluster-single", "3 replicas, single transfers", 15_000, { batch: 1 })),
   one(row("pending", "30 % pending", 2_000_000, { pending: true })),
   one(row("hot", "10 hot accounts", 2_000_000, { hotAccounts: 10 })),
   one(row("random", "random ids", 2_000_000, { idOrder: "random" })),
@@ -158,11 +170,15 @@ const shopScenarios: readonly ShopScenario[] = [
     replicas: 1,
     orders: { key: "chains", name: "chains of three, full batches", transfers: 1_600_000 },
     readings: [
+      reading("page-cold", "then a merchant's newest 100, cold", "page", { cold: true }),
       reading("balance", "then one balance", "balance"),
       reading("statement", "then any account's newest 100 transfers", "statement"),
       reading("page", "then a merchant's newest 100", "page"),
       reading("mixed", "then 16 clients: balances, statements, chains", "mixed", { clients: 16 }),
-      reading("cold", "then statements after a restart", "statement", { restart: "default" }),
+      reading("cold", "then statements after a restart", "statement", {
+        restart: "default",
+        cold: true,
+      }),
       reading("uncached", "then statements, a tenth cached", "statement", { restart: "tenth" }),
       reading("uncached", "then the same, 16 clients", "statement", { clients: 16 }),
     ],
@@ -171,6 +187,7 @@ const shopScenarios: readonly ShopScenario[] = [
     replicas: 3,
     orders: { key: "cluster-chains", name: "3 replicas, chains of three", transfers: 1_600_000 },
     readings: [reading("cluster-balance", "then one balance of 3 replicas", "balance")],
+    again: { key: "cluster-chains-warm", name: "3 replicas, chains of three, warm" },
   },
 ];
 
@@ -181,7 +198,7 @@ const keysOf = (rows: readonly (Row | undefined)[]): string[] => [
 /** `--rows` also takes the names of these groups. */
 const groups = new Map([
   ["plain", keysOf(scenarios.flatMap((s) => [s.first, s.second, s.queries, s.restart?.start]))],
-  ["shop", keysOf(shopScenarios.flatMap(({ orders, readings }) => [orders, ...readings]))],
+  ["shop", keysOf(shopScenarios.flatMap((s) => [s.orders, ...s.readings, s.again]))],
 ]);
 
 export const rowKeys: readonly string[] = [...groups.values()].flat();
@@ -201,11 +218,13 @@ export function selectScenarios(
     const transfers = Math.ceil(given.load.transfers * scale);
     return { ...given, transfers, load: { ...given.load, transfers } };
   };
-  const shops = shopScenarios.flatMap(({ replicas, orders, readings: all }) => {
+  const shops = shopScenarios.flatMap(({ replicas, orders, readings: all, again }) => {
     const transfers = Math.ceil(orders.transfers * scale);
     const readings = all.flatMap((each) => (keys.includes(each.key) ? { ...each, transfers } : []));
-    const wanted = keys.includes(orders.key) || readings.length > 0;
-    return wanted ? [{ replicas, orders: { ...orders, transfers }, readings }] : [];
+    const later = again !== undefined &&
+      keys.includes(again.key) && { again: { ...again, transfers } };
+    const wanted = keys.includes(orders.key) || readings.length > 0 || later;
+    return wanted ? [{ replicas, orders: { ...orders, transfers }, readings, ...later }] : [];
   });
   const plain = scenarios.flatMap(({ replicas, first, second, queries, restart }) => {
     const later = {

@@ -12,6 +12,7 @@
 import { id, type Transfer, TransferFlags } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { Latencies } from "../../src/tools/benchmark/latencies.ts";
+import { measureCpu, type ServersCpu } from "./cpu.ts";
 import type { Figure, Reading, Session } from "./scenarios.ts";
 
 export const statementLimit = 100;
@@ -47,11 +48,13 @@ function transfer(
 
 /** Lets each caller repeat `work` while `goesOn`. The figure is the sum of its results per second. */
 async function rate(
+  serversS: ServersCpu,
   callers: readonly Session[],
   goesOn: () => boolean,
   work: (session: Session) => Promise<number>,
 ): Promise<Figure> {
   const latencies = new Latencies();
+  const cpuPer = measureCpu(serversS);
   const startMs = performance.now();
   let total = 0;
   await Promise.all(
@@ -65,8 +68,9 @@ async function rate(
     }),
   );
   const value = total / ((performance.now() - startMs) / 1000);
+  const cpu = cpuPer(total);
   const [p99Ms, slowestMs] = latencies.percentiles([0.99, 1]) as [number, number];
-  return { value, p99Ms, slowestMs };
+  return { value, p99Ms, slowestMs, ...cpu };
 }
 
 export class Shop {
@@ -83,6 +87,7 @@ export class Shop {
   constructor(
     private readonly connect: () => Promise<Session>,
     private readonly transfers: number,
+    private readonly serversS: ServersCpu = () => Number.NaN,
   ) {
     const length = Math.ceil(transfers / transfersPerAccount);
     this.members = Array.from({ length }, () => this.randomId());
@@ -90,7 +95,7 @@ export class Shop {
     this.sent = new Uint32Array(length).fill(1);
   }
 
-  /** Creates and funds the accounts, and then times the orders. The next batch is built while one is under way. */
+  /** Creates and funds the accounts, and then times the orders. */
   load(): Promise<Figure> {
     return this.withSessions(1, async (sessions) => {
       const session = sessions[0]!;
@@ -101,27 +106,37 @@ export class Shop {
         await session.post(ids.map((member) => transfer(this.clearing, member, deposit, 0n, 0)));
       }
       await session.maintain?.();
-      const orders = Math.ceil(this.transfers / chainLength);
-      const figure = await rate(
-        [session, session],
-        () => this.orders < orders,
-        () => this.order(session, Math.min(batchChains, orders - this.orders)),
-      );
-      await session.maintain?.();
-      return figure;
+      return this.timeOrders(session);
     });
   }
 
-  /** Requests per second. An untimed half as long comes first, unless the row measures a start. */
-  read({ kind, clients, restart }: Reading, seconds: number): Promise<Figure> {
+  loadAgain(): Promise<Figure> {
+    return this.withSessions(1, (sessions) => this.timeOrders(sessions[0]!));
+  }
+
+  /** The next batch is built while one is under way. */
+  private async timeOrders(session: Session): Promise<Figure> {
+    const orders = this.orders + Math.ceil(this.transfers / chainLength);
+    const figure = await rate(
+      this.serversS,
+      [session, session],
+      () => this.orders < orders,
+      () => this.order(session, Math.min(batchChains, orders - this.orders)),
+    );
+    await session.maintain?.();
+    return figure;
+  }
+
+  /** Requests per second. An untimed half as long comes first, unless the row is cold. */
+  read({ kind, clients, cold }: Reading, seconds: number): Promise<Figure> {
     this.settled = this.sent.slice();
     return this.withSessions(clients, async (sessions) => {
       const lasting = (ms: number): Promise<Figure> => {
         const endMs = performance.now() + ms;
         const ask = (session: Session) => this.ask(session, kind).then(() => 1);
-        return rate(sessions, () => performance.now() < endMs, ask);
+        return rate(this.serversS, sessions, () => performance.now() < endMs, ask);
       };
-      if (restart !== "default") await lasting(seconds * 500);
+      if (!cold) await lasting(seconds * 500);
       return lasting(seconds * 1000);
     });
   }
