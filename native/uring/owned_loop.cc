@@ -5,8 +5,8 @@
 namespace pacioli {
 namespace {
 
-// Turns taken while there is more to submit, before libuv goes round: a round of libuv's costs a
-// microsecond, which a chain of short operations would pay at every step.
+// Turns taken while the ring has work, before libuv goes round: a round of libuv's costs a
+// system call, which a chain of short operations would pay at every step.
 constexpr int turns_max = 8;
 
 void on_idle(uv_idle_t*) {}

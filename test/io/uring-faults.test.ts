@@ -1,6 +1,7 @@
 /** What the ring backend makes of results that a healthy machine does not give. */
 import { describe, expect, test } from "vitest";
 import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
+import { OwnedDrive } from "../../src/io/uring/drive.ts";
 import { FileOperations } from "../../src/io/uring/file-operations.ts";
 import { uringRefusal } from "../../src/io/uring/probe.ts";
 import { SocketOperations } from "../../src/io/uring/socket-operations.ts";
@@ -386,4 +387,17 @@ test("a refusal of io_uring is told in words", () => {
   expect(uringRefusal(-12)).toMatch(/ulimit -l/);
   expect(uringRefusal(-24)).toMatch(/too many files/);
   expect(uringRefusal(-14)).toMatch(/EFAULT/);
+});
+
+test("an owned drive returns to libuv after a wait that ends empty, not after each completion", () => {
+  const { ring, completion, results } = open(() => 0);
+  let turn = (): unknown => null;
+  ring.engine.addon.ringOwn = (_ring, run) => {
+    turn = run;
+    return 0;
+  };
+  new OwnedDrive(ring.engine).start(() => false);
+  ring.engine.timeout(completion(), 0);
+  expect([turn(), turn()]).toEqual([true, false]);
+  expect(results).toEqual([0]);
 });

@@ -2,9 +2,9 @@
  * The two ways to wait for the ring. Both run the same event loop turn; they differ in what triggers it.
  *
  * *Owned*: the backend owns the process. libuv calls the drive in each loop iteration, after polling. The turn waits
- * inside the ring, then libuv iterates again. The wait ends when libuv's descriptor becomes readable or its next timer
- * is due, and is skipped while `setImmediate` callbacks are pending. So Node serves timers, signals, HTTP and file
- * system calls as usual.
+ * inside the ring, and a few more follow unless libuv has work. The wait ends when libuv's descriptor becomes readable
+ * or its next timer is due, and is skipped while `setImmediate` callbacks are pending. So Node serves timers, signals,
+ * HTTP and file system calls as usual.
  *
  * *Guest*: an application owns the process, and its loop does the waiting. The ring signals an eventfd that libuv
  * watches. Operations started outside a turn are flushed together, in a microtask.
@@ -47,11 +47,11 @@ export class OwnedDrive implements Drive {
 
   private readonly run = (): boolean => {
     const { engine } = this;
-    engine.turn(this.working ? 0 : waitMs);
+    const count = engine.turn(this.working ? 0 : waitMs);
     this.working = this.onTurn() === true;
     if (engine.endIfStopped()) return false;
-    // Submit the new operations at once, unless libuv has work to do.
-    return (engine.slots.queued || this.working) && !engine.hostWaits;
+    // An iteration of libuv costs a system call. Its work shows as a readable descriptor, or as a wait that ends empty.
+    return (count > 0 || engine.slots.queued || this.working) && !engine.hostWaits;
   };
 }
 
