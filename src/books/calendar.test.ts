@@ -53,3 +53,11 @@ test.each([
 ])("the end of a day in %s: %s", (zone, day, minute) => {
   expect(momentText(new Zone(zone).endOf(dayOf("date", day)))).toBe(`${minute}:59.999999999Z`);
 });
+
+test("a zone that is asked again and again changes its day exactly at midnight", () => {
+  const zone = new Zone("Asia/Kathmandu");
+  const midnight = Date.UTC(2026, 0, 1, 18, 15);
+  const before = zone.dayAt(midnight - 1000);
+  const days = [-400, -1, 0, 1, -1].map((ms) => zone.dayAt(midnight + ms) - before);
+  expect(days).toEqual([0, 0, 1, 1, 0]);
+});

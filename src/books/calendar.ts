@@ -44,6 +44,9 @@ export function momentOf(what: string, text: unknown): bigint {
 
 export class Zone {
   private readonly format: Intl.DateTimeFormat;
+  /** The last answer of `dayAt`. Every request asks, `Intl` is slow, and days begin at whole seconds. */
+  private second = Number.NaN;
+  private day = 0;
 
   constructor(name: string) {
     try {
@@ -54,10 +57,14 @@ export class Zone {
   }
 
   dayAt(ms: number): number {
+    const second = Math.floor(ms / 1000);
+    if (second === this.second) return this.day;
     const inUtc = Math.floor(ms / dayMs);
     const ofMonth = Number(this.format.format(ms));
     const day = [inUtc, inUtc + 1].find((near) => new Date(near * dayMs).getUTCDate() === ofMonth);
-    return dayOfEpoch + (day ?? inUtc - 1);
+    this.second = second;
+    this.day = dayOfEpoch + (day ?? inUtc - 1);
+    return this.day;
   }
 
   /** The day's last nanosecond. */
