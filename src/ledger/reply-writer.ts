@@ -3,6 +3,7 @@
  * the count of each sub-batch.
  */
 import { assert } from "../core/assert.ts";
+import { copyWords } from "../core/copy-words.ts";
 import { messageBodySizeMax } from "../core/limits.ts";
 import { finishReply } from "../protocol/body.ts";
 import { operationResultSize } from "../protocol/operations.ts";
@@ -48,10 +49,7 @@ export class ReplyWriter {
 
   /** Copies a record as the next element. */
   copy(source: Uint32Array, at: number): void {
-    const words = this.elementSize / 4;
-    for (let word = 0; word < words; word += 1) {
-      this.words[this.wordAt + word] = source[at + word]!;
-    }
+    copyWords(this.words, this.wordAt, source, at, this.elementSize / 4);
     this.advance();
   }
 

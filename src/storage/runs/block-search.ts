@@ -18,7 +18,7 @@ import { u64ReadNumber } from "../../core/u128.ts";
 import { blockHeaderWords, partWords } from "../format.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
-import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
+import { compareTo, firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsShort, hasMasks } from "./options.ts";
 import { maskedKeyHigh, spanPositions, spanRows } from "./row-masks.ts";
 import type { Run } from "./run.ts";
@@ -93,6 +93,21 @@ export class BlockSearch {
       // Otherwise the search would never end in a block that does not match its fence.
       assert(this.low <= this.high, "a block's first entry is its fence");
     }
+  }
+
+  /** After a `find` that ended in memory: moves to the neighbouring entry, if `find` would return that one now. */
+  step(sought: Uint32Array): boolean {
+    const direction = this.ascending ? 1 : -1;
+    const next = this.low + direction;
+    if (next < Math.max(1, this.viewFirst) || next >= this.viewEnd || !this.holds()) return false;
+    const { words, at } = this;
+    const { entryWords } = this.run!;
+    if (compareTo(words, at, sought, entryWords) !== -direction) return false;
+    if (compareTo(words, at + direction * entryWords, sought, entryWords) === -direction)
+      return false;
+    this.low = next;
+    this.high = next;
+    return true;
   }
 
   /** The number of entries in memory from the last one found, in the direction of the walk; 0 if it was evicted. */

@@ -5,11 +5,17 @@
 import { u128Compare } from "../../core/u128.ts";
 import { entryKeyAt, entryWordsLong } from "../../native/sorted-runs/run-kernels.ts";
 
-/** Compares the entry at words[at] with the one at entry[0]: negative, 0 or positive. */
-function compareTo(words: Uint32Array, at: number, entry: Uint32Array, entryWords: number): number {
+/** Compares the entry at words[at] with the one at entry[0]: −1, 0 or 1. */
+export function compareTo(
+  words: Uint32Array,
+  at: number,
+  entry: Uint32Array,
+  entryWords: number,
+): number {
   for (let word = entryWords - 1; word >= 0; word -= 1) {
-    const difference = words[at + word]! - entry[word]!;
-    if (difference !== 0) return difference;
+    const own = words[at + word]!;
+    const other = entry[word]!;
+    if (own !== other) return own < other ? -1 : 1;
   }
   return 0;
 }

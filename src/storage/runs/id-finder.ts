@@ -153,6 +153,8 @@ export class IdFinder implements CachedSource {
         count += 1;
       }
     }
+    // Setting a length calls V8's runtime, even if it stays the same.
+    if (this.tables.length === count) return;
     this.runs.length = count;
     this.fences.length = count;
     this.tables.length = count;

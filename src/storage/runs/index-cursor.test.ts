@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { drawParts, type Entry, RunLayout } from "../../../test/storage/run-layout.ts";
 import { Prng } from "../../core/prng.ts";
 import * as ledger from "../../ledger/store.ts";
@@ -284,6 +284,23 @@ describe("a walk", () => {
     for (const target of targets) expect(seek(layout, cursor, target)).toBe(target);
     expect(reads()).toBe(targets.length);
   });
+
+  test.each([true, false])(
+    "steps through a block without its fences, ascending: %s",
+    (ascending) => {
+      const layout = new RunLayout(1, 200);
+      const index = laySteadily(layout, 1);
+      const cursor = new IndexCursor(layout.fetcher);
+      cursor.open(index, key(5), 0, ascending, 100);
+      expect(seek(layout, cursor, 100)).toBe(100);
+      const compared = vi.spyOn(index.levels[0]![0]!, "compareFence");
+      for (let step = 1; step < 90; step += 1) {
+        const row = ascending ? 100 + step : 100 - step;
+        expect(cursor.seek(row)).toBe(row);
+      }
+      expect(compared).not.toHaveBeenCalled();
+    },
+  );
 
   test("passes runs whose rows or keys exclude it without reading", () => {
     const layout = new RunLayout(1, 10);

@@ -240,9 +240,14 @@ export class IndexCursor implements CachedSource {
    * move in the direction of the walk.
    */
   seek(target: number): number {
-    const { sought, ascending } = this;
-    this.stands = false;
+    const { sought, ascending, search } = this;
     u64WriteNumber(sought, 0, target);
+    // Most walks want every row, which needs no look at the fences.
+    if (this.stands && this.block >= 0 && search.step(sought)) {
+      if (this.hasKey(search.words, search.at)) return u64ReadNumber(search.words, search.at);
+      this.enter(ascending ? this.source + 1 : this.source - 1);
+    }
+    this.stands = false;
     while (this.source >= 0 && this.source < this.sourceCount) {
       const source = this.sources[this.source]!;
       let row: number;
