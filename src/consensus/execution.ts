@@ -13,7 +13,7 @@
  *
  * In a larger cluster, a *long* op waits until the loop turn ends and its writes and sends have started: the next op's
  * journal write and acknowledgement, and the notice of this commit. Peers then execute the op in parallel with this
- * replica, not after it.
+ * replica, not after it. The disk meanwhile writes the blocks of the op before (write-bursts.ts).
  *
  * Invariants:
  * - An op executes only if it is committed (or runs ahead, as above), its header connects to the head of the current
@@ -192,6 +192,7 @@ export class Execution {
     const { state, options } = this;
     if (state.replicaCount === 1) return false;
     if (prepare.words[frame.word.size]! < options.longPrepareSize) return false;
+    if (this.hold === Hold.none) options.storage.beforeLongOp();
     const released = this.hold === Hold.released;
     if (released) this.hold = Hold.none;
     else if (this.hold === Hold.none) this.hold = Hold.turn;

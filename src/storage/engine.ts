@@ -400,7 +400,8 @@ export class StorageEngine {
     this.copies.growAhead(this.early.changedPages);
     this.runsAdvanced = this.group.advance();
     if (blocks > 0) this.grid.reserveFile();
-    this.bursts.add(blocks + this.writer.pace(op), this.grid.writing);
+    const saturated = this.grid.saturated || this.writer.behind;
+    this.bursts.add(blocks + this.writer.pace(op), this.grid.writing, saturated);
     if (this.copies.overLimit) this.writer.hurry();
     if (!this.runsAdvanced || !this.hasRoom() || this.writer.awaited) this.bursts.release();
     this.startWrites();
@@ -422,6 +423,11 @@ export class StorageEngine {
   /** Starts the writes that were held back. An owner that calls it once calls it on every tick. */
   tick(): void {
     if (this.bursts.tick()) this.startWrites();
+  }
+
+  /** The next op takes long, and executes once the I/O that is started now has been submitted. */
+  beforeLongOp(): void {
+    if (this.bursts.beforeLongOp()) this.startWrites();
   }
 
   private startWrites(): void {

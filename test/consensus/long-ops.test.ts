@@ -1,5 +1,5 @@
 /** Ops that take long to execute are executed by all replicas at the same time. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { u64ReadNumber } from "../../src/core/u128.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { commitHeader } from "../../src/wire/replica-headers.ts";
@@ -24,4 +24,17 @@ test.each([
   };
   cluster.askTimes(3);
   expect(early.size).toBe(told);
+});
+
+test.each([
+  [0, 3],
+  [2 ** 20, 0],
+])("with long ops from %i bytes, each storage is told of %i", (longPrepareSize, told) => {
+  const cluster = new Cluster(3, { longPrepareSize });
+  cluster.askTimes(3);
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  const spies = cluster.nodes.map(({ parts }) => vi.spyOn(parts!.storage, "beforeLongOp"));
+  cluster.askTimes(3);
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  for (const spy of spies) expect(spy).toHaveBeenCalledTimes(told);
 });

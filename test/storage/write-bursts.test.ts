@@ -1,5 +1,6 @@
 /** Blocks that are held back and written in bursts. After the first tick, only the tests that say so give another. */
 import { expect, test } from "vitest";
+import { postponedTicks } from "../../src/storage/grid/write-bursts.ts";
 import { type RunLoad, RunWorld } from "./run-world.ts";
 
 const load: RunLoad = {
@@ -38,13 +39,14 @@ test("blocks wait until a burst is due, and then all are written", () => {
   expect(new Set(falls)).toEqual(new Set([0]));
 });
 
-test("a tick writes them without another op", () => {
+test.each([false, true])("a tick writes them without another op; the next is long: %s", (long) => {
   const world = ticked({ ...load, interval: 1000 }, machine, { burstBlocks: 1000 });
-  while (world.op < 40 && heldAfterOp(world) < 40);
+  while (world.op < 80 && heldAfterOp(world) < 80);
   expect(world.file.inFlightMax).toBe(0);
   world.engine.tick();
-  // The grid takes 32 at a time. The next op must not hold back the rest.
-  expect(world.file.inFlightMax).toBe(32);
+  // The grid takes 64 at a time. The next op must not hold back the rest.
+  expect(world.file.inFlightMax).toBe(64);
+  if (long) world.engine.beforeLongOp();
   world.addOp();
   world.endOp();
   world.file.settle();
@@ -103,4 +105,33 @@ test("an op does not hold back a checkpoint that waited for the file to grow", (
   grown!(0);
   file.settle();
   expect(written).toBe(true);
+});
+
+/** Executes long ops until one leaves more than a burst unwritten. */
+function postponed(): { world: RunWorld; held(): number } {
+  const world = ticked({ ...load, interval: 1000 }, machine, { burstBlocks: 2 });
+  do world.engine.beforeLongOp();
+  while (heldAfterOp(world) <= 2 && world.op < 40);
+  const held = (): number => {
+    world.file.settle();
+    return world.engine.grid.freeSet.acquiredCount - world.file.writes;
+  };
+  expect(held()).toBeGreaterThan(2);
+  return { world, held };
+}
+
+test("the burst of a long op is written before the next long op, or after a short one", () => {
+  const { world, held } = postponed();
+  world.engine.beforeLongOp();
+  expect(held()).toBe(0);
+  expect(heldAfterOp(postponed().world)).toBe(0);
+});
+
+test("without another op, the burst of a long op waits for a few ticks", () => {
+  const { world, held } = postponed();
+  for (let tick = 0; tick < postponedTicks; tick += 1) {
+    expect(held()).toBeGreaterThan(2);
+    world.engine.tick();
+  }
+  expect(held()).toBe(0);
 });

@@ -52,8 +52,8 @@ const noPages = -1;
 const Phase = { idle: 0, writing: 1, syncing: 2, synced: 3 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
-/** Steps in flight: half of the grid's transfers, because ops also wait for other blocks. */
-const writesMax = gridTransfersMax / 2;
+/** Steps in flight: a quarter of the grid's transfers, because ops also wait for other blocks. */
+const writesMax = gridTransfersMax / 4;
 
 /**
  * New rows that allow one more step. A full batch then adds a third to its own writes. In return, a checkpoint under
@@ -184,6 +184,11 @@ export class CheckpointWriter implements GridClient {
 
   private allow(steps: number): void {
     if (steps > this.stepsAllowed) this.stepsAllowed = steps;
+  }
+
+  /** Steps that the pace allows have not started. */
+  get behind(): boolean {
+    return this.stepNext < this.stepsAllowed;
   }
 
   /** Starts the steps that the pace allows, as long as the grid accepts writes. */

@@ -31,8 +31,8 @@ import { FreeSet } from "./free-set.ts";
 import type { PartChecksums } from "./part-checksums.ts";
 import type { RepairQueue } from "./repair-queue.ts";
 
-/** Block reads and writes in flight. */
-export const gridTransfersMax = 32;
+/** Block reads and writes in flight. None can start while an op executes, and a full batch may make 50 blocks due. */
+export const gridTransfersMax = 64;
 
 /** The file grows by multiples of it, while there is room. Bytes. */
 const gridGrowthBytes = 16 * 1024 * 1024;
@@ -150,6 +150,11 @@ export class Grid {
   /** A write is in flight. */
   get writing(): boolean {
     return this.idleCount < gridTransfersMax;
+  }
+
+  /** No further write can start until one ends. */
+  get saturated(): boolean {
+    return this.idleCount === 0;
   }
 
   /** Those of `begun` that have not ended. */

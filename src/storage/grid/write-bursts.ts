@@ -3,15 +3,22 @@
  * also covers that data, and the file system's record of it. So blocks are held back and written in bursts, and most
  * journal writes meet a quiet disk. This changes only the timing, never what is written.
  *
+ * A *long* op of a cluster can fill a burst by itself, just when the next prepare is about to arrive. That burst is
+ * *postponed* until the next long op executes, so the disk writes it while the processor is busy.
+ *
  * Invariants:
  * - Nothing is held while an op or a checkpoint waits.
- * - Every tick ends the holding, and nothing is held before the first: a single replica replays its log without ticks.
- *   Whoever else needs a held block, such as a peer for a repair, therefore gets it even if no further op comes.
- * - Holding begins only when no write is in flight, so a burst runs to its end unless it waits for the file to grow.
+ * - A tick ends the holding, or `postponedTicks` do. A peer that needs a held block for a repair therefore gets it even
+ *   if no further op comes. Nothing is held before the first tick: a single replica replays its log without ticks.
+ * - Holding begins only when all earlier writes have started, so a burst runs to its end unless it waits for the file
+ *   to grow.
  */
 
-/** A server's burst: the blocks of about eight batches of 253 transfers. A full batch exceeds it by itself. */
+/** A server's burst: the blocks of about eight batches of 253 transfers, or of a full one. */
 export const burstBlocksDefault = 24;
+
+/** Time for a client to send its next full batch, and for a quorum to write it. */
+export const postponedTicks = 5;
 
 export class WriteBursts {
   /** No write may start. */
@@ -19,6 +26,9 @@ export class WriteBursts {
   /** Blocks that became due since holding began. */
   private held = 0;
   private ticking = false;
+  /** The op that is executing is long. */
+  private long = false;
+  private ticksLeft = 0;
 
   /** @param burstBlocks - So many blocks end the holding. With 0, nothing is ever held. */
   constructor(private readonly burstBlocks: number) {}
@@ -26,22 +36,35 @@ export class WriteBursts {
   /**
    * An op has made `blocks` more blocks due.
    * @param writing - Earlier writes are in flight.
+   * @param saturated - More of them may wait for their turn.
    */
-  add(blocks: number, writing: boolean): void {
+  add(blocks: number, writing: boolean, saturated: boolean): void {
+    const { long } = this;
+    this.long = false;
     if (!this.holding) {
-      if (writing || blocks === 0 || !this.ticking) return;
+      if ((long ? saturated : writing) || blocks === 0 || !this.ticking) return;
       this.held = 0;
+      this.ticksLeft = long ? postponedTicks : 1;
     }
     this.held += blocks;
-    this.holding = this.held < this.burstBlocks;
+    this.holding = long || this.held < this.burstBlocks;
   }
 
-  /** Returns true if blocks were held. */
-  tick(): boolean {
-    const { holding } = this;
-    this.ticking = true;
+  /** A long op is about to execute, which is a good time even for half a burst. Returns true if it ends the holding. */
+  beforeLongOp(): boolean {
+    this.long = this.burstBlocks > 0;
+    if (!this.holding || 2 * this.held < this.burstBlocks) return false;
     this.holding = false;
-    return holding;
+    return true;
+  }
+
+  /** Returns true if it ends the holding. */
+  tick(): boolean {
+    this.ticking = true;
+    if (!this.holding) return false;
+    this.ticksLeft -= 1;
+    this.holding = this.ticksLeft > 0;
+    return !this.holding;
   }
 
   release(): void {
