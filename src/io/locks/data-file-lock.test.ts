@@ -11,6 +11,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -57,6 +58,8 @@ interface Opener {
   readonly path?: string;
   /** Looks at a lock follow one another at once: where waiting cannot change the answer. */
   readonly impatient?: boolean;
+  /** Runs before the product is loaded. */
+  readonly prelude?: string;
   /** Instead of opening the file in the process's main thread. */
   readonly script?: string;
 }
@@ -69,6 +72,7 @@ function environment({ means: by = "addon", place = "" }: Opener): NodeJS.Proces
 async function open(opener: Opener = {}): Promise<{ child: ChildProcess; said: string }> {
   const script = `
     ${opener.impatient ? 'Atomics.wait = () => "timed-out";' : ""}
+    ${opener.prelude ?? ""}
     process.stdin.resume();
     const say = (text) => process.stdout.write(text + "\\n");
     const path = ${JSON.stringify(opener.path ?? path)};
@@ -146,6 +150,56 @@ async function expectHandOver(first: Means, second: Means): Promise<void> {
     expect(readdirSync(dirname(path))).toEqual(["file", "file.lock"]);
   }
 }
+
+/** macOS without the addon. @param onFlag - What `open` does with O_EXLOCK: an expression that is true to refuse. */
+function macOs(onFlag = "addon.fileLock(fd) !== 0"): Opener {
+  const prelude = `
+    const addon = require(${JSON.stringify(resolve("build/pacioli.node"))});
+    Object.defineProperty(process, "platform", { value: "darwin" });
+    const { openSync } = fs;
+    fs.openSync = (path, flags, mode) => {
+      const fd = openSync(path, flags, mode);
+      if (!(flags & 0x20 && ${onFlag})) return fd;
+      fs.closeSync(fd);
+      throw Object.assign(new Error(), { code: "EAGAIN" });
+    };
+    require("node:module").syncBuiltinESMExports();`;
+  return { means: "none", prelude };
+}
+
+const shortNames = `const { listen } = net.Server.prototype;
+  net.Server.prototype.listen = function (to) { return to.path.length < 108 ? listen.call(this, to) : this; };`;
+
+test.each<[string, Opener, Opener]>([
+  ["neither has flock", { means: "none" }, { means: "none" }],
+  ["only the holder has it", {}, { means: "none" }],
+  ["only the second has it", { means: "none" }, {}],
+  ["the holder has only short socket names, as in Bun", { means: "none", prelude: shortNames }, {}],
+  ["both have O_EXLOCK", macOs(), macOs()],
+  ["O_EXLOCK meets the addon", macOs(), {}],
+])("a file that is renamed stays locked when %s", async (_, first, second) => {
+  const holder = await open({ ...first, script: "closeDataFile(open()[0]); say(open()[1]);" });
+  expect(holder.said).toBe("open");
+  const renamed = { ...second, path: join(folder, "renamed"), impatient: true };
+  renameSync(path, renamed.path);
+  expect((await open(renamed)).said).toMatch(/^ERR_FILE_LOCKED .* is in use by another process/);
+  expect(readdirSync(folder)).toEqual(["file.lock", "renamed"]);
+  await end(holder.child);
+  expect((await open(renamed)).said).toBe("open");
+});
+
+test.each<[string, Opener]>([
+  ["the runtime drops O_EXLOCK", macOs("false")],
+  ["a share refuses O_EXLOCK for any open file", macOs("true")],
+  [
+    "the process may not listen",
+    { means: "none", prelude: "net.Server.prototype.listen = function () { return this; };" },
+  ],
+])("the lock file alone holds the file when %s", async (_, opener) => {
+  expect((await open(opener)).said).toBe("open");
+  expect(readFileSync(`${path}.lock`, "utf8")).toContain("kernel -\n");
+  expect((await open(opener)).said).toMatch(/^ERR_FILE_LOCKED/);
+});
 
 describe.each(firstInCi<Means>(1, ["addon", "command", "none"]))("with %s", (by) => {
   test("a process that has ended, but whose parent has not noticed, holds nothing", async () => {

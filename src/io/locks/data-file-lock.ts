@@ -1,15 +1,15 @@
 /**
- * Ensures that only one process has a data file open for writing, and only once. Two locks enforce this:
+ * Ensures that only one process has a data file open for writing, and only once. Two kinds of lock enforce this:
  *
- * - the kernel's lock (kernel-lock.ts), which belongs to the file under any name and ends with its process;
+ * - the kernel's locks (kernel-lock.ts), which belong to the file under any name and end with their process;
  * - a lock file next to the data file (lock-file.ts), which every process can create and other machines can see.
  *
  * The lock file is next to the real file, after resolving symbolic links. Each link on the way gets one too, because
  * earlier versions look only next to the path that they were given.
  *
- * Covered: symbolic links; hard links, wherever the kernel has locks; containers; machines that share a volume, if they
- * see each other's lock files. Without the kernel's lock (no addon and no `flock` command, or a file system without
- * locks), a file with several hard links is refused, and a file that is renamed while in use is not protected.
+ * Covered: symbolic links, hard links and renames; containers; machines that share a volume, if they see each other's
+ * lock files. Where only the file's id can be locked, a file with several hard links is refused, and a file that is
+ * renamed while in use is not protected from other containers or from releases up to 0.3.0.
  *
  * Not covered: a block device that several machines reach; an earlier version without the addon that opens the file
  * through another link, unless it is a server that is already running (earlier-holder.ts).
@@ -23,7 +23,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
 import { codeOf, fileError, fileInUse } from "../../native/file-errors.ts";
 import { findEarlierHolder, leadsTo } from "./earlier-holder.ts";
-import { claimDevice, lockByKernel, unlockByKernel } from "./kernel-lock.ts";
+import { claimDevice, type KernelLocks, lockByKernel } from "./kernel-lock.ts";
 import {
   acquireLockFile,
   type Refusal,
@@ -49,6 +49,7 @@ import { sleep } from "./sleep.ts";
 
 interface Held {
   readonly own: OwnHolder;
+  readonly kernel: KernelLocks;
   /** See `claimDevice`. */
   readonly claim: number | null;
   /** The lock file of the data file itself, then those of the links to it. */
@@ -76,7 +77,7 @@ const draftPauseMs = 50;
 export function lockDataFile(path: string, fd: number, patience?: LockPatience): void {
   const lockPaths = lockPathsOf(path, fd);
   const lockPath = lockPaths[0]!;
-  const kernel = lockByKernel(fd, () => {
+  const kernel = lockByKernel(path, fd, () => {
     const holder = readLockFile(lockPath);
     return holder !== null && holdsHere(holder, ownHolder(lockPath, fd, null));
   });
@@ -107,11 +108,11 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
       throw error;
     }
     const renewal = enough ? null : new LockRenewal(lockPath, own);
-    heldLocks.set(fd, { own, claim: claimed, lockPaths: taken, renewal });
+    heldLocks.set(fd, { own, kernel, claim: claimed, lockPaths: taken, renewal });
     locksOfThread.add(own.details.id);
   } catch (error) {
     if (claimed !== null) closeSync(claimed);
-    unlockByKernel(fd);
+    kernel.release();
     throw error;
   }
 }
@@ -138,13 +139,15 @@ export function confirmDataFileLock(path: string, fd: number): void {
 export function unlockDataFile(_path: string, fd: number): void {
   const held = heldLocks.get(fd);
   heldLocks.delete(fd);
-  if (held !== undefined) {
-    held.renewal?.stop();
-    locksOfThread.delete(held.own.details.id);
+  if (held === undefined) return;
+  held.renewal?.stop();
+  locksOfThread.delete(held.own.details.id);
+  try {
     for (const lockPath of held.lockPaths) releaseLockFile(lockPath, held.own);
+  } finally {
     if (held.claim !== null) closeSync(held.claim);
+    held.kernel.release();
   }
-  unlockByKernel(fd);
 }
 
 /**

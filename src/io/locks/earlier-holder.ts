@@ -5,7 +5,6 @@
  */
 import { fstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import process from "node:process";
 import { readLockFile } from "./lock-file.ts";
 import { holdsHere, isSameFile, type LockHolder, type OwnHolder } from "./lock-holder.ts";
 

@@ -4,8 +4,12 @@ import { lockByKernel } from "./kernel-lock.ts";
 
 const fileLock = vi.hoisted(() => vi.fn());
 vi.mock("../../native/addon.ts", () => ({ loadAddon: () => ({ fileLock }) }));
+vi.mock("./id-lock.ts", () => ({ lockById: () => "ENOSYS" }));
 
 test.each(["ENOLCK", "ENOTSUP", "ENOSYS"] as const)("%s means that there are no locks", (name) => {
   fileLock.mockReturnValue(-constants.errno[name]);
-  expect(lockByKernel(0, () => false)).toEqual({ lockedBy: null });
+  expect(lockByKernel("", 0, () => false)).toEqual({
+    lockedBy: null,
+    release: expect.any(Function),
+  });
 });

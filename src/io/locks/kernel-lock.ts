@@ -1,82 +1,107 @@
 /**
- * The kernel's lock on the data file itself (`flock`): it applies under any name and in any container, and ends with
- * its process. Node has no call for it, but the lock belongs to the open file rather than to the process that asked for
- * it, so without the addon the system's `flock` command takes it for us: it inherits the descriptor, locks it and ends,
- * and the lock stays until we close the file.
+ * The locks that the kernel keeps. They apply under any name of the file, and end with their process.
+ *
+ * | | On the file, with the addon | On the file, without it | On the file's id (id-lock.ts) |
+ * |---|---|---|---|
+ * | Linux | `flock` | the `flock` command, if installed | an abstract socket |
+ * | macOS | `flock` | O_EXLOCK (open-lock.ts) | not needed |
+ * | Windows | `LockFileEx` | none | a named pipe |
+ *
+ * `flock` belongs to the open file rather than to the process that asked for it. So the command inherits the
+ * descriptor, locks it and ends, and the lock stays until we close the file.
  *
  * A block device may have several nodes, in the `/dev` of each container for example, and each has a lock of its own.
  * The device itself is claimed by opening it exclusively, which also keeps it from being mounted.
  */
+
 import { spawnSync } from "node:child_process";
 import { constants, fstatSync, openSync } from "node:fs";
 import os from "node:os";
-import process from "node:process";
 import { getSystemErrorName } from "node:util";
-import { loadAddon } from "../../native/addon.ts";
+import { loadAddon, type NativeAddon } from "../../native/addon.ts";
+import { lockById } from "./id-lock.ts";
+import { lockByOpening } from "./open-lock.ts";
 import { sleep } from "./sleep.ts";
 
 /** How long to wait for a lock that no running process is known to hold: 2 s in total. */
 const waitMs = 2000;
 const pauseMs = 10;
-/** Starting a command takes some milliseconds itself. */
-const commandPauseMs = 100;
+/** For attempts that start a command or a listener. */
+const slowPauseMs = 100;
 /** If a network share does not answer within this time, it counts as having no locks. */
 const commandTimeoutMs = 10_000;
 
-/** What took the lock; `null`: this system or file system has none. */
-type KernelLock = "addon" | "command" | null;
+/** A function that releases the lock, or the name of an error: "EAGAIN" when the lock is held. */
+export type Attempt = (() => void) | string;
+
+/** How a system or file system says that it has no such lock. */
+const unsupported = new Set(["ENOLCK", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"]);
+
+export interface KernelLocks {
+  /** What took the lock on the file itself; null: nothing could. */
+  readonly lockedBy: "addon" | "system" | null;
+  /** Call it before the file is closed. */
+  release(): void;
+}
 
 /**
  * After a process is killed, the kernel keeps its files and their locks until the last operation of its ring has ended.
  * A replica that restarts at once must wait for that, because its predecessor's writes may still be in flight.
  * @param holderRuns - Called while the file is locked: true ends the wait.
- * @returns What took the lock, or the name of the error with which it was refused: "EAGAIN" when it is held.
+ * @returns The locks, or the name of the error with which one was refused: "EAGAIN" when it is held.
  */
 export function lockByKernel(
+  path: string,
   fd: number,
   holderRuns: () => boolean,
-): { readonly lockedBy: KernelLock } | { readonly error: string } {
+): KernelLocks | { readonly error: string } {
   const addon = loadAddon();
-  const attemptsMax = waitMs / (addon === null ? commandPauseMs : pauseMs);
-  for (let attempt = 1; ; attempt += 1) {
-    const code = addon === null ? lockByCommand(fd) : nameOf(addon.fileLock(fd));
-    switch (code) {
-      case null:
-        return { lockedBy: addon === null ? "command" : "addon" };
-      case "ENOLCK":
-      case "ENOTSUP":
-      case "EOPNOTSUPP":
-      case "ENOSYS":
-        return { lockedBy: null };
-      case "EAGAIN":
-        if (attempt >= attemptsMax || holderRuns()) return { error: code };
-        sleep(addon === null ? commandPauseMs : pauseMs);
-        break;
-      default:
-        return { error: code };
-    }
+  const onFile =
+    addon === null
+      ? waitFor(() => lockBySystem(path, fd), slowPauseMs, holderRuns)
+      : waitFor(() => lockByAddon(addon, fd), pauseMs, holderRuns);
+  if (typeof onFile === "string") return { error: onFile };
+  const onId = waitFor(() => lockById(fd), slowPauseMs, holderRuns);
+  if (typeof onId === "string") {
+    onFile?.();
+    return { error: onId };
+  }
+  const means = addon === null ? "system" : "addon";
+  return {
+    lockedBy: onFile === null ? null : means,
+    release() {
+      onId?.();
+      onFile?.();
+    },
+  };
+}
+
+/** Null: there is no such lock here. */
+function waitFor(lock: () => Attempt, everyMs: number, holderRuns: () => boolean): Attempt | null {
+  for (let waitedMs = everyMs; ; waitedMs += everyMs) {
+    const result = lock();
+    if (typeof result === "string" && unsupported.has(result)) return null;
+    if (result !== "EAGAIN" || waitedMs >= waitMs || holderRuns()) return result;
+    sleep(everyMs);
   }
 }
 
-/** The lock also ends when the file is closed. */
-export function unlockByKernel(fd: number): void {
-  loadAddon()?.fileUnlock(fd);
-}
-
-function nameOf(result: number): string | null {
+function lockByAddon(addon: NativeAddon, fd: number): Attempt {
+  const result = addon.fileLock(fd);
+  if (result === 0) return () => addon.fileUnlock(fd);
   // NFS answers so without its lock service, and `getSystemErrorName` has no name for it.
-  if (result === -os.constants.errno.ENOLCK) return "ENOLCK";
-  return result === 0 ? null : getSystemErrorName(result);
+  return result === -os.constants.errno.ENOLCK ? "ENOLCK" : getSystemErrorName(result);
 }
 
-function lockByCommand(fd: number): string | null {
+function lockBySystem(path: string, fd: number): Attempt {
+  if (process.platform === "darwin") return lockByOpening(path, fd);
   if (process.platform !== "linux") return "ENOSYS";
   try {
     const { status, stderr } = spawnSync("flock", ["-x", "-n", "3"], {
       stdio: ["ignore", "ignore", "pipe", fd],
       timeout: commandTimeoutMs,
     });
-    if (status === 0) return null;
+    if (status === 0) return () => {};
     // `flock` prints nothing if another process holds the lock, and prints the reason for any other failure.
     return status === 1 && stderr.length === 0 ? "EAGAIN" : "ENOSYS";
   } catch {

@@ -46,7 +46,7 @@ afterEach(() => {
 });
 
 /** The holder that a process would be elsewhere; see `ownSystem` in lock-holder.ts. */
-function at(place: string, lockedBy: "addon" | "command" | null = null): OwnHolder {
+function at(place: string, lockedBy: "addon" | "system" | null = null): OwnHolder {
   vi.stubEnv("PACIOLI_TEST_PLACE", place);
   const own = ownHolder(path, fd, lockedBy);
   vi.unstubAllEnvs();
@@ -183,7 +183,7 @@ describe("verdicts", () => {
     ],
     [
       "containers, both with the kernel's lock",
-      () => at("//a", "command"),
+      () => at("//a", "system"),
       () => at("//b", "addon"),
       "ended",
     ],
@@ -193,7 +193,7 @@ describe("verdicts", () => {
     [
       "containers, earlier version, no addon",
       () => earlier(at("//a")),
-      () => at("//b", "command"),
+      () => at("//b", "system"),
       "unknown",
     ],
   ])("%s", (_, holder, own, verdict) => {

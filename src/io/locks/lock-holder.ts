@@ -18,7 +18,6 @@ import { createHash, randomBytes } from "node:crypto";
 import { fstatSync, readFileSync, readlinkSync, type Stats, statfsSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname } from "node:path";
-import process from "node:process";
 
 /** Unknown parts are "-"; a part that begins with "#" is a digest. */
 export interface LockHolder {
@@ -87,7 +86,7 @@ const noContainer = "pid:[4026531836]";
 export function ownHolder(
   lockPath: string,
   fd: number,
-  lockedBy: "addon" | "command" | null,
+  lockedBy: "addon" | "system" | null,
 ): OwnHolder {
   const system = ownSystem();
   return {

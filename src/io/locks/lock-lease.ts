@@ -7,7 +7,6 @@
  * clock includes sleep, but people can set it. The longer elapsed time counts: at worst, the lock is checked once more
  * than needed.
  */
-import process from "node:process";
 import { leaseMs } from "./lock-file.ts";
 
 const Word = { state: 0, renewals: 1, monotonic: 2, wall: 3, answers: 4 } as const;

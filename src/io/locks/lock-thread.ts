@@ -2,6 +2,8 @@
  * The thread that renews a lock file, started by lock-renewal.ts. Neither a long computation in the program nor a busy
  * thread pool can then delay a renewal. The thread uses blocking calls, does not use the addon, and ends with the
  * program.
+ *
+ * Its modules must not import node:process. That reads the process title, and on Windows an empty title aborts Node.js.
  */
 import { type MessagePort, workerData } from "node:worker_threads";
 import { HeldLockFile, reasonOf } from "./held-lock-file.ts";

@@ -1,0 +1,54 @@
+/**
+ * `flock` on macOS without the addon: `open` takes it when given O_EXLOCK. A second descriptor of the file holds it.
+ *
+ * Invariant: the lock counts only after it has been seen to refuse another open, because a runtime may drop the flag.
+ */
+import { randomBytes } from "node:crypto";
+import { closeSync, constants, fstatSync, openSync, rmSync } from "node:fs";
+import { codeOf } from "../../native/file-errors.ts";
+import type { Attempt } from "./kernel-lock.ts";
+import { isSameFile } from "./lock-holder.ts";
+
+/** O_EXLOCK of <sys/fcntl.h>. Node.js has no name for it. */
+const exclusiveLock = 0x20;
+
+export function lockByOpening(path: string, fd: number): Attempt {
+  const held = openLocked(path);
+  if (held === "EAGAIN") return refusesAnyOpenFile(path) ? "ENOTSUP" : held;
+  if (typeof held === "string") return held;
+  const isOurFile = isSameFile(fstatSync(held), fstatSync(fd));
+  if (isOurFile && isRefused(path)) return () => closeSync(held);
+  closeSync(held);
+  return isOurFile ? "ENOTSUP" : "EAGAIN";
+}
+
+/** Returns a descriptor, or the error's name. */
+function openLocked(path: string): number | string {
+  try {
+    return openSync(path, constants.O_RDWR | constants.O_NONBLOCK | exclusiveLock);
+  } catch (error) {
+    // libuv has no names for ENOLCK and EOPNOTSUPP of macOS.
+    return /^unknown/i.test(codeOf(error)) ? "ENOTSUP" : codeOf(error);
+  }
+}
+
+function isRefused(path: string): boolean {
+  const result = openLocked(path);
+  if (typeof result === "number") closeSync(result);
+  return result === "EAGAIN";
+}
+
+/** A network share may take the flag to forbid every other descriptor, and so refuse because of our first one. */
+function refusesAnyOpenFile(path: string): boolean {
+  const probe = `${path}.lock.${randomBytes(4).toString("hex")}`;
+  let fd: number;
+  try {
+    fd = openSync(probe, "wx+", 0o600);
+  } catch {
+    return false;
+  }
+  const refuses = isRefused(probe);
+  closeSync(fd);
+  rmSync(probe, { force: true });
+  return refuses;
+}
