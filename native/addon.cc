@@ -4,6 +4,7 @@
 #include "aegis.h"
 #include "check.h"
 #include "layout.h"
+#include "ledger/sha256.h"
 #include "sorted_runs/build.h"
 #include "sorted_runs/entry.h"
 #include "sorted_runs/filter.h"
@@ -82,6 +83,20 @@ void export_layout(Napi::Env env, Napi::Object exports) {
   exports.Set("layout", layout);
 }
 
+// For src/native/known-answers.ts, because JavaScript reaches SHA-256 only by booking entries.
+uint32_t sha_answer() {
+  constexpr size_t count = 20;
+  uint8_t text[7 * count];
+  for (size_t at = 0; at < sizeof(text); at += 1) text[at] = static_cast<uint8_t>(at);
+  uint32_t keys[count][4];
+  TextKeys hashes(0);
+  for (size_t index = 0; index < count; index += 1) hashes.add(0, text, 7 * index, keys[index]);
+  hashes.finish();
+  uint32_t sum = 0;
+  for (const auto& key : keys) sum += key[0];
+  return sum;
+}
+
 Napi::Object init(Napi::Env env, Napi::Object exports) {
   auto* data = new AddonData();
   const napi_status status = napi_set_instance_data(
@@ -89,6 +104,7 @@ Napi::Object init(Napi::Env env, Napi::Object exports) {
       nullptr);
   CHECK(status == napi_ok);
   export_layout(env, exports);
+  exports.Set("shaAnswer", sha_answer());
   export_checksum(env, exports);
   export_system(env, exports);
   export_sorted_runs(env, exports);

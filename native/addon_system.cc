@@ -121,6 +121,32 @@ Napi::Value with_file(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), static_cast<double>(result));
 }
 
+// Flushes a file in a thread of libuv's pool.
+class FlushWork : public Napi::AsyncWorker {
+ public:
+  FlushWork(const Napi::Function& on_done, int fd)
+      : Napi::AsyncWorker(on_done, "pacioli.flush"), fd_(fd) {}
+
+  void Execute() override { result_ = file_flush(fd_); }
+  std::vector<napi_value> GetResult(Napi::Env env) override {
+    return {Napi::Number::New(env, result_)};
+  }
+
+ private:
+  const int fd_;
+  int result_ = 0;
+};
+
+// fileFlushInPool(fd, onDone)
+Napi::Value flush_in_pool(const Napi::CallbackInfo& info) {
+  int fd;
+  if (info.Length() != 2 || !read_descriptor(info.Env(), info[0], &fd) || !info[1].IsFunction()) {
+    return refuse_arguments(info.Env(), "fileFlushInPool(fd, onDone)");
+  }
+  (new FlushWork(info[1].As<Napi::Function>(), fd))->Queue();
+  return info.Env().Undefined();
+}
+
 // filePreallocate(fd, sizeBytes)
 Napi::Value preallocate(const Napi::CallbackInfo& info) {
   int fd;
@@ -171,6 +197,8 @@ void export_system(Napi::Env env, Napi::Object exports) {
   exports.Set("touch", Napi::Function::New<touch>(env, "touch"));
   exports.Set("fileLock", Napi::Function::New<with_file<int, file_lock>>(env, "fileLock"));
   exports.Set("fileUnlock", Napi::Function::New<with_file<int, file_unlock>>(env, "fileUnlock"));
+  exports.Set("fileFlush", Napi::Function::New<with_file<int, file_flush>>(env, "fileFlush"));
+  exports.Set("fileFlushInPool", Napi::Function::New<flush_in_pool>(env, "fileFlushInPool"));
   exports.Set("fileWriteInPlace",
               Napi::Function::New<with_file<int, file_write_in_place>>(env, "fileWriteInPlace"));
   exports.Set("fileSize", Napi::Function::New<with_file<int64_t, file_size>>(env, "fileSize"));

@@ -13,6 +13,10 @@ int file_lock(int fd);
 // one for a while after the descriptor is closed.
 int file_unlock(int fd);
 
+// Makes the file durable, and flushes the drive's cache. An error is never followed by a weaker sync.
+// -ENOTSUP: the file system cannot flush the drive.
+int file_flush(int fd);
+
 // Grows the file to size_bytes with real blocks, so that later writes cannot run out of space. On Linux, holes in
 // the old part are filled too if there is room.
 // -EOPNOTSUPP: the file system cannot; the caller writes zeros instead.

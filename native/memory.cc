@@ -1,63 +1,16 @@
 #include "memory.h"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "check.h"
 
 namespace pacioli {
-namespace {
-
-constexpr size_t huge_page_size = 2 * 1024 * 1024;
-
-#if !defined(MAP_NORESERVE)
-#define MAP_NORESERVE 0
-#endif
-
-uint8_t* map(size_t size_bytes, int flags) {
-  void* base = mmap(nullptr, size_bytes, PROT_READ | PROT_WRITE,
-                    MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
-  if (base == MAP_FAILED) return nullptr;
-#if defined(MADV_DONTFORK)
-  // A fork while a device writes into a page would give the page to the child and a stale copy to
-  // this process (Linux before 5.19). Children run another program at once and miss nothing.
-  static_cast<void>(madvise(base, size_bytes, MADV_DONTFORK));
-#endif
-  return static_cast<uint8_t*>(base);
-}
-
-// Huge pages need an aligned range, so more is mapped and both ends are unmapped.
-uint8_t* map_large(size_t size_bytes) {
-  const size_t mapped_bytes = size_bytes + huge_page_size;
-  uint8_t* mapped = map(mapped_bytes, MAP_NORESERVE);
-  if (mapped == nullptr) return nullptr;
-  const size_t misaligned = reinterpret_cast<uintptr_t>(mapped) % huge_page_size;
-  const size_t before = misaligned == 0 ? 0 : huge_page_size - misaligned;
-  const size_t after = mapped_bytes - before - size_bytes;
-  if (before > 0) CHECK(munmap(mapped, before) == 0);
-  if (after > 0) CHECK(munmap(mapped + before + size_bytes, after) == 0);
-#if defined(MADV_HUGEPAGE)
-  // Advice: a kernel without huge pages refuses it and the memory works all the same.
-  static_cast<void>(madvise(mapped + before, size_bytes, MADV_HUGEPAGE));
-#endif
-  return mapped + before;
-}
-
-}  // namespace
-
-size_t system_page_size() {
-  const int64_t size_bytes = sysconf(_SC_PAGESIZE);
-  CHECK(size_bytes > 0);
-  return std::max(static_cast<size_t>(size_bytes), page_size);
-}
 
 uint32_t BufferRegistry::allocate(size_t size_bytes, bool large) {
   CHECK(size_bytes > 0);
   if (size_bytes > SIZE_MAX / 2) return buffer_none;
   const size_t rounded = (size_bytes + system_page_ - 1) / system_page_ * system_page_;
-  uint8_t* base = large ? map_large(rounded) : map(rounded, 0);
+  uint8_t* base = pages_map(rounded, large);
   if (base == nullptr) return buffer_none;
   CHECK(reinterpret_cast<uintptr_t>(base) % page_size == 0);
 
@@ -82,7 +35,7 @@ void BufferRegistry::free(uint32_t id) {
 }
 
 void BufferRegistry::unmap(uint32_t id) {
-  CHECK(munmap(buffers_[id].base, buffers_[id].size_bytes) == 0);
+  pages_unmap(buffers_[id].base, buffers_[id].size_bytes);
   buffers_[id] = {};
   ids_free_.push_back(id);
 }
@@ -107,7 +60,6 @@ void BufferRegistry::discard(uint32_t id, size_t at, size_t size_bytes) {
   const size_t from = (at + system_page_ - 1) / system_page_ * system_page_;
   const size_t to = (at + size_bytes) / system_page_ * system_page_;
   if (from >= to) return;
-#if defined(MADV_NOHUGEPAGE)
   if (buffer.small_pages.empty()) {
     buffer.small_pages.resize((buffer.size_bytes + huge_page_size - 1) / huge_page_size);
   }
@@ -115,14 +67,9 @@ void BufferRegistry::discard(uint32_t id, size_t at, size_t size_bytes) {
     if (buffer.small_pages[huge]) continue;
     buffer.small_pages[huge] = true;
     const size_t first = huge * huge_page_size;
-    // Advice, as for large memory above.
-    static_cast<void>(madvise(buffer.base + first,
-                              std::min(huge_page_size, buffer.size_bytes - first),
-                              MADV_NOHUGEPAGE));
+    pages_keep_small(buffer.base + first, std::min(huge_page_size, buffer.size_bytes - first));
   }
-#endif
-  // If the kernel refuses, more memory stays in use, but nothing breaks.
-  static_cast<void>(madvise(buffer.base + from, to - from, MADV_DONTNEED));
+  pages_discard(buffer.base + from, to - from);
 }
 
 uint8_t* BufferRegistry::base(uint32_t id) const {

@@ -9,13 +9,11 @@
 #include <cstdint>
 #include <vector>
 
+#include "system.h"
+
 namespace pacioli {
 
-constexpr size_t page_size = 4096;
 constexpr uint32_t buffer_none = 0xffff'ffff;
-
-// The kernel's page size: 4 KiB on x86, up to 64 KiB elsewhere.
-size_t system_page_size();
 
 class BufferRegistry {
  public:

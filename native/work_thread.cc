@@ -1,9 +1,9 @@
 #include "work_thread.h"
 
-#include <csignal>
 #include <utility>
 
 #include "check.h"
+#include "system.h"
 
 namespace pacioli {
 
@@ -32,18 +32,11 @@ std::unique_ptr<Work> WorkQueue::take() {
 
 std::unique_ptr<WorkThread> WorkThread::start(Notify notify, void* context) {
   std::unique_ptr<WorkThread> started(new WorkThread(notify, context));
-  // Block all signals in the new thread: the existing threads handle them.
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
   const auto body = [](void* thread) -> void* {
     static_cast<WorkThread*>(thread)->loop();
     return nullptr;
   };
-  const int error = pthread_create(&started->thread_, nullptr, body, started.get());
-  CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
-  if (error == 0) return started;
+  if (thread_start(&started->thread_, body, started.get())) return started;
   started->ending_ = true;  // There is no thread to join.
   return nullptr;
 }

@@ -1,7 +1,7 @@
 // Builds build/pacioli.node with the C++ compiler of the system, when its inputs changed. No
 // node-gyp: the headers come from npm packages, so neither Python nor a download is needed (see
 // docs/decisions/001-addon-build.md). A system without a compiler gets one warning and the
-// portable backend.
+// portable backend. The addon is for the system that the compiler targets, so $CXX may name a cross-compiler.
 // Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE]
 //   --objects  the sources that need no Node, compiled already, separated by commas
 import { execFile, spawnSync } from "node:child_process";
@@ -72,11 +72,20 @@ function headerFolder(packageName, inside) {
   }
 }
 
-if (process.platform === "win32") giveUp("there is no addon for Windows yet");
+/** What the compiler prints for an option such as `-dumpmachine`. */
+function ask(option) {
+  return (spawnSync(compiler.name, [option], { encoding: "utf8" }).stdout ?? "").trim();
+}
 
-const linux = process.platform === "linux";
+const compiler = findCompiler();
+const target = ask("-dumpmachine");
+if (/msvc|cygwin|msys/.test(target)) giveUp("on Windows it needs the g++ of MinGW-w64; set CXX");
+const linux = target.includes("linux");
+const windows = /mingw|windows/.test(target);
+const macOs = /darwin|macos/.test(target);
 const folders = [
   "native",
+  join("native", windows ? "windows" : "posix"),
   ...["sorted_runs", "rows", "ledger", "tls"].map((name) => join("native", name)),
 ];
 if (linux) folders.push(join("native", "uring"));
@@ -87,12 +96,10 @@ const speaksToNode = /^(addon|guest_wake|owned_loop)/;
 const together = sources.filter((file) => speaksToNode.test(basename(file)));
 const alone = objectsAt === -1 ? sources.filter((file) => !together.includes(file)) : [];
 const givenObjects = objectsAt === -1 ? [] : process.argv[objectsAt + 1].split(",");
-const compiler = findCompiler();
 
 /** The path of a file that ships with the compiler, or null. */
 function fileOfCompiler(name) {
-  const { stdout } = spawnSync(compiler.name, [`-print-file-name=${name}`], { encoding: "utf8" });
-  const path = (stdout ?? "").trim();
+  const path = ask(`-print-file-name=${name}`);
   return path.includes("/") && existsSync(path) ? path : null;
 }
 
@@ -126,24 +133,21 @@ const flags = [
   headerFolder("node-api-headers", "include"),
   ...sanitizers,
 ];
-const linkFlags = [
-  "-pthread",
-  ...sanitizers,
-  ...(process.platform === "darwin"
-    ? ["-bundle", "-undefined", "dynamic_lookup"]
-    : [
-        "-shared",
-        "-Wl,-z,relro",
-        "-Wl,-z,now",
-        // Keep the addon mapped after the last worker thread that uses it has ended: libuv still closes its handles
-        // then.
-        "-Wl,-z,nodelete",
-        ...ownRuntime,
-      ]),
-];
+// GCC does not align the stack for AVX on Windows (its bug 54412), so aligned moves would crash.
+if (windows) flags.push("-Wa,-muse-unaligned-vector-move");
+const linkFlags = ["-pthread", ...sanitizers, ...systemLinkFlags()];
+
+function systemLinkFlags() {
+  if (macOs) return ["-bundle", "-undefined", "dynamic_lookup"];
+  // Users have none of MinGW's libraries, and Windows cannot read its debug information.
+  if (windows) return ["-shared", "-static", "-s"];
+  // `nodelete` keeps the addon mapped after the last worker thread that uses it has ended: libuv still closes its
+  // handles then.
+  return ["-shared", "-Wl,-z,relro", "-Wl,-z,now", "-Wl,-z,nodelete", ...ownRuntime];
+}
 
 const hash = createHash("sha256");
-hash.update(JSON.stringify([compiler, flags, linkFlags, process.arch, process.platform]));
+hash.update(JSON.stringify([compiler, flags, linkFlags, target]));
 for (const file of [...sources, ...headers]) hash.update(file).update(readFileSync(file));
 const digest = hash.digest("hex");
 const stamp = `${out}.stamp`;
@@ -159,9 +163,9 @@ try {
 
 let failed = false;
 
-function runCompiler(args) {
+function run(program, args) {
   return new Promise((resolve) => {
-    execFile(compiler.name, args, (error, _, stderr) => {
+    execFile(program, args, (error, _, stderr) => {
       if (!quiet) process.stderr.write(stderr);
       if (error !== null) failed = true;
       resolve();
@@ -172,20 +176,32 @@ function runCompiler(args) {
 // Build under a temporary name and rename, so that no process loads a partial file.
 const scratch = mkdtempSync(`${out}.`);
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
-const partial = join(scratch, "addon");
+const partial = join(scratch, "pacioli.node");
+const empty = join(scratch, "addon.cc");
+writeFileSync(empty, "");
 const included = together.flatMap((file) => ["-include", file]);
 // The largest unit starts first.
-const units = [[...included, "-x", "c++", "/dev/null"], ...alone.map((file) => [file])];
+const units = [[...included, empty], ...alone.map((file) => [file])];
 const objects = units.map((_, index) => join(scratch, `${index}.o`));
 const waiting = units.map((unit, index) => [...flags, "-c", "-o", objects[index], ...unit]);
 
 async function compileWaiting() {
-  while (waiting.length > 0 && !failed) await runCompiler(waiting.shift());
+  while (waiting.length > 0 && !failed) await run(compiler.name, waiting.shift());
+}
+
+/** A library for Windows must name the program that has each function. */
+async function importLibrary() {
+  const [list, library] = [join(scratch, "node.def"), join(scratch, "node.a")];
+  const nodeApi = readFileSync(headerFolder("node-api-headers", "def/node_api.def"), "utf8");
+  writeFileSync(list, `${nodeApi}\nuv_get_osfhandle\nuv_translate_sys_error\n`);
+  await run(ask("-print-prog-name=dlltool"), ["-d", list, "-l", library, "-t", list]);
+  return library;
 }
 
 // Each compiler takes hundreds of megabytes, and more than four only wait for the largest unit.
 await Promise.all(Array.from({ length: Math.min(availableParallelism(), 4) }, compileWaiting));
-if (!failed) await runCompiler([...linkFlags, "-o", partial, ...givenObjects, ...objects]);
+if (!failed && windows) objects.push(await importLibrary());
+if (!failed) await run(compiler.name, [...linkFlags, "-o", partial, ...givenObjects, ...objects]);
 if (failed) {
   rmSync(out, { force: true }); // The existing addon was built from other sources.
   giveUp(

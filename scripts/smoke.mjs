@@ -1,9 +1,10 @@
 // Tries the built program on the system that it runs on: a server, a restart, a crash, a cluster of three, the tools and the embedded
-// ledger, with the client. For systems that continuous integration does not have; docs/internals/io.md says where it was run.
+// ledger, with the client; the lock, and a backup.
+// For systems that continuous integration does not have; docs/internals/io.md says where it was run.
 // Usage: node scripts/smoke.mjs
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -12,6 +13,7 @@ const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
 const load = (path) => import(pathToFileURL(join(dist, path)).href);
 const { askToStop, childServerOptions } = await load("service/child-server.js");
 const { createClient } = await load("client/index.js");
+const { openBooks } = await load("books/index.js");
 const { openLedger } = await load("embedded/index.js");
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-smoke-"));
@@ -168,6 +170,32 @@ const steps = {
       await use(ledger, count);
       await ledger.close();
     }
+  },
+  async "the lock of a file that is renamed while in use"() {
+    const [before, after] = [join(folder, "embedded.pacioli"), join(folder, "renamed.pacioli")];
+    const ledger = await openLedger(before);
+    renameSync(before, after);
+    const args = ["start", `--addresses=${port}`, "--development", after];
+    const said = await listening(args).then(() => "a second writer started", String);
+    await ledger.close();
+    assert(said.includes("is in use by"), said);
+    await stop(await listening(args));
+  },
+  async "books, a backup and a restore, in a path of over 260 characters"() {
+    const deep = join(folder, ...Array(4).fill("Bücher 2026".padEnd(70, "x")));
+    mkdirSync(deep, { recursive: true });
+    const books = await openBooks(join(deep, "shop.pacioli"));
+    const accounts = { bank: { type: "asset" }, sales: { type: "income" } };
+    await books.define({ zone: "UTC", currencies: { EUR: 2 }, accounts });
+    const entry = { lines: [{ debit: "bank", credit: "sales", amount: "1.00 EUR" }] };
+    await Promise.all(Array.from({ length: 5000 }, (_, key) => books.post(`sale-${key}`, entry)));
+    await books.backup(join(deep, "backup"));
+    await books.close();
+    await run("restore", `--from=${join(deep, "backup")}`, join(deep, "restored.pacioli"));
+    const restored = await openBooks(join(deep, "restored.pacioli"));
+    const { available } = await restored.balance("bank", "EUR");
+    await restored.close();
+    assert(available === "5000.00 EUR", `the bank has ${available}`);
   },
 };
 

@@ -53,6 +53,7 @@ function files(folderName, extension, exclude = /^$/) {
 }
 
 const native = "native";
+const posix = join(native, "posix");
 const uring = join(native, "uring");
 const sortedRuns = join(native, "sorted_runs");
 const rows = join(native, "rows");
@@ -61,7 +62,7 @@ const tls = join(native, "tls");
 const tests = join(native, "test");
 // Files that use Node-API are tested from Node.
 const needsNode = /^(addon|guest_wake|owned_loop)/;
-const sources = [native, sortedRuns, rows, ledger, tls, uring].flatMap((name) =>
+const sources = [native, posix, sortedRuns, rows, ledger, tls, uring].flatMap((name) =>
   files(name, ".cc", needsNode),
 );
 const headers = [native, sortedRuns, rows, ledger, tls, uring, tests].flatMap((name) =>

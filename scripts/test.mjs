@@ -65,6 +65,7 @@ const simulate = (set) => () => run("the simulator", [".ci/simulate", set], {}, 
 
 const searches = {
   matrix: script("matrix.mjs"),
+  wine: script("wine.mjs"),
   model: script("model.mjs"),
   "exhaustive-canaries": script("exhaustive.mjs", "--canaries"),
   "simulator-canaries": simulate("canaries"),

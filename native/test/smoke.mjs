@@ -268,6 +268,8 @@ function filesAndClocks(folder) {
   assert.equal(addon.fileLock(fd), 0);
   assert.equal(addon.filePreallocate(fd, 65_536), 0);
   assert.equal(addon.fileSize(fd), 65_536);
+  assert.equal(addon.fileFlush(fd), 0);
+  addon.fileFlushInPool(1_000_000, (result) => assert.equal(result, -9)); // EBADF
   assert.equal(addon.fileProbeDirect(fd), 0);
   assert.equal(addon.fileDropCached(fd), 0);
   assert.equal(addon.fileUnlock(fd), 0);

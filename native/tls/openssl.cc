@@ -1,13 +1,13 @@
 #include "openssl.h"
 
-#include <dlfcn.h>
+#include "../system.h"
 
 namespace pacioli::openssl {
 namespace {
 
 template <class Function>
 bool find(Function** target, const char* name) {
-  *target = reinterpret_cast<Function*>(dlsym(RTLD_DEFAULT, name));
+  *target = reinterpret_cast<Function*>(program_function(name));
   return *target != nullptr;
 }
 

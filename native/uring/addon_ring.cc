@@ -236,6 +236,7 @@ int socket_discard(int fd) { return close(fd) == 0 ? 0 : -errno; }
 }  // namespace
 
 void export_rings(Napi::Env env, Napi::Object exports) {
+  if (uv_backend_fd == nullptr) return;
   addon_data(env).rings = std::make_shared<Rings>();
   set_function(env, exports, "ringEnter", ring_enter);
   exports.Set("ringProbe", Napi::Function::New<ring_probe>(env, "ringProbe"));

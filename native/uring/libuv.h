@@ -1,6 +1,6 @@
 // The few libuv functions that the ring needs. Node exports them from its own binary, but an
 // install has no <uv.h>; libuv keeps this interface stable within version 1, and sizes of handles
-// are asked for at run time.
+// are asked for at run time. The functions are weak, so that the addon loads in a runtime that lacks them (Deno).
 #pragma once
 
 #include <cstddef>
@@ -23,23 +23,23 @@ typedef void (*uv_idle_cb)(uv_idle_t* handle);
 typedef void (*uv_poll_cb)(uv_poll_t* handle, int status, int events);
 typedef void (*uv_close_cb)(uv_handle_t* handle);
 
-int uv_backend_fd(const uv_loop_t* loop);
-int uv_backend_timeout(const uv_loop_t* loop);
-void uv_update_time(uv_loop_t* loop);
+[[gnu::weak]] int uv_backend_fd(const uv_loop_t* loop);
+[[gnu::weak]] int uv_backend_timeout(const uv_loop_t* loop);
+[[gnu::weak]] void uv_update_time(uv_loop_t* loop);
 
-size_t uv_handle_size(int type);
-const char* uv_handle_type_name(int type);
-void* uv_handle_get_data(const uv_handle_t* handle);
-void uv_handle_set_data(uv_handle_t* handle, void* data);
-void uv_close(uv_handle_t* handle, uv_close_cb on_close);
+[[gnu::weak]] size_t uv_handle_size(int type);
+[[gnu::weak]] const char* uv_handle_type_name(int type);
+[[gnu::weak]] void* uv_handle_get_data(const uv_handle_t* handle);
+[[gnu::weak]] void uv_handle_set_data(uv_handle_t* handle, void* data);
+[[gnu::weak]] void uv_close(uv_handle_t* handle, uv_close_cb on_close);
 
-int uv_check_init(uv_loop_t* loop, uv_check_t* handle);
-int uv_check_start(uv_check_t* handle, uv_check_cb on_check);
-int uv_idle_init(uv_loop_t* loop, uv_idle_t* handle);
-int uv_idle_start(uv_idle_t* handle, uv_idle_cb on_idle);
-int uv_idle_stop(uv_idle_t* handle);
-int uv_poll_init(uv_loop_t* loop, uv_poll_t* handle, int fd);
-int uv_poll_start(uv_poll_t* handle, int events, uv_poll_cb on_event);
+[[gnu::weak]] int uv_check_init(uv_loop_t* loop, uv_check_t* handle);
+[[gnu::weak]] int uv_check_start(uv_check_t* handle, uv_check_cb on_check);
+[[gnu::weak]] int uv_idle_init(uv_loop_t* loop, uv_idle_t* handle);
+[[gnu::weak]] int uv_idle_start(uv_idle_t* handle, uv_idle_cb on_idle);
+[[gnu::weak]] int uv_idle_stop(uv_idle_t* handle);
+[[gnu::weak]] int uv_poll_init(uv_loop_t* loop, uv_poll_t* handle, int fd);
+[[gnu::weak]] int uv_poll_start(uv_poll_t* handle, int events, uv_poll_cb on_event);
 
 }  // extern "C"
 

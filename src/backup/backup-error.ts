@@ -1,4 +1,5 @@
 /** The failures of backups and restores that a user can act on. */
+import { mayBeBusy } from "../io/busy-files.ts";
 import { codeOf } from "../native/file-errors.ts";
 
 /** Its message is one sentence that says what to do. */
@@ -14,6 +15,8 @@ export class BackupError extends Error {
 
 const asOwner =
   "run the command as the owner of the backup, and if another user has written to it, give the files back with 'chown -R'";
+
+const whenBusy = "check that this user may change the folder, and exclude it from virus scanners";
 
 const remedies: Readonly<Record<string, string>> = {
   ENOSPC: "free some space, or keep less with --keep",
@@ -33,9 +36,10 @@ export function isUnsupported(error: unknown): boolean {
 export function explained(error: unknown, action: "read" | "write", path: string): unknown {
   if (!(error instanceof Error) || !("syscall" in error)) return error;
   const code = codeOf(error);
+  const usual = mayBeBusy(error) ? whenBusy : remedies[code];
   const remedy = isUnsupported(error)
     ? `its file system does not support '${String(error.syscall)}', so use a local disk, and copy the backup from there`
-    : (remedies[code] ?? "check the path and the disk");
+    : (usual ?? "check the path and the disk");
   return Object.assign(
     new BackupError(`cannot ${action} '${path}' (${code}); ${remedy}.`, { cause: error }),
     {

@@ -2,7 +2,8 @@
  * The real data file behind `Host.withDraft`. As with `format`, the file appears only when it is complete and durable,
  * and replaces nothing.
  */
-import { existsSync, rmSync, writeSync } from "node:fs";
+import { removeFile } from "../io/give-name.ts";
+import { existsSync, writeSync } from "node:fs";
 import { levelLatest } from "../core/format-level.ts";
 import { closeDataFile, type DataFile } from "../io/files.ts";
 import { Completion, type FileIo, type Io } from "../io/io.ts";
@@ -45,7 +46,7 @@ export async function withDraft<T>(
     if (error !== null) throw error;
     return result;
   } finally {
-    rmSync(draft, { force: true });
+    removeFile(draft);
     closeDataFile(file);
   }
 }

@@ -1,17 +1,21 @@
 /** The real files, clocks and randomness behind host.ts. */
+
 import { randomFillSync } from "node:crypto";
 import { closeSync, constants, openSync, statSync } from "node:fs";
 import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { whenFree } from "../io/busy-files.ts";
 import { lockDataFile, unlockDataFile } from "../io/locks/data-file-lock.ts";
+import { syncDirectory } from "../native/create-data-file.ts";
+import { withFlush } from "../native/flush.ts";
 import { platform } from "../native/platform.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Files, Folder, Host } from "./host.ts";
 
 const files: Files = {
   async open(path, purpose) {
-    if (purpose === "create") return open(path, "wx", 0o600);
+    if (purpose === "create") return withFlush(await open(path, "wx", 0o600));
     // Opening a pipe would otherwise wait for a writer.
     if (purpose === "read") return open(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
     const direct: number | undefined = constants.O_DIRECT;
@@ -22,12 +26,12 @@ const files: Files = {
   list: (path) => readdir(path),
   makeFolder: (path) => mkdir(path, { recursive: true, mode: 0o700 }),
   async syncFolder(path) {
-    if (!platform.syncsFolders) return;
-    const handle = await open(path, "r");
+    if (!platform.syncsFolders) return syncDirectory(path);
+    const handle = withFlush(await open(path, "r"));
     await handle.sync().finally(() => handle.close());
   },
-  rename: (from, to) => rename(from, to),
-  remove: (path) => rm(path, { force: true }),
+  rename: (from, to) => whenFree(() => rename(from, to)),
+  remove: (path) => whenFree(() => rm(path, { force: true })),
   removeFolder: (path) => rmdir(path),
   lock,
 };

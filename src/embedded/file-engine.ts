@@ -1,5 +1,7 @@
 /** The engine over a data file: a server without sockets that runs inside the application's process. */
+
 import { pageSize } from "../core/limits.ts";
+import type { LogCode, LogLevel } from "../core/log.ts";
 import type { LockPatience } from "../io/locks/lock-patience.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server } from "../server/server.ts";
@@ -46,8 +48,9 @@ export function openFileEngine(
       },
       {
         // A library logs nothing except problems that need an operator's attention.
-        onLog: (level, text) => {
-          if (level === "error") events.onWarning(text);
+        onLog: (level: LogLevel, text: string, code?: LogCode) => {
+          if (level === "error" || code === "addon_missing" || code === "flush_weak")
+            events.onWarning(text);
         },
         onMoved: () => {},
         onListening: () => events.onOpened(bus!, ofCluster),

@@ -5,6 +5,7 @@
  *
  * Bytes are copied inside the call. Completions run in a later event loop turn, as the I/O interface requires.
  */
+
 import { realClearTimeout, realSetImmediate, realSetTimeout } from "../client/real-timers.ts";
 import { assert } from "../core/assert.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer, type OnTurn } from "../io/io.ts";
@@ -15,6 +16,7 @@ import {
   discardPages,
   type PageMemory,
 } from "../native/memory.ts";
+import { platform } from "../native/platform.ts";
 
 /** Bytes of a piece of the file. */
 const pieceSize = 16 * 1024;
@@ -196,9 +198,8 @@ export class MemoryIo implements FileIo {
     for (const timer of this.timers.values()) realClearTimeout(timer);
     this.timers.clear();
     this.pieces.clear();
-    // Released pages read as zeros when they are reused.
     if (!canDiscard()) return;
     for (const region of this.regions) discardPages(region.words);
-    spareRegions.push(...this.regions);
+    if (platform.discardZeroes) spareRegions.push(...this.regions);
   }
 }

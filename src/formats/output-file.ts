@@ -7,7 +7,7 @@ import { rmSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "../io/files.ts";
-import { giveName } from "../io/give-name.ts";
+import { giveName, removeFile } from "../io/give-name.ts";
 import { isTaken, writeError } from "../io/new-files.ts";
 import { endBy } from "../service/stop-signals.ts";
 import { Appender } from "./appender.ts";
@@ -68,7 +68,7 @@ export function writeOutput<Result>(
       await file.close();
     }
     giveName(draft, path);
-    rmSync(draft, { force: true });
+    removeFile(draft);
     syncDirectory(dirname(path));
     return result;
   });

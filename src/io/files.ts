@@ -5,6 +5,7 @@
  * Creation ends with fsync of the file and of its directory, so that a file that was reported as
  * created survives a power cut; a creation that fails leaves nothing behind.
  */
+
 import {
   closeSync,
   constants,
@@ -27,8 +28,10 @@ import {
   fileError,
   noDirectIo,
   noFolder,
+  unsyncedWrites,
   wrongKind,
 } from "../native/file-errors.ts";
+import { flushWeakness } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
 import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
 import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
@@ -49,6 +52,8 @@ export interface DataFile {
   readonly bypassesCache: boolean;
   /** A log message about the file's location that an operator should see. */
   readonly note: FileNote | null;
+  /** A warning if syncs of an existing file may not make it durable. */
+  readonly weakFlush: string | null;
 }
 
 interface DataFileOptions {
@@ -83,6 +88,7 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
     }
     const sizeBytes = size(path, fd);
     if (options.directIo) probeDirect(path, fd);
+    let weakFlush: string | null = null;
     let checked: CheckedFile = { readFd: fd, bypassesCache: options.directIo, note: null };
     if (options.create !== undefined) {
       // Pages left in the cache by the creation would slow down the first direct write to each. This call is only
@@ -90,9 +96,10 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
       loadAddon()?.fileDropCached(fd);
     } else if (!readOnly) {
       checked = checkPageCache(path, fd, options.directIo);
+      weakFlush = weakFlushOf(path, fd);
       confirmDataFileLock(path, fd);
     }
-    return { path, fd, sizeBytes, directIo: options.directIo, readOnly, ...checked };
+    return { path, fd, sizeBytes, directIo: options.directIo, readOnly, weakFlush, ...checked };
   } catch (error) {
     if (creates) rmSync(path, { force: true });
     if (locked) unlockDataFile(path, fd);
@@ -142,6 +149,14 @@ function open(path: string, directIo: boolean, readOnly: boolean, creates: boole
     if (creates) rmSync(path, { force: true });
     // Special files such as /dev/null refuse O_DIRECT too.
     throw (statusOf(path)?.isFile() ?? true) ? noDirectIo(path) : wrongKind(path);
+  }
+}
+
+function weakFlushOf(path: string, fd: number): string | null {
+  try {
+    return flushWeakness(fd);
+  } catch (error) {
+    throw unsyncedWrites(path, codeOf(error));
   }
 }
 

@@ -1,11 +1,18 @@
 /** Gives a finished draft its name, and never replaces a file that has taken that name meanwhile. */
+
 import { closeSync, linkSync, openSync, renameSync, rmSync } from "node:fs";
-import { codeOf } from "./files.ts";
+import { codeOf } from "../native/file-errors.ts";
+import { whenFreeSync } from "./busy-files.ts";
+
+/** Succeeds if it is absent. */
+export function removeFile(path: string): void {
+  whenFreeSync(() => rmSync(path, { force: true }));
+}
 
 /** Removes a file after a failure. */
 export function discard(path: string): void {
   try {
-    rmSync(path, { force: true });
+    removeFile(path);
   } catch {
     // The caller reports the first failure.
   }
@@ -16,16 +23,21 @@ export function isUnsupported(code: string): boolean {
   return ["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"].includes(code);
 }
 
+/** Whether `link` has failed where a rename may work. On Windows, EISDIR means no hard links, and EBUSY a scanner. */
+export function isLinkRefused(code: string): boolean {
+  return isUnsupported(code) || code === "EISDIR" || code === "EBUSY";
+}
+
 /** Uses a hard link, because a rename would replace a file. The caller removes the draft, if it is still there. */
 export function giveName(draft: string, path: string): void {
   try {
     linkSync(draft, path);
   } catch (error) {
-    if (!isUnsupported(codeOf(error))) throw error;
+    if (!isLinkRefused(codeOf(error))) throw error;
     // The file system has no hard links: claim the name with an empty file, then replace that file.
     closeSync(openSync(path, "wx", 0o600));
     try {
-      renameSync(draft, path);
+      whenFreeSync(() => renameSync(draft, path));
     } catch (failure) {
       discard(path);
       throw failure;

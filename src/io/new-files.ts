@@ -2,6 +2,7 @@
  * Writes new files that may hold secrets. Nothing is ever overwritten, a secret is never readable by other users, and a
  * failure leaves none of the files behind.
  */
+
 import {
   closeSync,
   fsyncSync,
@@ -14,6 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../core/user-error.ts";
+import { whenFreeSync } from "./busy-files.ts";
 
 export interface NewFile {
   readonly name: string;
@@ -35,9 +37,10 @@ export function writeNewFiles(folder: string, files: readonly NewFile[]): void {
 export function writeNewFolder(folder: string, files: readonly NewFile[]): void {
   let draft: string | null = null;
   try {
-    draft = mkdtempSync(`${folder}.draft-`);
-    writeAllOrNone(draft, files);
-    renameSync(draft, folder);
+    const made = mkdtempSync(`${folder}.draft-`);
+    draft = made;
+    writeAllOrNone(made, files);
+    whenFreeSync(() => renameSync(made, folder));
   } catch (error) {
     if (draft !== null) rmSync(draft, { recursive: true, force: true });
     throw writeError(error, folder);

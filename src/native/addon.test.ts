@@ -1,7 +1,7 @@
 import { constants } from "node:buffer";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { hasRing, type RingAddon } from "./addon.ts";
 import { layoutDifference, nativeLayout } from "./layout.ts";
@@ -46,12 +46,16 @@ test("the addon that was built has the layouts of this source", async () => {
 });
 
 test("an addon that is off, missing, broken or of other sources is left out, and why is told", async () => {
-  const text = JSON.stringify(nativeLayout);
+  const changed = (members: string): string =>
+    fake(
+      `module.exports = { ...require(${JSON.stringify(resolve("build/pacioli.node"))}), ${members} };`,
+    );
   const other = JSON.stringify({ ...nativeLayout, controlWake: 12 });
   const cases: [Record<string, string>, RegExp][] = [
     [{ PACIOLI_NO_ADDON: "1" }, /PACIOLI_NO_ADDON/],
     [{ PACIOLI_ADDON_PATH: join(folder, "nothing.node") }, /^not built$/],
     [{ PACIOLI_ADDON_PATH: fake(`exports.layout = ${other};`) }, /'controlWake' differs/],
+    [{ PACIOLI_ADDON_PATH: changed("checksum() {}") }, /'checksum' computes a wrong answer/],
   ];
   for (const [environment, reason] of cases) {
     const { addon, absence } = await load({ PACIOLI_NO_ADDON: "0", ...environment });
@@ -63,7 +67,7 @@ test("an addon that is off, missing, broken or of other sources is left out, and
   // What loads and agrees is taken; without the ring it is told apart.
   const taken = await load({
     PACIOLI_NO_ADDON: "0",
-    PACIOLI_ADDON_PATH: fake(`exports.layout = ${text};`),
+    PACIOLI_ADDON_PATH: changed("ringOpen: undefined"),
   });
   expect(taken.addon).not.toBeNull();
   expect(taken.ring).toBe(false);

@@ -2,9 +2,11 @@
  * Loads the optional addon. Every user of the addon has a fallback. The search never throws, and a missing addon is not
  * an error. `addonAbsence` gives the reason for the log line at start.
  */
+
 import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
+import { wrongKernel } from "./known-answers.ts";
 import { layoutDifference } from "./layout.ts";
 import type { RowKernels } from "./row-kernels.ts";
 import type { RunKernels } from "./sorted-runs/run-kernels.ts";
@@ -34,6 +36,8 @@ interface NativeRingProbe {
 /** Functions that return a number return a negative errno on failure, unless noted otherwise. */
 export interface NativeAddon extends EntryKernels, RowKernels, RunKernels, TransferKernels {
   readonly layout: Readonly<Record<string, number>>;
+  /** The sum of the first words of some fixed texts' SHA-256. */
+  readonly shaAnswer: number;
 
   readonly checksumVariant: "aes-ni" | "armv8-aes" | "portable";
   checksum(
@@ -77,6 +81,9 @@ export interface NativeAddon extends EntryKernels, RowKernels, RunKernels, Trans
 
   fileLock(fd: number): number;
   fileUnlock(fd: number): number;
+  /** Syncs the file and flushes its drive. See flush.ts. */
+  fileFlush(fd: number): number;
+  fileFlushInPool(fd: number, onDone: (result: number) => void): void;
   /** Disables copy-on-write for an empty file. Most file systems have no copy-on-write, and refuse the call. */
   fileWriteInPlace(fd: number): number;
   filePreallocate(fd: number, sizeBytes: number): number;
@@ -127,7 +134,7 @@ let tried = false;
 export function loadAddon(): NativeAddon | null {
   if (tried) return loaded;
   tried = true;
-  if (process.env["PACIOLI_NO_ADDON"] === "1") {
+  if (isAddonSwitchedOff()) {
     absence = "switched off by PACIOLI_NO_ADDON";
     return null;
   }
@@ -139,8 +146,16 @@ export function loadAddon(): NativeAddon | null {
   return loaded;
 }
 
+export function isAddonSwitchedOff(): boolean {
+  return process.env["PACIOLI_NO_ADDON"] === "1";
+}
+
 /** Returns why the addon cannot be used, or null. */
 function load(path: string): string | null {
+  // Windows would load another program of that name from the PATH into this process.
+  if (process.platform === "win32" && !/\\node\.exe$/i.test(process.execPath)) {
+    return "on Windows it loads only in node.exe";
+  }
   try {
     // The path is absolute, so any file may require it. In a bundle, this module may have no path of its own.
     const found = requireFrom(path)(path) as NativeAddon;
@@ -148,10 +163,13 @@ function load(path: string): string | null {
     if (difference !== null) {
       return `built from other sources ('${difference}' differs); build it again`;
     }
+    const wrong = wrongKernel(found);
+    if (wrong !== null) return `its kernel '${wrong}' computes a wrong answer on this machine`;
     loaded = found;
     return null;
   } catch (error) {
-    return `cannot be loaded: ${error instanceof Error ? error.message : String(error)}`;
+    const message = error instanceof Error ? error.message : String(error);
+    return `cannot be loaded: ${message.replaceAll(/\s+/g, " ")}`;
   }
 }
 

@@ -2,16 +2,9 @@
  * Gives a new data file its size and its blocks, so that later writes neither run out of space nor wait for the
  * file system's bookkeeping. It ends with fsync of the file and of its folder.
  */
+
 import { spawnSync } from "node:child_process";
-import {
-  closeSync,
-  constants,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  statfsSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, constants, ftruncateSync, openSync, statfsSync, writeSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
@@ -19,6 +12,7 @@ import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "./addon.ts";
 import { codeOf, fileError } from "./file-errors.ts";
+import { flushSync } from "./flush.ts";
 import { allocatePages } from "./memory.ts";
 import { platform } from "./platform.ts";
 
@@ -72,7 +66,7 @@ export function createDataFile(
       ftruncateSync(fd, sizeBytes);
       writeZeros(fd, { at: 0, length: sizeBytes });
     }
-    fsyncSync(fd);
+    flushSync(fd);
     if (deviceBytes === null) syncDirectory(dirname(path));
   } catch (error) {
     throw error instanceof DataFileError ? error : fileError(path, codeOf(error));
@@ -115,10 +109,19 @@ function writeZeros(fd: number, range: FileRange): void {
 
 /** Makes the creation and removal of names in this folder durable. */
 export function syncDirectory(path: string): void {
-  if (!platform.syncsFolders) return;
-  const fd = openSync(path, constants.O_RDONLY);
   try {
-    fsyncSync(fd);
+    // Windows flushes only what is open for writing.
+    flushPath(path, platform.syncsFolders ? constants.O_RDONLY : constants.O_RDWR);
+  } catch (error) {
+    // Its file systems refuse in many ways, so only the errors of a disk count there.
+    if (platform.syncsFolders || ["EIO", "ENOSPC"].includes(codeOf(error))) throw error;
+  }
+}
+
+function flushPath(path: string, flags: number): void {
+  const fd = openSync(path, flags);
+  try {
+    flushSync(fd);
   } finally {
     closeSync(fd);
   }

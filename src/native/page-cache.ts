@@ -14,10 +14,10 @@
  *
  * Memory below the file system (of a FUSE process, a file server, a controller) cannot be seen from here.
  */
+
 import {
   closeSync,
   constants,
-  fsyncSync,
   openSync,
   readFileSync,
   readSync,
@@ -28,6 +28,7 @@ import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon, type NativeAddon } from "./addon.ts";
 import { codeOf, unsyncedWrites } from "./file-errors.ts";
+import { flushSync } from "./flush.ts";
 import { allocatePages } from "./memory.ts";
 
 /** For the log. */
@@ -81,7 +82,7 @@ export function checkPageCache(path: string, fd: number, directIo: boolean): Che
 
 function syncFile(path: string, fd: number): void {
   try {
-    fsyncSync(fd);
+    flushSync(fd);
   } catch (error) {
     const code = codeOf(error);
     // A file system that cannot sync, or is read-only, has nothing to lose.

@@ -6,11 +6,21 @@ test("systems without Direct I/O run through the page cache by default", () => {
   expect(platformRules("darwin", undefined)).toEqual({
     directIo: false,
     syncsFolders: true,
+    hidesFlushErrors: true,
+    openFilesKeepNames: false,
+    overcommits: true,
+    discardZeroes: false,
+    posixShell: true,
     stopsBySignal: true,
   });
   expect(platformRules("win32", undefined)).toEqual({
     directIo: false,
     syncsFolders: false,
+    hidesFlushErrors: false,
+    openFilesKeepNames: true,
+    overcommits: false,
+    discardZeroes: false,
+    posixShell: false,
     stopsBySignal: false,
   });
   expect(platformRules("linux", 0x4000).directIo).toBe(true);

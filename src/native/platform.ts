@@ -1,11 +1,11 @@
 /**
- * The differences between operating systems that matter to this program. No other module checks the system's name.
+ * The differences between operating systems that matter to this program. Those of locks are in io/locks/.
  *
  * | | Linux | macOS | Windows |
  * |---|---|---|---|
  * | Writes around the page cache | O_DIRECT | F_NOCACHE only drops pages: not used | not through Node.js |
- * | Making a write durable | fdatasync | F_FULLFSYNC, which Node.js calls for fsync | FlushFileBuffers |
- * | Making a new name durable | fsync of its folder | the same | a folder cannot be synced; NTFS logs its changes |
+ * | Making a write durable | fdatasync | F_FULLFSYNC (flush.ts) | FlushFileBuffers |
+ * | Making a new name durable | fsync of its folder | the same | the same, if the file system allows it |
  * | Asking a process to stop | SIGTERM | SIGTERM | no signal does: SIGTERM ends it at once |
  */
 import { constants } from "node:fs";
@@ -13,7 +13,18 @@ import { constants } from "node:fs";
 export interface PlatformRules {
   /** Direct I/O is available, and servers use it unless it is disabled. */
   readonly directIo: boolean;
+  /** Every folder can be synced. Otherwise it is only tried. */
   readonly syncsFolders: boolean;
+  /** The syncs of node:fs may succeed although the drive was not flushed. */
+  readonly hidesFlushErrors: boolean;
+  /** Another program that has a file open can keep it from being renamed or removed. */
+  readonly openFilesKeepNames: boolean;
+  /** Memory that was never touched counts against no limit. */
+  readonly overcommits: boolean;
+  /** Discarded pages read as zeros. */
+  readonly discardZeroes: boolean;
+  /** Commands run in `sh`, not in cmd.exe. */
+  readonly posixShell: boolean;
   /** A signal can ask a process to stop. Otherwise the process stops when its channel to the parent closes. */
   readonly stopsBySignal: boolean;
 }
@@ -27,6 +38,11 @@ export function platformRules(name: string, directFlag: number | undefined): Pla
   return {
     directIo: directFlag !== undefined,
     syncsFolders: !windows,
+    hidesFlushErrors: name === "darwin",
+    openFilesKeepNames: windows,
+    overcommits: !windows,
+    discardZeroes: name === "linux",
+    posixShell: !windows,
     stopsBySignal: !windows,
   };
 }

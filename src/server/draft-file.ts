@@ -7,7 +7,7 @@
  * was left by a crash, and the next process that creates the same file removes it.
  */
 import { randomBytes } from "node:crypto";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { DataFileError } from "../core/data-file-error.ts";
 import {
@@ -18,7 +18,7 @@ import {
   openDataFile,
   syncDirectory,
 } from "../io/files.ts";
-import { discard, giveName } from "../io/give-name.ts";
+import { discard, giveName, removeFile } from "../io/give-name.ts";
 
 /** Draws the id of a new file: a random low word, and the time in seconds since the Unix epoch as the high word. */
 export function drawFileId(): Uint32Array<ArrayBuffer> {
@@ -44,7 +44,7 @@ export function removeLeftDrafts(path: string): void {
       if (error instanceof DataFileError) continue;
       throw error;
     }
-    rmSync(draft, { force: true });
+    removeFile(draft);
     closeDataFile(file);
   }
 }
@@ -85,7 +85,7 @@ export function publishDraft(draft: string, path: string): DataFileError | null 
   try {
     giveName(draft, path);
     isNamed = true;
-    rmSync(draft, { force: true });
+    removeFile(draft);
     syncDirectory(dirname(path));
     return null;
   } catch (error) {

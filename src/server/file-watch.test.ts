@@ -115,7 +115,8 @@ test("a file whose folder was deleted is saved in the nearest folder above", asy
   rmSync(join(folder, "a"), { recursive: true });
   const saved = join(folder, `1.pacioli.saved-${process.pid}`);
   expect(pass(look)[0]).toContain(`to save it as '${saved}'`);
-  expect(await watch.save()).toBe(null);
+  await watch.save();
+  expect(watch.atRisk).toBe(false);
   expect(readFileSync(saved, "utf8")).toBe("the books");
   expect(savedCopyText(inner)).toContain(`'${saved}'`);
 });

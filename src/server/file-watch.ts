@@ -5,6 +5,7 @@
  * So the server keeps running and repeats an alarm for as long as the data can be saved. When it stops, it saves the
  * data itself, and it does not exit before the data is saved.
  */
+
 import {
   constants,
   existsSync,
@@ -14,13 +15,16 @@ import {
   rmSync,
   statSync,
 } from "node:fs";
-import { copyFile, open, stat, statfs } from "node:fs/promises";
+import { copyFile, open, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
+import { withFlush } from "../native/flush.ts";
+import { allocatePages } from "../native/memory.ts";
+import { platform } from "../native/platform.ts";
 import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
-import { isCopyOf, ReadBack } from "./at-rest/read-back.ts";
+import { ReadBack } from "./at-rest/read-back.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 
 /** Intervals between checks (10 s) and between repeated alarms (a minute), in ticks of 10 ms. */
@@ -30,6 +34,9 @@ const repeatTicks = 6000;
 /** The pause between attempts to save the file, and the number of attempts per alarm. */
 const retryMs = 2000;
 const attemptsPerAlarm = 30;
+
+/** Bytes that are copied at a time. */
+const pieceSize = 1024 * 1024;
 
 /** What happened to the file's path. */
 type Fate =
@@ -82,17 +89,11 @@ export class FileWatch {
   /**
    * Saves the data that closing the file would destroy. Call it at shutdown, after the last write. The copy gets a new
    * name, because a file that a user deleted must not reappear by itself. Retries until it succeeds.
-   * @returns Null, or an error sentence if this system offers no way to reach the file.
    */
-  async save(): Promise<string | null> {
+  async save(): Promise<void> {
     this.atRisk = this.look().kind === "deleted";
-    if (!this.atRisk) return null;
+    if (!this.atRisk) return;
     const { path, log } = this;
-    const source = this.descriptorPath("self");
-    if (!existsSync(source)) {
-      this.atRisk = false;
-      return `'${path}' was deleted while in use and could not be saved on this system; restore a backup, or run 'pacioli recover' in a cluster.`;
-    }
     log(
       "error",
       `'${path}' was deleted while in use: saving its data as '${this.savedPath}'`,
@@ -100,7 +101,7 @@ export class FileWatch {
     );
     for (let attempt = 0; ; attempt += 1) {
       const { savedPath } = this;
-      const error = await makeCopy(source, savedPath);
+      const error = await makeCopy(this.fd, savedPath);
       if (error === null) {
         this.atRisk = false;
         log(
@@ -108,7 +109,7 @@ export class FileWatch {
           `the data is saved: to use it, rename '${savedPath}' to '${path}'`,
           "file_saved",
         );
-        return null;
+        return;
       }
       if (attempt % attemptsPerAlarm === 0)
         log("error", this.unsavedText(savedPath, error), "file_save_failed");
@@ -152,18 +153,23 @@ export class FileWatch {
 
   private deletedText(): string {
     const begin = `'${this.path}' was deleted while in use: only this process still holds its data`;
-    if (this.savesAtEnd) return `${begin}; send SIGTERM to save it as '${this.savedPath}'`;
+    const stop = platform.stopsBySignal ? "send SIGTERM" : "press Ctrl-C once";
+    if (this.savesAtEnd) return `${begin}; ${stop} to save it as '${this.savedPath}'`;
+    if (this.copyCommand === null) return `${begin}; call backup() before the ledger closes`;
     return `${begin}; to save it: kill -STOP ${process.pid} && ${this.copyCommand}`;
   }
 
   private unsavedText(savedPath: string, error: string): string {
+    const byHand = this.copyCommand === null ? "" : `, or run: ${this.copyCommand}`;
     return (
       `'${savedPath}' cannot be written yet (${error}), so this process keeps trying; free space or create ` +
-      `the folder of '${this.path}', or run: ${this.copyCommand}`
+      `the folder of '${this.path}'${byHand}`
     );
   }
 
-  private get copyCommand(): string {
+  /** Null if other programs cannot reach the file. */
+  private get copyCommand(): string | null {
+    if (!existsSync(this.descriptorPath("self"))) return null;
     return `cp ${this.descriptorPath(process.pid)} NEW_FILE && sync NEW_FILE && kill -KILL ${process.pid}`;
   }
 }
@@ -178,48 +184,66 @@ function nameOf(descriptorPath: string): string {
 }
 
 /** @returns Whether it wrote data, which a reflink does not. */
-async function copyContent(from: string, to: string): Promise<boolean> {
+async function copyContent(from: number, to: string): Promise<boolean> {
   try {
     // A reflink takes neither time nor space, if the file system supports it.
-    await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
+    await copyFile(
+      `/proc/self/fd/${from}`,
+      to,
+      constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE,
+    );
     return false;
   } catch {
     removeDraft(to);
   }
   // Other programs may need the remaining space, so do not fill the disk with an attempt that must fail.
-  const [{ blocks }, room] = await Promise.all([stat(from), statfs(dirname(to))]);
+  const { blocks, mode } = fstatSync(from);
+  const room = await statfs(dirname(to));
   // Some file systems do not report their size.
   const tooFull = room.blocks > 0 && blocks * 512 > room.bavail * room.bsize;
   if (tooFull) throw Object.assign(new Error("no room"), { code: "ENOSPC" });
-  await copyFile(from, to, constants.COPYFILE_EXCL);
+  await writeFile(to, piecesOf(from), { flag: "wx", mode: mode & 0o777 });
   return true;
 }
 
+/** Reads through the descriptor, the only way to a deleted file on most systems. Each piece overwrites the last. */
+function* piecesOf(fd: number): Generator<Uint8Array> {
+  const { bytes } = allocatePages(pieceSize); // The file may be open for Direct I/O.
+  const { size } = fstatSync(fd);
+  for (let at = 0; at < size; at += pieceSize) {
+    const length = readSync(fd, bytes, 0, pieceSize, at);
+    if (length < Math.min(pieceSize, size - at))
+      throw Object.assign(new Error("short read"), { code: "EIO" });
+    yield bytes.subarray(0, length);
+  }
+}
+
 /** The original is about to vanish, so a bad write must be noticed now. */
-async function readsBack(from: string, draft: string, draftFd: number): Promise<boolean> {
-  const original = await open(from, "r");
-  const read = (target: Uint8Array, length: number, fileAt: number): boolean =>
-    readSync(original.fd, target, 0, length, fileAt) === length;
-  let copy: ReadBack | null = null;
+function readsBack(from: number, draft: string, draftFd: number): boolean {
+  const copy = new ReadBack(draft, draftFd);
   try {
-    copy = new ReadBack(draft, draftFd);
-    return isCopyOf({ read }, copy, 0, fstatSync(original.fd).size);
+    const stored = allocatePages(pieceSize).bytes;
+    let at = 0;
+    for (const piece of piecesOf(from)) {
+      if (!copy.read(stored, piece.length, at)) return false;
+      if (Buffer.compare(piece, stored.subarray(0, piece.length)) !== 0) return false;
+      at += piece.length;
+    }
+    return true;
   } finally {
-    copy?.close();
-    await original.close();
+    copy.close();
   }
 }
 
 /** @returns Null, or why the copy failed. */
-async function makeCopy(from: string, to: string): Promise<string | null> {
+async function makeCopy(from: number, to: string): Promise<string | null> {
   const draft = draftOf(to);
   try {
     const hasWritten = await copyContent(from, draft);
-    const file = await open(draft, "r+");
+    const file = withFlush(await open(draft, "r+"));
     try {
       await file.sync();
-      if (hasWritten && !(await readsBack(from, draft, file.fd)))
-        return "the copy reads back wrong";
+      if (hasWritten && !readsBack(from, draft, file.fd)) return "the copy reads back wrong";
     } finally {
       await file.close();
     }

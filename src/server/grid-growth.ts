@@ -188,6 +188,8 @@ export class GridGrowth {
         return null;
       }
       this.giveBack();
+      // Windows has another number for it.
+      if (getSystemErrorName(result) === "ENOSPC") result = Errno.noSpace;
     }
     return result;
   }

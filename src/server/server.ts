@@ -2,6 +2,7 @@
  * Runs a replica in a process: opens the data file, picks an I/O backend, opens the replica, listens, and drives ticks
  * until it is stopped. A fatal error stops the server at once, and no request in flight is acknowledged.
  */
+
 import { availableParallelism, uptime } from "node:os";
 import { closeLog } from "../consensus/close-log.ts";
 import type { Health } from "../consensus/health.ts";
@@ -14,6 +15,7 @@ import { closeDataFile, type DataFile, isBlockDevice, openDataFile } from "../io
 import { Completion, type Io, type IoStats, type Time } from "../io/io.ts";
 import { dataFileGuard, whenDataFileLockLost } from "../io/locks/data-file-lock.ts";
 import { openIo } from "../io/open-io.ts";
+import { takeAddonWarning } from "../native/addon-advice.ts";
 import { systemTime } from "../native/clocks.ts";
 import { allocateLarge, commitPages, MemoryError } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
@@ -105,7 +107,7 @@ export class Server {
     this.tickCompletion = new Completion(() => this.onTick());
     try {
       const { backend, drive } = options;
-      const { fd, readFd, bypassesCache, note: fileNote } = this.file;
+      const { fd, readFd, bypassesCache, weakFlush, note: fileNote } = this.file;
       const { io, note } = openIo({
         backend,
         drive,
@@ -119,6 +121,9 @@ export class Server {
         events.onLog("info", note);
         if (fileNote?.level === "warn") events.onLog("warn", fileNote.text, "file_in_memory");
         else if (fileNote !== null) events.onLog("info", fileNote.text);
+        const slow = takeAddonWarning();
+        if (slow !== null) events.onLog("warn", slow, "addon_missing");
+        if (weakFlush !== null) events.onLog("warn", weakFlush, "flush_weak");
       }
     } catch (error) {
       closeDataFile(this.file);
@@ -531,7 +536,7 @@ export class Server {
       // A program that embeds the ledger may have deleted the file on purpose.
       const saved = this.options.drive === "owned" ? this.fileWatch?.save() : undefined;
       if (saved === undefined) this.close(error);
-      else void saved.then((loss) => this.close(error ?? loss));
+      else void saved.then(() => this.close(error));
     });
   }
 

@@ -7,6 +7,7 @@
  * - An answer counts only from the connection of the voting replica that it names.
  * - It never takes a message that the replica has reserved. A question that finds none free goes unanswered.
  */
+
 import { type Connection, Peer } from "../bus/connection.ts";
 import type { MessageBus } from "../bus/message-bus.ts";
 import type { Message } from "../bus/message-pool.ts";
@@ -14,6 +15,7 @@ import { type Health, healthOf, isOpen, type Surroundings } from "../consensus/h
 import type { Replica } from "../consensus/replica.ts";
 import { headerSize } from "../core/limits.ts";
 import { version } from "../core/version.ts";
+import { loadAddon } from "../native/addon.ts";
 import {
   type Condition,
   isStatusQuestion,
@@ -117,7 +119,8 @@ export class StatusPort implements Surroundings {
     const expiryMs = this.options.security?.expiryMs;
     const replica = this.options.replica();
     const copyUnfinished = isOpen(replica) ? replica.stateMachine.awaitsCopies : undefined;
-    const report = { ...health, reaches, version, expiryMs, copyUnfinished, handoverBegun };
+    const addon = loadAddon() !== null;
+    const report = { ...health, addon, reaches, version, expiryMs, copyUnfinished, handoverBegun };
     writeStatusAnswer(message, bus.cluster, report);
     bus.sendOn(connection, message);
     bus.pool.unref(message);

@@ -10,11 +10,13 @@
  * An allocation that would take much of a region gets its own memory, which is committed to its end in the same steps.
  * Only grown hash tables are that large, and they are filled in order from the start.
  */
+
 import { assert } from "../core/assert.ts";
 import type { PageMemory } from "../native/memory.ts";
+import { platform } from "../native/platform.ts";
 
-/** Bytes of a region. */
-const regionSize = 1024 * 1024 * 1024;
+/** Bytes of a region. Windows charges all of it to the machine's commit limit at once. */
+const regionSize = (platform.overcommits ? 1024 : 128) * 1024 * 1024;
 
 /** Alignment of each allocation. Bytes. */
 const alignment = 4096;

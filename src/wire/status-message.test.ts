@@ -50,6 +50,12 @@ test("an answer says whether a copy is unfinished, unless an earlier version has
   ]);
 });
 
+test.each([true, false])("an answer says whether the addon is loaded: %s", (addon) => {
+  const message = frameOf(256);
+  writeStatusAnswer(message, cluster, { ...report, addon });
+  expect(readStatusAnswer(message).addon).toBe(addon);
+});
+
 test.each([
   ["no kind", at.kind, 0],
   ["an unknown kind", at.kind, 4],

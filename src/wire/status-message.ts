@@ -44,13 +44,16 @@ export const statusHeader = defineLayout(
     ["successor", 1],
     /** In the answer to it: 1 if the handover has begun, 2 if not. */
     ["handover", 1],
-    ["reserved", 76],
+    /** 1: the native addon is loaded; 2: it is missing. Versions before 0.4.0 send 0. */
+    ["addon", 1],
+    ["reserved", 75],
   ],
   128,
 );
 
 const Kind = { question: 1, answer: 2, handover: 3 } as const;
 const Handover = { begun: 1, refused: 2 } as const;
+const Addon = { loaded: 1, missing: 2 } as const;
 const Copy = { finished: 1, unfinished: 2 } as const;
 
 /** The index in each list is the wire value: only append. */
@@ -97,6 +100,8 @@ export interface StatusReport {
   readonly expiryMs?: number | undefined;
   /** A move or an import has not finished, so plain holds do not expire. Absent if the sender does not tell. */
   readonly copyUnfinished?: boolean | undefined;
+  /** The native addon is loaded. Absent if the sender does not tell. */
+  readonly addon?: boolean;
   readonly ailment?: Ailment | null;
   /** Only in the answer to a request for a handover. */
   readonly handoverBegun?: boolean | undefined;
@@ -165,6 +170,7 @@ export function writeStatusAnswer(
   if (report.copyUnfinished !== undefined) {
     bytes[at.copy] = report.copyUnfinished ? Copy.unfinished : Copy.finished;
   }
+  if (report.addon !== undefined) bytes[at.addon] = report.addon ? Addon.loaded : Addon.missing;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
   if (report.handoverBegun !== undefined) {
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
@@ -192,6 +198,7 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   return {
     ...(ailment !== undefined && { ailment }),
     ...(bytes[at.handover] !== 0 && { handoverBegun: bytes[at.handover] === Handover.begun }),
+    ...(bytes[at.addon] !== 0 && { addon: bytes[at.addon] !== Addon.missing }),
     ...(expiryMs !== 0 && { expiryMs }),
     ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
     ...(version !== "0.0.0" && { version }),

@@ -76,6 +76,11 @@ test("the table has each replica's facts, and sentences follow it", () => {
   ]);
 });
 
+test("replicas without the addon are named in one sentence", () => {
+  const { text } = clusterView(reporting({ addon: false }, { addon: true }, { addon: false }));
+  expect(text).toMatch(/^10.0.0.0:3001, 10.0.0.2:3001: has no native addon, so writes take/m);
+});
+
 test("a cluster needs a primary that is ready; a replica alone needs only to be ready itself", () => {
   const cutOff = clusterView(reporting({}, { condition: "no_quorum" }));
   expect(cutOff.healthy).toBe(false);

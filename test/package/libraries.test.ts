@@ -58,3 +58,10 @@ test.runIf(process.platform === "linux")("the addon that is packed needs only gl
   );
   expect(tooNew.map(([name]) => name.trim())).toEqual([]);
 });
+
+test.runIf(process.platform === "linux")("the addon loads without libuv, as under Deno", () => {
+  const addon = join(projectRoot, "build", "pacioli.node");
+  const symbols = execFileSync("readelf", ["--dyn-syms", "--wide", addon], { encoding: "utf8" });
+  expect(symbols).toMatch(/WEAK .* uv_backend_fd/);
+  expect(symbols).not.toMatch(/GLOBAL .* uv_/);
+});

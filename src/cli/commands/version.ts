@@ -1,7 +1,9 @@
 /** `pacioli version`. */
+
 import { levelFirst, levelLatest } from "../../core/format-level.ts";
 import { version } from "../../core/version.ts";
 import { formatFacts, formatJson } from "../../formats/terminal/output.ts";
+import { addonAdvice } from "../../native/addon-advice.ts";
 import { checksumImplementation } from "../../native/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { defineCommand } from "../command.ts";
@@ -22,6 +24,7 @@ export const versionCommand = defineCommand({
     };
     const levels = { min: levelFirst.number, max: levelLatest.number };
     const checksum = checksumImplementation();
+    const advice = addonAdvice();
     if (values.json) {
       const node = process.version;
       const { platform, arch } = process;
@@ -32,6 +35,7 @@ export const versionCommand = defineCommand({
           levels,
           clients,
           checksum,
+          addon: advice === null,
           node,
           platform,
           arch,
@@ -45,6 +49,7 @@ export const versionCommand = defineCommand({
           ["format levels", `${levels.min} to ${levels.max}`],
           ["clients", `${clients.min} to ${clients.max}`],
           ["checksum", checksum],
+          ["addon", advice ?? "loaded"],
           ["node", `${process.version} (${process.platform}, ${process.arch})`],
         ]),
       );

@@ -5,6 +5,7 @@
 
 import { ailmentText } from "../../consensus/fitness/fitness.ts";
 import { formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
+import { addonCost, addonRemedy } from "../../native/addon-advice.ts";
 import { releaseText } from "../../protocol/release.ts";
 import {
   clusterSize,
@@ -20,6 +21,7 @@ import {
 
 const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
 const lineWidth = 100;
+const addonNote = `has no native addon, so ${addonCost}; ${addonRemedy}`;
 const unfinishedNote =
   "has an unfinished move or import, so plain holds do not expire; " +
   "run 'pacioli move --finish' or 'pacioli import --resume'";
@@ -43,6 +45,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, ({ ailment }) => (ailment === null ? "" : ailmentText[ailment])),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
     ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
+    ...grouped(replicas, ({ addon }) => (addon === false ? addonNote : "")),
     verdict(status, replies),
   ];
   return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;

@@ -48,6 +48,7 @@ const ownReplica: ReplicaStatus = {
   version,
   certificateExpiry: null,
   copyUnfinished: null,
+  addon: null,
   health: "ready",
   reason: "",
   ailment: null,

@@ -15,6 +15,7 @@
  *
  * On a full disk the lock is a symbolic link whose target is the text, which needs no block.
  */
+
 import { randomBytes } from "node:crypto";
 import {
   closeSync,
@@ -24,10 +25,10 @@ import {
   openSync,
   readFileSync,
   readlinkSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { isLinkRefused, removeFile } from "../give-name.ts";
 import { judge, type LockHolder, type OwnHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, isSameLock, parseHolder, parseLink } from "./lock-text.ts";
 import { sleep } from "./sleep.ts";
@@ -114,7 +115,7 @@ function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Re
 /** Releases the lock. Leaves another process's lock file in place. */
 export function releaseLockFile(path: string, own: LockHolder): void {
   const holder = readLockFile(path);
-  if (holder !== null && isSameLock(holder, own)) rmSync(path, { force: true });
+  if (holder !== null && isSameLock(holder, own)) removeFile(path);
 }
 
 /** The holder that the lock file names, running or not. Null if there is none or the file is unreadable. */
@@ -175,7 +176,7 @@ function removeExclusively(
 }
 
 function removeUnchanged(path: string, _own: OwnHolder, found: Found): null {
-  if (look(path)?.stamp === found.stamp) rmSync(path, { force: true });
+  if (look(path)?.stamp === found.stamp) removeFile(path);
   return null;
 }
 
@@ -190,22 +191,14 @@ function createWhole(path: string, own: LockHolder): boolean {
     linkSync(draft, path);
     return true;
   } catch (error) {
-    switch ((error as NodeJS.ErrnoException).code) {
-      case "EEXIST":
-        return false;
-      case "EPERM":
-      case "ENOTSUP":
-      case "EOPNOTSUPP":
-      case "ENOSYS":
-        return createInPlace(path, own); // A file system without hard links.
-      case "ENOSPC":
-      case "EDQUOT":
-        return createLink(path, own, error);
-      default:
-        throw error;
-    }
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (code === "EEXIST") return false;
+    if (code === "ENOSPC" || code === "EDQUOT") return createLink(path, own, error);
+    // A folder that refuses the draft refuses the lock file too.
+    if (code !== "EACCES" && isLinkRefused(code)) return createInPlace(path, own);
+    throw error;
   } finally {
-    rmSync(draft, { force: true });
+    removeFile(draft);
   }
 }
 
@@ -230,7 +223,7 @@ function writeNew(path: string, text: string): void {
       closeSync(fd); // A network file system may report a full disk only now.
     }
   } catch (error) {
-    rmSync(path, { force: true });
+    removeFile(path);
     throw error;
   }
 }

@@ -10,7 +10,9 @@
  * A `FileHandle` is a file descriptor; its owner opened it, and closes it once no operation on it is in flight. Both
  * drive modes are the same here: Node's loop waits for everything.
  */
-import * as fs from "node:fs";
+
+import { read, write } from "node:fs";
+import { flushData } from "../../native/flush.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { workThread } from "../../native/work-thread.ts";
 import type { Completion, ComputeIo, FileHandle, Io, IoStats, OnTurn } from "../io.ts";
@@ -54,7 +56,10 @@ export class PortableIo implements Io {
    * @param calls - The file system calls; tests pass ones that inject faults.
    * @param readFds - Separate read descriptors, by the descriptor that writes the file.
    */
-  constructor(calls: FileCalls = fs, readFds?: ReadonlyMap<FileHandle, FileHandle>) {
+  constructor(
+    calls: FileCalls = { read, write, fdatasync: flushData },
+    readFds?: ReadonlyMap<FileHandle, FileHandle>,
+  ) {
     this.files = new FileQueue(this.completions, this.stats, calls, poolShare(), readFds);
   }
 

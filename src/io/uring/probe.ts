@@ -30,6 +30,7 @@ export function probeUring(): UringCapabilities | string {
 function probe(): UringCapabilities | string {
   const addon = loadAddon();
   if (addon === null) return `the native addon is missing (${addonAbsence()})`;
+  if ("deno" in process.versions) return "Deno lacks the function uv_backend_fd";
   if (!hasRing(addon)) return "io_uring exists on Linux only";
   // Bun aborts the process when an addon calls this function.
   if ("bun" in process.versions) return "Bun lacks the function uv_poll_init";

@@ -2,8 +2,9 @@
  * The temporary file of a held checkpoint, next to the data file. It loses its name as soon as it is open, so no crash
  * leaves it behind. It never takes the last of the disk, which the ledger needs.
  */
+import { removeFile } from "../../io/give-name.ts";
 import { randomBytes } from "node:crypto";
-import { close, constants, openSync, rmSync, statfsSync, statSync } from "node:fs";
+import { close, constants, openSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isBlockDevice } from "../../io/files.ts";
 import type { FileHandle } from "../../io/io.ts";
@@ -34,7 +35,7 @@ export function openSideFile(dataPath: string, directIo: boolean): SideFile {
   const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = constants;
   const direct = directIo && !onDevice && shareFileSystem(dataPath, folder) ? O_DIRECT : 0;
   const fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
-  rmSync(path, { force: true });
+  removeFile(path);
   return {
     fd,
     hasRoom() {

@@ -15,10 +15,8 @@ import {
   existsSync,
   fchmodSync,
   fstatSync,
-  fsyncSync,
   lchownSync,
   lstatSync,
-  rmSync,
   statSync,
   writeSync,
 } from "node:fs";
@@ -41,9 +39,10 @@ import {
   openDataFile,
   syncDirectory,
 } from "../../io/files.ts";
-import { isUnsupported } from "../../io/give-name.ts";
+import { isUnsupported, removeFile } from "../../io/give-name.ts";
 import type { FileIo } from "../../io/io.ts";
 import { openIo } from "../../io/open-io.ts";
+import { flushSync } from "../../native/flush.ts";
 import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
 import { ReadBack } from "../../server/at-rest/read-back.ts";
 import {
@@ -204,7 +203,7 @@ class NewFiles {
       throw error;
     } finally {
       for (const draft of drafts) closeDataFile(draft);
-      for (const draft of names.keys()) rmSync(draft, { force: true });
+      for (const draft of names.keys()) removeFile(draft);
     }
   }
 
@@ -239,7 +238,7 @@ class NewFiles {
       } else {
         await copyByHand(draft.fd);
       }
-      fsyncSync(draft.fd);
+      flushSync(draft.fd);
       return draft;
     } catch (error) {
       if (error instanceof DataFileError) throw error;
@@ -249,7 +248,7 @@ class NewFiles {
       clearInterval(timer);
     }
     closeDataFile(this.drafts.pop()!);
-    rmSync(draft.path, { force: true });
+    removeFile(draft.path);
     return this.copy(from, path, copyByHand, false);
   }
 
@@ -275,7 +274,7 @@ class NewFiles {
     for (const [index, path] of paths.entries()) {
       const error = publishDraft(this.drafts[index]!.path, path);
       if (error === null) continue;
-      for (const published of paths.slice(0, index)) rmSync(published, { force: true });
+      for (const published of paths.slice(0, index)) removeFile(published);
       throw error;
     }
   }
@@ -297,7 +296,7 @@ function preparePlace(path: string): void {
   removeLeftDrafts(path);
   const probe = createDraft(path, draftOf(path), false, sectorSize);
   closeDataFile(probe);
-  rmSync(probe.path, { force: true });
+  removeFile(probe.path);
 }
 
 async function copyBytes(from: string, fd: number): Promise<void> {

@@ -1,10 +1,12 @@
 /**
  * The terminal that shows results: its width, and a pager for output taller than the screen. As in other tools, the
  * pager is $PAGER, or else `less`, which exits by itself when there is nothing to scroll. An empty $PAGER disables
- * paging.
+ * paging, which is the default on Windows.
  */
+
 import { spawn } from "node:child_process";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { platform } from "../../native/platform.ts";
 
 export interface Screen {
   /** Characters in a line. */
@@ -15,7 +17,9 @@ export interface Screen {
 
 /** The system shell's exit code for a program that does not exist. */
 const notFound = 127;
-const defaultPager = `command -v less > /dev/null 2>&1 || exit ${notFound}; exec less`;
+const defaultPager = platform.posixShell
+  ? `command -v less > /dev/null 2>&1 || exit ${notFound}; exec less`
+  : "";
 
 /** @param terminal - Where to write what needs no pager. */
 export function openScreen(terminal: Terminal, stdout: NodeJS.WriteStream): Screen {

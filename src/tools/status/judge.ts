@@ -25,6 +25,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly certificateExpiry: string | null;
   /** A move or an import has not finished. Versions before 0.3.0 do not report it. */
   readonly copyUnfinished: boolean | null;
+  /** The native addon is loaded. Versions before 0.4.0 do not report it. */
+  readonly addon: boolean | null;
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
@@ -78,6 +80,7 @@ function judgeReplica(
     version: report?.version ?? null,
     certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
     copyUnfinished: report?.copyUnfinished ?? null,
+    addon: report?.addon ?? null,
     ...healthOf(reply),
     ailment: report?.ailment ?? null,
     reaches: report?.reaches ?? null,

@@ -1,4 +1,4 @@
-#include "files.h"
+#include "../files.h"
 
 #include <cerrno>
 #include <cstdlib>
@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "check.h"
-#include "grow_from_end.h"
-#include "memory.h"
+#include "../check.h"
+#include "../grow_from_end.h"
+#include "../memory.h"
 
 namespace pacioli {
 namespace {
@@ -67,6 +67,18 @@ int file_lock(int fd) {
 }
 
 int file_unlock(int fd) { return flock(fd, LOCK_UN) == 0 ? 0 : -errno; }
+
+int file_flush(int fd) {
+  for (;;) {
+#if defined(__APPLE__)
+    if (fcntl(fd, F_FULLFSYNC) == 0) return 0;
+#else
+    if (fsync(fd) == 0) return 0;
+#endif
+    if (errno == EINVAL || errno == ENOTTY || errno == EOPNOTSUPP) return -ENOTSUP;
+    if (errno != EINTR) return -errno;
+  }
+}
 
 int file_preallocate(int fd, int64_t size_bytes) {
   CHECK(size_bytes > 0);

@@ -1,6 +1,6 @@
 // Some file systems (btrfs) write changed data to another place. A data file is overwritten all the time: on a full
 // disk its journal could not be written any more, and Direct I/O would go through the page cache.
-#include "files.h"
+#include "../files.h"
 
 #include <cerrno>
 

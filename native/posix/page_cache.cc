@@ -1,6 +1,6 @@
 // Which pages of a file the kernel keeps in memory, and whether the disk has the same. After a failed write Linux marks
 // pages clean: they look durable to every reader, until memory is short or power is lost.
-#include "files.h"
+#include "../files.h"
 
 #include <algorithm>
 #include <cerrno>
