@@ -2,10 +2,11 @@
  * The real data file behind `Host.withDraft`. As with `format`, the file appears only when it is complete and durable,
  * and replaces nothing.
  */
-import { removeFile } from "../io/give-name.ts";
+
 import { existsSync, writeSync } from "node:fs";
 import { levelLatest } from "../core/format-level.ts";
 import { closeDataFile, type DataFile } from "../io/files.ts";
+import { removeFile } from "../io/give-name.ts";
 import { Completion, type FileIo, type Io } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
 import { systemTime } from "../native/clocks.ts";

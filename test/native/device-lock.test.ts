@@ -12,7 +12,8 @@ vi.mock("node:fs", async (importOriginal) => {
   const fs = await importOriginal<typeof import("node:fs")>();
   return {
     ...fs,
-    fstatSync: (fd: number, options?: object) => Object.assign(fs.fstatSync(fd, options), { isBlockDevice: () => true }),
+    fstatSync: (fd: number, options?: object) =>
+      Object.assign(fs.fstatSync(fd, options), { isBlockDevice: () => true }),
     openSync: (path: string, flags: string | number, mode?: number) => {
       const claims = flags === (fs.constants.O_RDWR | fs.constants.O_EXCL);
       if (claims && device.claim >= 0) throw Object.assign(new Error("busy"), { code: "EBUSY" });

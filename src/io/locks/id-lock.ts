@@ -10,7 +10,7 @@
  * - The names never change between releases.
  */
 import { randomUUID } from "node:crypto";
-import { fstatSync } from "node:fs";
+import { closeSync, fstatSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import type { Attempt } from "./kernel-lock.ts";
 
@@ -24,7 +24,10 @@ type NameOf = (id: string) => string;
  * another name, and Bun refuses a name of the full length.
  */
 const names: Partial<Record<NodeJS.Platform, readonly NameOf[]>> = {
-  linux: [(id) => `\0pacioli-lock-${id}`.padEnd(socketNameBytes, "-"), (id) => `\0pacioli-lock-${id}`],
+  linux: [
+    (id) => `\0pacioli-lock-${id}`.padEnd(socketNameBytes, "-"),
+    (id) => `\0pacioli-lock-${id}`,
+  ],
   win32: [(id) => `\\\\.\\pipe\\pacioli-lock-${id}`],
 };
 
@@ -60,7 +63,18 @@ function mayListen(nameOf: NameOf): boolean {
   return control !== null;
 }
 
+/** Windows refuses a second listener by itself, but Wine 8 does not. */
+function pipeExists(path: string): boolean {
+  try {
+    closeSync(openSync(path, "r"));
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EBUSY";
+  }
+}
+
 function listen(path: string): Server | null {
+  if (process.platform === "win32" && pipeExists(path)) return null;
   const server = createServer((socket) => socket.destroy()).on("error", () => {});
   try {
     // Without `exclusive`, the workers of node:cluster would share one listener.

@@ -2,11 +2,12 @@
  * The temporary file of a held checkpoint, next to the data file. It loses its name as soon as it is open, so no crash
  * leaves it behind. It never takes the last of the disk, which the ledger needs.
  */
-import { removeFile } from "../../io/give-name.ts";
+
 import { randomBytes } from "node:crypto";
 import { close, constants, openSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isBlockDevice } from "../../io/files.ts";
+import { removeFile } from "../../io/give-name.ts";
 import type { FileHandle } from "../../io/io.ts";
 
 /** Free space that the side file leaves: a tenth of the disk, but no more than this. Bytes. */
