@@ -215,7 +215,7 @@ export class Executor {
       if (slot !== -1) sessions.setReply(slot, this.reply.buffer, kept);
     }
     this.options.onExecuted(words, clientAt);
-    if (this.passedOver || (kept && !this.options.answers())) return;
+    if (this.passedOver) return;
     if (kept) this.deliver();
     else this.answer(this.queryBodySize);
   }
