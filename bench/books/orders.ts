@@ -105,18 +105,18 @@ export class ApplicationOrders extends Orders {
       this.holds += 1;
     }
     this.count += 1;
-    return { key: this.uuid(), entry };
+    return { key: uuidOf(random), entry };
   }
+}
 
-  /** From the seed, so that every build gets the same keys. */
-  private uuid(): string {
-    let bits = 0;
-    for (let digit = 0; digit < uuidPlaces.length; digit += 1) {
-      bits = digit % 8 === 0 ? this.random.u32() : bits >>> 4;
-      uuidBytes[uuidPlaces[digit]!] = hexDigits[bits & 15]!;
-    }
-    return uuidBytes.toString("latin1");
+/** From the seed, so that every build gets the same keys. */
+export function uuidOf(random: Prng): string {
+  let bits = 0;
+  for (let digit = 0; digit < uuidPlaces.length; digit += 1) {
+    bits = digit % 8 === 0 ? random.u32() : bits >>> 4;
+    uuidBytes[uuidPlaces[digit]!] = hexDigits[bits & 15]!;
   }
+  return uuidBytes.toString("latin1");
 }
 
 /** Defines the chart that the orders need, and funds their wallets. */

@@ -1,0 +1,64 @@
+/**
+ * The loads that applications have (mix/loads.ts), on three replicas, a gateway and an embedded file. Each is measured
+ * right after a start, and again when warm. The table has the medians of the rounds, and every answer is checked.
+ * Needs 5 GB in the temporary folder, and Linux for CPU time, bytes and memory.
+ *
+ * Usage: node scripts/bench.mjs mix [--rounds=3] [--seconds=1.5] [--loads=PATTERN] [--phases=cold,warm] [--against=FOLDER]
+ *        node scripts/bench.mjs mix --minutes=N [--rate=1000]
+ *
+ * --against  A built checkout or an installed package. The builds alternate, and the ratio is this one's rate over its.
+ * --minutes  Posts at most --rate entries a second to 100 books through one client, with small caches, and prints each
+ *            process's memory every minute.
+ */
+import { ok } from "node:assert";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { projectRoot } from "../src/service/project-root.ts";
+import { type Figures, isPhase, tableOf } from "./mix/figures.ts";
+import { loads } from "./mix/loads.ts";
+import { watchMemory } from "./mix/memory.ts";
+import type { RoundOptions } from "./mix/round.ts";
+import { Program } from "./peers/processes.ts";
+
+const { values } = parseArgs({
+  options: {
+    rounds: { type: "string", default: "3" },
+    seconds: { type: "string", default: "1.5" },
+    loads: { type: "string", default: "." },
+    phases: { type: "string", default: "cold,warm" },
+    against: { type: "string" },
+    minutes: { type: "string" },
+    rate: { type: "string", default: "1000" },
+  },
+});
+
+function positive(name: "rounds" | "seconds" | "minutes" | "rate"): number {
+  ok(Number(values[name]) > 0, `--${name} must be a number above 0`);
+  return Number(values[name]);
+}
+
+async function runRound(options: RoundOptions): Promise<Figures[]> {
+  const script = join(import.meta.dirname, "mix", "round.js");
+  const round = new Program([process.execPath, script, JSON.stringify(options)], {}, "SIGTERM");
+  return JSON.parse(/^\[.*/m.exec(await round.output())![0]);
+}
+
+async function compare(): Promise<void> {
+  const names = Object.keys(loads).filter((name) => new RegExp(values.loads).test(name));
+  ok(names.length > 0, `--loads matches none of ${Object.keys(loads).join(", ")}`);
+  const phases = values.phases.split(",");
+  ok(phases.every(isPhase), "--phases takes cold, warm or both");
+  const seconds = positive("seconds");
+  const folders = values.against ? [projectRoot, resolve(values.against)] : [projectRoot];
+  const builds = folders.map((folder) => ({ folder, figures: [] as Figures[] }));
+  for (let round = 1; round <= positive("rounds"); round += 1) {
+    for (const { folder, figures } of round % 2 === 1 ? builds : builds.toReversed()) {
+      figures.push(...(await runRound({ folder, names, phases, seconds })));
+      console.error(`round ${round} of ${folder} ended after ${Math.round(process.uptime())} s`);
+    }
+  }
+  process.stdout.write(tableOf(builds[0]!.figures, builds[1]?.figures));
+}
+
+if (values.minutes === undefined) await compare();
+else await watchMemory(projectRoot, positive("minutes"), positive("rate"));

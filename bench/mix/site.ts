@@ -1,0 +1,133 @@
+/**
+ * Three replicas, a gateway, clients and an embedded file, all of one build and used only through its command and its
+ * exports. The gateway and each book begin with their first use.
+ *
+ * Invariant: data files and shops outlast `stop`. Processes, clients and connections do not.
+ */
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type * as booksModule from "../../src/books/index.ts";
+import type * as clientModule from "../../src/client/index.ts";
+import { freePorts } from "../../test/support/ports.ts";
+import { Connection } from "../gateway/load.ts";
+import { Program, temporaryFolder } from "../peers/processes.ts";
+import { Shop, times } from "./shop.ts";
+
+export interface OpenShop {
+  readonly shop: Shop;
+  readonly books: booksModule.Books;
+  readonly isNew: boolean;
+}
+
+export class Site {
+  /** Of all clients in this process. */
+  requests = 0;
+  replicas: Program[] = [];
+  gateway: Program | undefined;
+  private readonly library: typeof booksModule & typeof clientModule;
+  private readonly folder = temporaryFolder(tmpdir());
+  readonly files = times(3, (replica) => join(this.folder, `replica-${replica}`));
+  private readonly shops = new Map<string, Shop>();
+  private local: OpenShop | undefined;
+  private ports: number[] = [];
+  private httpPort = 0;
+  /** The first is shared by all books. */
+  private readonly clients: ReturnType<typeof clientModule.createClient>[] = [];
+  private readonly connections: Connection[] = [];
+
+  /** @param caches - Options of `start`. The defaults depend on the machine's memory. */
+  constructor(
+    private readonly build: string,
+    private readonly caches: readonly string[],
+  ) {
+    const require = createRequire(join(build, "package.json"));
+    this.library = { ...require("pacioli/client"), ...require("pacioli/books") };
+  }
+
+  async format(): Promise<void> {
+    const words = ["format", "--cluster=0", `--replica-count=${this.files.length}`];
+    await Promise.all(
+      this.files.map((file, at) => this.run(...words, `--replica=${at}`, file).output()),
+    );
+  }
+
+  async start(): Promise<void> {
+    this.ports = await freePorts(this.files.length + 1);
+    this.httpPort = this.ports.pop()!;
+    this.replicas = await Promise.all(
+      this.files.map((file) => this.serve("start", ...this.caches, file)),
+    );
+    // A replica listens before the cluster has a primary.
+    await this.newClient().lookupAccounts([1n]);
+  }
+
+  async stop(): Promise<void> {
+    for (const each of [...this.connections.splice(0), ...this.clients.splice(0)]) each.destroy();
+    await Promise.all([this.gateway, ...this.replicas].map((each) => each?.stop("SIGTERM")));
+    this.gateway = undefined;
+  }
+
+  /** Checks every book, and stops for good. */
+  async finish(): Promise<void> {
+    await Promise.all(
+      [...this.shops].map(async ([book, shop]) => shop.check(await this.open(book))),
+    );
+    await this.local?.shop.check(this.local.books);
+    await this.local?.books.close();
+    await this.stop();
+  }
+
+  newClient() {
+    const client = this.library.createClient({
+      cluster_id: 0n,
+      replica_addresses: this.ports,
+      timeoutMs: 120_000,
+      onRequest: () => {
+        this.requests += 1;
+      },
+    });
+    this.clients.push(client);
+    return client;
+  }
+
+  open(book: string, client = this.clients[0]!): Promise<booksModule.Books> {
+    return this.library.openBooks(client, { book });
+  }
+
+  async shop(book: string, wallets: number): Promise<OpenShop> {
+    const books = await this.open(book);
+    const isNew = !this.shops.has(book);
+    const shop = this.shops.get(book) ?? new Shop(wallets);
+    this.shops.set(book, shop);
+    if (isNew) await shop.create(books);
+    return { shop, books, isNew };
+  }
+
+  async embeddedShop(wallets: number): Promise<OpenShop> {
+    if (this.local !== undefined) return { ...this.local, isNew: false };
+    const books = await this.library.openBooks(join(this.folder, "embedded"));
+    this.local = { shop: new Shop(wallets), books, isNew: true };
+    await this.local.shop.create(books);
+    return this.local;
+  }
+
+  async connect(count: number): Promise<Connection[]> {
+    this.gateway ??= await this.serve("gateway", `--listen=${this.httpPort}`, "--timeout=30");
+    const connections = times(count, () => new Connection(this.httpPort));
+    this.connections.push(...connections);
+    return connections;
+  }
+
+  private run(...words: string[]): Program {
+    return new Program([process.execPath, join(this.build, "scripts", "pacioli.mjs"), ...words]);
+  }
+
+  private async serve(command: string, ...words: string[]): Promise<Program> {
+    const program = this.run(command, `--addresses=${this.ports}`, ...words);
+    await program.printed("listening on");
+    // A crash is an unhandled rejection, which ends the benchmark.
+    void program.output();
+    return program;
+  }
+}
