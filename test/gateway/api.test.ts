@@ -434,7 +434,7 @@ test("a page of large entries ends early, and the next continues there", async (
   expect(pages.flat()).toMatchObject(entries);
 });
 
-test("a book stays usable after more books than a session keeps open", async () => {
+test("a book stays usable after requests for many unknown books", async () => {
   const { api, book } = await shop();
   expect((await api.put(`${book}/entries/a`, topUp)).status).toBe(201);
   for (let other = 0; other < limits.books; other += 1)

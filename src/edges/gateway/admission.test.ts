@@ -39,6 +39,16 @@ test("unread answers may fill the room twice, and give it back when they have le
   expect(admission.workBytes).toBe(0);
 });
 
+test("exactly the visits in progress are listed, in whatever order they end", () => {
+  const { admission, enter } = openAdmission();
+  const visits = Array.from({ length: 5 }, () => enter());
+  for (const ending of [1, 4, 2, 0, 3]) {
+    visits[ending]!.end();
+    const listed = admission.visits.map((visit) => visits.indexOf(visit)).sort();
+    expect(listed).toEqual([...visits.keys()].filter((at) => !visits[at]!.ended));
+  }
+});
+
 test("a report that has waited too long is refused, and takes no place later", async () => {
   const { enter } = openAdmission();
   const running = Array.from({ length: limits.reports }, () => enter());

@@ -11,8 +11,10 @@
 import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { bookLimits } from "../../protocol/books/format.ts";
 import { Bearer, type ClusterOptions } from "./bearer.ts";
 import { limits } from "./limits.ts";
+import { BookBudget } from "./open-books.ts";
 import { overloaded, Problem } from "./problem.ts";
 import { dropSlowest, Pace } from "./slow-readers.ts";
 import { Turns } from "./turns.ts";
@@ -23,6 +25,8 @@ const hungUp = new Problem(408, "timeout", "the connection has closed");
 export class Visit {
   /** The response has left, or never will. */
   ended = false;
+  /** In `Admission.visits`. */
+  place = 0;
   readonly pace = new Pace();
   private holds = 1;
   private ending: AbortController | undefined;
@@ -135,7 +139,9 @@ export class Admission {
   workBytes = 0;
   readonly bearers = new Map<string | null, Bearer>();
   readonly reports: Places;
-  readonly visits = new Set<Visit>();
+  /** In no order. The tables that a busy `Set` discards would keep finished requests alive until a full collection. */
+  readonly visits: Visit[] = [];
+  private readonly books: BookBudget;
   private readonly checks: Turns;
   /** Digests, oldest first. They decide about the order of checks, never about their results. */
   private readonly formerTokens = new Set<string>();
@@ -145,6 +151,7 @@ export class Admission {
   private readonly sweeper = setInterval(() => this.closeIdle(), limits.sessionIdleMs).unref();
 
   constructor(private readonly options: ClusterOptions & { readonly sessionsMax: number }) {
+    this.books = new BookBudget(bookLimits.books + limits.books * options.sessionsMax);
     this.reports = new Places(options.timeoutMs);
     this.checks = new Turns(options.timeoutMs, tooMany("too many new tokens are being checked"));
   }
@@ -171,7 +178,7 @@ export class Admission {
     const own = this.bearers.get(token);
     if (own?.known) return true;
     if ([...this.bearers.values()].some(({ known, refused }) => refused && !known))
-      dropSlowest([...this.visits].filter(({ bearer }) => !bearer.known));
+      dropSlowest(this.visits.filter(({ bearer }) => !bearer.known));
     const strangers = [...this.bearers.values()].filter(({ known }) => !known);
     const workBytes = strangers.reduce((sum, { workBytes }) => sum + workBytes, weight);
     // A refused token queues again, so that repeating it cannot keep its place.
@@ -202,7 +209,7 @@ export class Admission {
     this.workBytes += weight;
     bearer.workBytes += weight;
     const visit = new Visit(this, bearer, weight, response);
-    this.visits.add(visit);
+    visit.place = this.visits.push(visit) - 1;
     const queue = response.socket === null ? this.queueOf(response.req.socket).add(visit) : null;
     response.on("close", () => {
       queue?.delete(visit);
@@ -231,7 +238,9 @@ export class Admission {
     const { bearer, weight } = visit;
     this.reports.free(visit);
     this.streams.delete(visit);
-    this.visits.delete(visit);
+    const last = this.visits.pop()!;
+    last.place = visit.place;
+    if (last !== visit) this.visits[last.place] = last;
     this.workBytes -= weight;
     bearer.workBytes -= weight;
     if (bearer.workBytes > 0) return;
@@ -264,7 +273,7 @@ export class Admission {
     while ([...this.bearers.values()].filter(isBusy).length >= sessionsMax) {
       if (dropSlowest(this.visits) === undefined) throw overloaded("tokens in use");
     }
-    const bearer = new Bearer(this.options, token);
+    const bearer = new Bearer(this.options, token, this.books);
     this.bearers.set(token, bearer);
     return bearer;
   }

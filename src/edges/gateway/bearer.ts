@@ -9,7 +9,6 @@
  *   repetition says more than "unknown".
  */
 
-import { openBook } from "../../books/book.ts";
 import type { Books } from "../../books/types.ts";
 import { createClient, type ExtendedClient } from "../../client/client.ts";
 import type { SecurityOptions } from "../../client/security.ts";
@@ -19,7 +18,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import { askCluster, type ReplicaAnswer } from "../../tools/status/cluster-status.ts";
 import { type ClusterStatus, judge, type ReplicaStatus } from "../../tools/status/judge.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
-import { limits } from "./limits.ts";
+import { type BookBudget, OpenBooks } from "./open-books.ts";
 import { outcomeUnknown, unavailable, unknownToken } from "./problem.ts";
 
 export interface ClusterOptions {
@@ -60,28 +59,9 @@ const ownReplica: ReplicaStatus = {
 export const failedWith = (error: unknown, code: ErrorCodes): boolean =>
   error instanceof RequestError && error.code === code;
 
-class Session {
-  /** Oldest first. A book holds nothing that must be closed. */
-  private readonly books = new Map<string, Books | Promise<Books>>();
-
-  constructor(readonly client: ExtendedClient) {}
-
-  withBook<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    const books = this.books.get(book) ?? this.open(book);
-    return books instanceof Promise ? books.then(use) : use(books);
-  }
-
-  private open(book: string): Promise<Books> {
-    const { books } = this;
-    if (books.size >= limits.books) books.delete(books.keys().next().value!);
-    const opening = openBook(this.client, { book });
-    books.set(book, opening);
-    opening.then(
-      (opened) => books.has(book) && books.set(book, opened),
-      () => books.delete(book),
-    );
-    return opening;
-  }
+interface Session {
+  readonly client: ExtendedClient;
+  readonly books: OpenBooks;
 }
 
 export class Bearer {
@@ -100,6 +80,7 @@ export class Bearer {
   constructor(
     private readonly options: ClusterOptions,
     readonly token: string | null,
+    private readonly budget: BookBudget,
   ) {
     this.known = token === null;
     this.security = token === null ? {} : { tls: options.tls, token, tokenOnly: true };
@@ -111,11 +92,11 @@ export class Bearer {
   }
 
   read<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    return this.attempt(false, (session) => session.withBook(book, this.confirming(use)));
+    return this.attempt(false, (session) => session.books.with(book, this.confirming(use)));
   }
 
   write<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    return this.attempt(true, (session) => session.withBook(book, this.confirming(use)));
+    return this.attempt(true, (session) => session.books.with(book, this.confirming(use)));
   }
 
   /** The library refuses some input by its cached chart, which the caller may have lost the right to read. */
@@ -142,6 +123,7 @@ export class Bearer {
         const ended =
           failedWith(error, ErrorCodes.ERR_CLIENT_EVICTED) ||
           failedWith(error, ErrorCodes.ERR_CLIENT_CLOSED);
+        if (ended) session.books.close();
         if (ended && this.session === session) this.session = null;
         if (!ended || attempt === attemptsMax) throw uncertain ? outcomeUnknown : error;
         uncertain ||= writes && (error as RequestError).outcome === "unknown";
@@ -155,21 +137,24 @@ export class Bearer {
   }
 
   private connect(): Session {
+    const client = this.createClient();
+    return { client, books: new OpenBooks(client, this.budget) };
+  }
+
+  private createClient(): ExtendedClient {
     const { addresses, cluster, ledger, timeoutMs } = this.options;
-    if (ledger !== undefined) return new Session({ ...ledger, destroy: () => {} });
-    return new Session(
-      createClient({
-        ...this.security,
-        cluster_id: cluster,
-        replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
-        timeoutMs,
-        // This error comes first, because it says why.
-        connectTimeoutMs: Math.ceil(0.9 * timeoutMs),
-        onRequest: () => {
-          this.known = true;
-        },
-      }),
-    );
+    if (ledger !== undefined) return { ...ledger, destroy: () => {} };
+    return createClient({
+      ...this.security,
+      cluster_id: cluster,
+      replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
+      timeoutMs,
+      // This error comes first, because it says why.
+      connectTimeoutMs: Math.ceil(0.9 * timeoutMs),
+      onRequest: () => {
+        this.known = true;
+      },
+    });
   }
 
   /** Asks every replica, without a session. A stranger learns nothing, not even their addresses. */
@@ -195,6 +180,7 @@ export class Bearer {
 
   close(): void {
     this.closed = true;
+    this.session?.books.close();
     this.session?.client.destroy();
   }
 }

@@ -6,6 +6,7 @@
 import { setMaxListeners } from "node:events";
 import type { Server as HttpsServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
 import { assert } from "../../core/assert.ts";
 import type { Log, LogCode } from "../../core/log.ts";
@@ -19,6 +20,7 @@ import { Caller } from "./caller.ts";
 import { checkConditions, etagOf, isRead, untagged } from "./conditions.ts";
 import { Connections } from "./connections.ts";
 import { sendConsoleFile } from "./console-files.ts";
+import { tickToKeep } from "./fast-ticks.ts";
 import { apiHeaders, checkLocal, isLoopback, tokenOf } from "./guards.ts";
 import {
   bodyTooLarge,
@@ -33,7 +35,7 @@ import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
 import type { Route } from "./route.ts";
 import { routes } from "./routes.ts";
 import { object } from "./schemas.ts";
-import { respell, type Shape } from "./spellings.ts";
+import { hasNull, respell, type Shape } from "./spellings.ts";
 import { badUrl, checker, readQuery } from "./validation.ts";
 
 declare module "fastify" {
@@ -77,6 +79,8 @@ export class Gateway {
   url = "";
   readonly admission: Admission;
   readonly tallies = new Map<string, Tally>();
+  readonly keptTick = tickToKeep();
+  private arrivals: Promise<void> | null = null;
   private openApi: Buffer | undefined;
   private readonly app: FastifyInstance;
   private readonly scheme: string;
@@ -111,7 +115,7 @@ export class Gateway {
     const app = createHttpServer(options.https, options.requestMs ?? limits.requestMs);
     this.app = app;
     this.connections = new Connections(options.connectionsMax ?? limits.connections, () =>
-      [...this.admission.visits].map(({ response }) => response.req.socket),
+      this.admission.visits.map(({ response }) => response.req.socket),
     );
     app.server.on("connection", (socket: Socket) => this.connections.add(socket));
     app.decorateRequest("visit", null);
@@ -183,7 +187,7 @@ export class Gateway {
         const call = {
           params: request.params,
           query: checkQuery(readQuery(request.url, query)),
-          body: checkBody?.(respell(route.body as Shape, body)),
+          body: checkBody?.(hasNull(body) ? respell(route.body as Shape, body) : body),
           caller: new Caller(visit),
           visit,
           reply,
@@ -191,11 +195,22 @@ export class Gateway {
         };
         if (!isRead(request) && !route.conditional) checkConditions(request, untagged);
         visit
-          .during(() => route.handle(call))
+          .during(() => this.afterArrivals().then(() => route.handle(call)))
           .then((result) => this.answer(route, result, reply))
           .catch((error: unknown) => this.fail(error, reply));
       },
     });
+  }
+
+  /**
+   * Resolves once this turn of the event loop has read all connections. Their routes then run together, in the order of
+   * arrival. Otherwise the first would take a request to the cluster for itself.
+   */
+  private afterArrivals(): Promise<void> {
+    this.arrivals ??= setImmediate().then(() => {
+      this.arrivals = null;
+    });
+    return this.arrivals;
   }
 
   /** @throws {Problem} */

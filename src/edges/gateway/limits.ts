@@ -40,6 +40,6 @@ export const limits = {
   waiting: 1024,
   /** A token's session closes after one to two such periods without a request. */
   sessionIdleMs: 300_000,
-  /** Open books of one session. */
+  /** The sessions share room for all books of a ledger, and for so many more open books for each session. */
   books: 64,
 } as const;

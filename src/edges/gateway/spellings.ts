@@ -25,6 +25,14 @@ export interface Shape {
 export const takesNull = ({ type, anyOf }: Shape): boolean =>
   anyOf?.some(takesNull) ?? (type === undefined || type === "null");
 
+/** Without one, `respell` changes nothing. This test is several times as fast. */
+export function hasNull(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return value === null;
+  if (Array.isArray(value)) return value.some(hasNull);
+  for (const field in value) if (hasNull(value[field as keyof object])) return true;
+  return false;
+}
+
 /**
  * Changes objects and lists in place. An unset field becomes `undefined`, so that an entry of only such fields is not
  * taken for `{}`, which books an empty entry.
