@@ -1,11 +1,17 @@
 /**
- * The loads that applications have (mix/loads.ts), on three replicas, a gateway and an embedded file. Each is measured
- * right after a start, and again when warm. The table has the medians of the rounds, and every answer is checked.
+ * The loads that applications have (mix/loads.ts), on three replicas, a gateway and an embedded file. The table has the
+ * medians of the rounds, and every answer is checked. A load has up to three phases, each of --seconds:
+ *
+ *   cold    Right after replicas and gateway were restarted for it.
+ *   first   Its first seconds after a start that all loads share. Code that earlier loads have used is warm.
+ *   warm    The seconds after those.
+ *
  * Needs 5 GB in the temporary folder, and Linux for CPU time, bytes and memory.
  *
- * Usage: node scripts/bench.mjs mix [--rounds=3] [--seconds=1.5] [--loads=PATTERN] [--phases=cold,warm] [--against=FOLDER]
+ * Usage: node scripts/bench.mjs mix [--rounds=3] [--seconds=1.5] [--loads=PATTERN] [--cold=PATTERN] [--against=FOLDER]
  *        node scripts/bench.mjs mix --minutes=N [--rate=1000]
  *
+ * --cold     The loads with that phase: three by default, because a restart takes seconds. "." is all but the embedded.
  * --against  A built checkout or an installed package. The builds alternate, and the ratio is this one's rate over its.
  * --minutes  Posts at most --rate entries a second to 100 books through one client, with small caches, and prints each
  *            process's memory every minute.
@@ -14,7 +20,7 @@ import { ok } from "node:assert";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { projectRoot } from "../src/service/project-root.ts";
-import { type Figures, isPhase, tableOf } from "./mix/figures.ts";
+import { type Figures, tableOf } from "./mix/figures.ts";
 import { loads } from "./mix/loads.ts";
 import { watchMemory } from "./mix/memory.ts";
 import type { RoundOptions } from "./mix/round.ts";
@@ -25,7 +31,7 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "3" },
     seconds: { type: "string", default: "1.5" },
     loads: { type: "string", default: "." },
-    phases: { type: "string", default: "cold,warm" },
+    cold: { type: "string", default: "ordinary|fiftyClients|httpEntry" },
     against: { type: "string" },
     minutes: { type: "string" },
     rate: { type: "string", default: "1000" },
@@ -46,14 +52,15 @@ async function runRound(options: RoundOptions): Promise<Figures[]> {
 async function compare(): Promise<void> {
   const names = Object.keys(loads).filter((name) => new RegExp(values.loads).test(name));
   ok(names.length > 0, `--loads matches none of ${Object.keys(loads).join(", ")}`);
-  const phases = values.phases.split(",");
-  ok(phases.every(isPhase), "--phases takes cold, warm or both");
+  const cold = names.filter(
+    (name) => loads[name]!.kind !== "embedded" && new RegExp(values.cold).test(name),
+  );
   const seconds = positive("seconds");
   const folders = values.against ? [projectRoot, resolve(values.against)] : [projectRoot];
   const builds = folders.map((folder) => ({ folder, figures: [] as Figures[] }));
   for (let round = 1; round <= positive("rounds"); round += 1) {
     for (const { folder, figures } of round % 2 === 1 ? builds : builds.toReversed()) {
-      figures.push(...(await runRound({ folder, names, phases, seconds })));
+      figures.push(...(await runRound({ folder, names, cold, seconds })));
       console.error(`round ${round} of ${folder} ended after ${Math.round(process.uptime())} s`);
     }
   }

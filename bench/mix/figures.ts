@@ -2,8 +2,7 @@
 import { formatTable } from "../../src/formats/terminal/output.ts";
 import { median } from "../cluster/load.ts";
 
-export type Phase = "cold" | "warm";
-export const isPhase = (text: string): text is Phase => text === "cold" || text === "warm";
+export type Phase = "cold" | "first" | "warm";
 
 const headings = {
   perSecond: "per second",

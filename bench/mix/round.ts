@@ -1,10 +1,6 @@
 /**
  * One round of one build, on new files. It is a process of its own, so that two builds share neither a heap nor compiled
  * code. It takes `RoundOptions` and prints `Figures[]`, both as JSON.
- *
- * - *Warm*: all loads share one start, and each runs before it is measured.
- * - *Cold*: replicas and gateway are restarted for each load, and the library is not. The embedded file is measured right
- *   after its wallets were funded.
  */
 import { processUsage, processWrittenBytes } from "../../src/tools/benchmark/process-usage.ts";
 import type { Figures, Phase } from "./figures.ts";
@@ -14,11 +10,12 @@ import { Site } from "./site.ts";
 export interface RoundOptions {
   readonly folder: string;
   readonly names: readonly string[];
-  readonly phases: readonly Phase[];
+  /** Those that also get a restart of their own. */
+  readonly cold: readonly string[];
   readonly seconds: number;
 }
 
-const { folder, names, phases, seconds }: RoundOptions = JSON.parse(process.argv[2]!);
+const { folder, names, cold, seconds }: RoundOptions = JSON.parse(process.argv[2]!);
 const site = new Site(folder, ["--cache-grid=512MiB"]);
 
 /** Returns the number of calls. */
@@ -47,14 +44,8 @@ function usage({ kind }: Load) {
   };
 }
 
-async function measure(name: string, phase: Phase): Promise<Figures> {
+async function measure(name: string, phase: Phase, callers: readonly Caller[]): Promise<Figures> {
   const load = loads[name]!;
-  if (phase === "cold" && load.kind !== "embedded") {
-    await site.stop();
-    await site.start();
-  }
-  const callers = await load.callers(site);
-  if (phase === "warm") await drive(callers);
   const before = usage(load);
   const calls = await drive(callers);
   const after = usage(load);
@@ -73,12 +64,16 @@ async function measure(name: string, phase: Phase): Promise<Figures> {
 await site.format();
 await site.start();
 const figures: Figures[] = [];
-const isEmbedded = (name: string): boolean => loads[name]!.kind === "embedded";
-const [cold, warm] = [phases.includes("cold") ? names : [], phases.includes("warm") ? names : []];
-for (const name of cold.filter(isEmbedded)) figures.push(await measure(name, "cold"));
-for (const name of warm) figures.push(await measure(name, "warm"));
-// Creating the books after a restart would warm the replicas.
-if (warm.length === 0) for (const name of cold) await loads[name]!.callers(site);
-for (const name of cold) if (!isEmbedded(name)) figures.push(await measure(name, "cold"));
+// Creating their books after the restart would warm the replicas. They come first, while a start has little to replay.
+for (const name of cold) await loads[name]!.callers(site);
+if (cold.length > 0) await site.restart();
+for (const name of cold) {
+  figures.push(await measure(name, "cold", await loads[name]!.callers(site)));
+  await site.restart();
+}
+for (const name of names) {
+  const callers = await loads[name]!.callers(site);
+  figures.push(await measure(name, "first", callers), await measure(name, "warm", callers));
+}
 await site.finish();
 console.log(JSON.stringify(figures.sort((a, b) => names.indexOf(a.load) - names.indexOf(b.load))));

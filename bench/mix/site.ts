@@ -2,7 +2,7 @@
  * Three replicas, a gateway, clients and an embedded file, all of one build and used only through its command and its
  * exports. The gateway and each book begin with their first use.
  *
- * Invariant: data files and shops outlast `stop`. Processes, clients and connections do not.
+ * Invariant: data files and shops outlast a restart. Processes, clients and connections do not.
  */
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -62,7 +62,12 @@ export class Site {
     await this.newClient().lookupAccounts([1n]);
   }
 
-  async stop(): Promise<void> {
+  async restart(): Promise<void> {
+    await this.stop();
+    await this.start();
+  }
+
+  private async stop(): Promise<void> {
     for (const each of [...this.connections.splice(0), ...this.clients.splice(0)]) each.destroy();
     await Promise.all([this.gateway, ...this.replicas].map((each) => each?.stop("SIGTERM")));
     this.gateway = undefined;
