@@ -2,7 +2,7 @@
  * The loads that applications have (mix/loads.ts), on three replicas, a gateway and an embedded file. The table has the
  * medians of the rounds, and every answer is checked. A load has up to three phases, each of --seconds:
  *
- *   cold    Right after replicas and gateway were restarted for it.
+ *   cold    Right after replicas and gateway were restarted for it, and the journals were replayed.
  *   first   Its first seconds after a start that all loads share. Code that earlier loads have used is warm.
  *   warm    The seconds after those.
  *

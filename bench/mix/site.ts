@@ -7,8 +7,10 @@
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type * as booksModule from "../../src/books/index.ts";
 import type * as clientModule from "../../src/client/index.ts";
+import { processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { Connection } from "../gateway/load.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
@@ -65,6 +67,18 @@ export class Site {
   async restart(): Promise<void> {
     await this.stop();
     await this.start();
+    await this.untilIdle();
+  }
+
+  /** Followers may still replay their journals when the primary answers. That is no cost of a load. */
+  private async untilIdle(): Promise<void> {
+    const cpuS = () =>
+      this.replicas.reduce((sum, { pid }) => sum + (processUsage(pid!)?.cpuS ?? 0), 0);
+    for (let looks = 0; looks < 100; looks += 1) {
+      const beforeS = cpuS();
+      await sleep(200);
+      if (cpuS() - beforeS < 0.08) return;
+    }
   }
 
   private async stop(): Promise<void> {
