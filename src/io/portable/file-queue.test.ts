@@ -313,3 +313,12 @@ async function randomRun(random: Prng): Promise<void> {
   expect(syncs).toBeLessThan(begun);
   await new Promise<void>((resolve) => io.stop(resolve));
 }
+
+test("a durable write passes a burst of blocks", () => {
+  process.env["UV_THREADPOOL_SIZE"] = "4";
+  const bench = new Bench();
+  for (let block = 0; block < 20; block += 1) bench.write("block", false);
+  bench.write("prepare", true, 2 * sector);
+  bench.file.succeed("write");
+  expect(bench.file.calls.at(-1)).toMatchObject({ kind: "write", length: 2 * sector });
+});

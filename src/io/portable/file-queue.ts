@@ -3,7 +3,7 @@
  *
  * The pool is shared by the whole process (DNS, the application's own file calls) and runs first
  * come, first served; so only a few operations are handed to it at a time and the rest wait here.
- * Syncs are handed out first, since an acknowledgement waits for them.
+ * Syncs are handed out first and durable writes next, since an acknowledgement waits for them.
  *
  * A durable write is a write followed by an fdatasync. One fdatasync makes durable every write that
  * had completed before it began; those that complete while it runs wait for the next one. Hence
@@ -82,6 +82,7 @@ export class FileQueue implements FileIo {
   private readonly free: FileOperation[] = [];
   private readonly files = new Map<FileHandle, FileState>();
   private readonly queue = new RingQueue<FileOperation>(operationsMax);
+  private readonly durableQueue = new RingQueue<FileOperation>(operationsMax);
   private readonly syncQueue = new RingQueue<FileState>(operationsMax);
   /** Calls handed to the pool and not returned. */
   private running = 0;
@@ -149,8 +150,9 @@ export class FileQueue implements FileIo {
 
   /** Cancels the operations not yet handed to the pool. Those in the pool end by themselves. */
   cancelQueued(): void {
-    for (let left = this.queue.length; left > 0; left -= 1) {
-      this.end(this.queue.shift() as FileOperation, Errno.canceled);
+    for (const queue of [this.durableQueue, this.queue]) {
+      for (let left = queue.length; left > 0; left -= 1)
+        this.end(queue.shift() as FileOperation, Errno.canceled);
     }
     for (let left = this.syncQueue.length; left > 0; left -= 1) {
       (this.syncQueue.shift() as FileState).syncing = false;
@@ -202,7 +204,7 @@ export class FileQueue implements FileIo {
     operation.moved = 0;
     operation.interruptions = 0;
     operation.startedMs = performance.now();
-    this.queue.push(operation);
+    (durable ? this.durableQueue : this.queue).push(operation);
     this.fillPool();
   }
 
@@ -213,7 +215,7 @@ export class FileQueue implements FileIo {
         this.callSync(file);
         continue;
       }
-      const operation = this.queue.shift();
+      const operation = this.durableQueue.shift() ?? this.queue.shift();
       if (operation === undefined) return;
       this.call(operation);
     }
