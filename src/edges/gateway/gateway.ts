@@ -195,7 +195,12 @@ export class Gateway {
         };
         if (!isRead(request) && !route.conditional) checkConditions(request, untagged);
         visit
-          .during(() => this.afterArrivals().then(() => route.handle(call)))
+          .during(() =>
+            this.afterArrivals().then(() => {
+              visit.checkWanted();
+              return route.handle(call);
+            }),
+          )
           .then((result) => this.answer(route, result, reply))
           .catch((error: unknown) => this.fail(error, reply));
       },
