@@ -6,7 +6,7 @@
 import { existsSync, writeSync } from "node:fs";
 import { levelLatest } from "../core/format-level.ts";
 import { closeDataFile, type DataFile } from "../io/files.ts";
-import { removeFile } from "../io/give-name.ts";
+import { discard } from "../io/give-name.ts";
 import { Completion, type FileIo, type Io } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
 import { systemTime } from "../native/clocks.ts";
@@ -47,7 +47,7 @@ export async function withDraft<T>(
     if (error !== null) throw error;
     return result;
   } finally {
-    removeFile(draft);
+    discard(draft);
     closeDataFile(file);
   }
 }

@@ -191,11 +191,12 @@ function createWhole(path: string, own: LockHolder): boolean {
     linkSync(draft, path);
     return true;
   } catch (error) {
-    const { code = "" } = error as NodeJS.ErrnoException;
+    const { code = "", syscall } = error as NodeJS.ErrnoException;
     if (code === "EEXIST") return false;
     if (code === "ENOSPC" || code === "EDQUOT") return createLink(path, own, error);
     // A folder that refuses the draft refuses the lock file too.
-    if (code !== "EACCES" && isLinkRefused(code)) return createInPlace(path, own);
+    if ((code !== "EACCES" || syscall === "link") && isLinkRefused(code))
+      return createInPlace(path, own);
     throw error;
   } finally {
     removeFile(draft);

@@ -4,10 +4,11 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { close, constants, openSync, statfsSync, statSync } from "node:fs";
+import { close, constants, openSync, statfsSync, statSync, unlinkSync } from "node:fs";
+import { unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { whenFree } from "../../io/busy-files.ts";
 import { isBlockDevice } from "../../io/files.ts";
-import { removeFile } from "../../io/give-name.ts";
 import type { FileHandle } from "../../io/io.ts";
 
 /** Free space that the side file leaves: a tenth of the disk, but no more than this. Bytes. */
@@ -36,7 +37,12 @@ export function openSideFile(dataPath: string, directIo: boolean): SideFile {
   const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = constants;
   const direct = directIo && !onDevice && shareFileSystem(dataPath, folder) ? O_DIRECT : 0;
   const fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
-  removeFile(path);
+  try {
+    unlinkSync(path);
+  } catch {
+    // A virus scanner may have it open, and the replica must not wait for that. At worst, the file stays behind.
+    whenFree(() => unlink(path)).catch(() => {});
+  }
   return {
     fd,
     hasRoom() {
