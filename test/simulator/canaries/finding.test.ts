@@ -67,6 +67,8 @@ const alone = [
   ["list-shares-room", 4n],
   ["branch-ignores-holds", 4n],
   ["marks-before-raise", 37n],
+  ["section-overtakes", 2n],
+  ["bundle-ends-by-cache", 2n],
 ] as const;
 
 test.each(firstInCi(3, everyNth(5, alone)))(
