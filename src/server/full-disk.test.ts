@@ -27,7 +27,7 @@ function message(command: number, operation: number): Message {
 test("changes wait, also those of old clients; questions, sessions and other messages do not", () => {
   const { disk, said } = make();
   expect(said).toEqual([expect.stringMatching(/^there is no room for 'books' to grow: .*\.$/)]);
-  const creates = [129, 130, 138, 139, 146, 147, 240, 241, 244, 245];
+  const creates = [129, 130, 138, 139, 146, 147, 240, 241, 244, 245, 246];
   for (const operation of creates) {
     expect(disk.takes(message(Command.request, operation)), `${operation}`).toBe(false);
     expect(disk.takes(message(Command.pingClient, operation))).toBe(true);

@@ -42,7 +42,7 @@ describe("prepares", () => {
     // Register, pulse and group look different from a request of a client with a number.
     const expected = [Operation.noop];
     for (let operation = 129; operation <= 147; operation += 1) expected.push(operation as 6);
-    expect(known).toEqual([...expected, 240, 241, 242, 243, 244, 245]);
+    expect(known).toEqual([...expected, 240, 241, 242, 243, 244, 245, 246, 247]);
   });
 
   test("the root is never sent", () => {

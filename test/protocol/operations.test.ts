@@ -63,7 +63,7 @@ test.each(table)("operation %i", (operation, multiBatch, eventSize, resultSize, 
 test("nothing else is known from clients but register, noop and our own", () => {
   for (let operation = 0; operation < 256; operation += 1) {
     const fromClients =
-      [2, 6, 240, 241, 242, 243, 244, 245].includes(operation) ||
+      [2, 6, 240, 241, 242, 243, 244, 245, 246, 247].includes(operation) ||
       (operation >= 129 && operation <= 147);
     expect(operationFromClients[operation], `operation ${operation}`).toBe(fromClients ? 1 : 0);
     const internal = operation === 1 || operation === 4 || operation === 8;
