@@ -205,6 +205,8 @@ test("these tests and books.test.ts have every operation", () => {
       Op.changeBook,
       Op.readBook,
       Op.readFeed,
+      Op.writeBundle,
+      Op.readBundle,
       ...listed,
     ]),
   ).toEqual(new Set(all));
