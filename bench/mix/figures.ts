@@ -36,7 +36,8 @@ export function tableOf(ours: readonly Figures[], theirs?: readonly Figures[]): 
       rounds(all, "perSecond").map(textOf).join(" "),
     ];
     if (theirs === undefined) return [[load, phase, ...cells(ours)]];
-    const ratio = median(rounds(ours, "perSecond")) / median(rounds(theirs, "perSecond"));
+    const against = rounds(theirs, "perSecond");
+    const ratio = median(rounds(ours, "perSecond").map((rate, round) => rate / against[round]!));
     return [
       [load, phase, ratio.toFixed(2), ...cells(ours)],
       ["  against", "", "", ...cells(theirs)],

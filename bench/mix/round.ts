@@ -1,7 +1,10 @@
 /**
  * One round of one build, on new files. It is a process of its own, so that two builds share neither a heap nor compiled
- * code. It takes `RoundOptions` and prints `Figures[]`, both as JSON.
+ * code. It takes `RoundOptions` as JSON, and its last message to the parent is `Figures[]`.
+ *
+ * Invariant: it works only during its turn. It ends a turn with the message "waiting", and any message begins the next.
  */
+import { once } from "node:events";
 import { processUsage, processWrittenBytes } from "../../src/tools/benchmark/process-usage.ts";
 import type { Figures, Phase } from "./figures.ts";
 import { type Caller, type Load, loads } from "./loads.ts";
@@ -13,10 +16,19 @@ export interface RoundOptions {
   /** Those that also get a restart of their own. */
   readonly cold: readonly string[];
   readonly seconds: number;
+  /** Of the warm phase. */
+  readonly turns: number;
 }
 
-const { folder, names, cold, seconds }: RoundOptions = JSON.parse(process.argv[2]!);
+const { folder, names, cold, seconds, turns }: RoundOptions = JSON.parse(process.argv[2]!);
 const site = new Site(folder, ["--cache-grid=512MiB"]);
+
+process.on("disconnect", () => process.exit());
+
+async function nextTurn(): Promise<void> {
+  process.send!("waiting");
+  await once(process, "message");
+}
 
 /** Returns the number of calls. */
 async function drive(callers: readonly Caller[]): Promise<number> {
@@ -46,10 +58,18 @@ function usage({ kind }: Load) {
 
 async function measure(name: string, phase: Phase, callers: readonly Caller[]): Promise<Figures> {
   const load = loads[name]!;
-  const before = usage(load);
-  const calls = await drive(callers);
-  const after = usage(load);
-  const perCall = (field: keyof typeof before): number => (after[field] - before[field]) / calls;
+  type Usage = ReturnType<typeof usage>;
+  const spans: { before: Usage; after: Usage }[] = [];
+  let calls = 0;
+  while (spans.length < (phase === "warm" ? turns : 1)) {
+    await nextTurn();
+    const before = usage(load);
+    calls += await drive(callers);
+    spans.push({ before, after: usage(load) });
+  }
+  await nextTurn();
+  const perCall = (field: keyof Usage): number =>
+    spans.reduce((sum, { before, after }) => sum + after[field] - before[field], 0) / calls;
   return {
     load: name,
     phase,
@@ -76,4 +96,4 @@ for (const name of names) {
   figures.push(await measure(name, "first", callers), await measure(name, "warm", callers));
 }
 await site.finish();
-console.log(JSON.stringify(figures.sort((a, b) => names.indexOf(a.load) - names.indexOf(b.load))));
+process.send!(figures.sort((a, b) => names.indexOf(a.load) - names.indexOf(b.load)));
