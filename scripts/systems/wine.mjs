@@ -1,0 +1,56 @@
+// Sets up Wine and Node.js for Windows in build/wine/, with the workarounds for the faults of Wine 8.
+// Needs Wine, the gcc of MinGW-w64 and, for conda-forge's node.exe, micromamba.
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+const root = join(import.meta.dirname, "..", "..");
+const folder = join(root, "build", "wine");
+
+/** The name that a program under Wine has for an absolute path. */
+export function windowsPath(path) {
+  return `Z:${path.replaceAll("/", "\\")}`;
+}
+
+function run(program, args, env = process.env) {
+  const { status, error } = spawnSync(program, args, {
+    env,
+    stdio: ["ignore", "ignore", "inherit"],
+  });
+  if (error !== undefined) {
+    throw new Error(`'${program}' does not run; install it, as CONTRIBUTING.md says.`);
+  }
+  if (status !== 0) throw new Error(`'${program} ${args.join(" ")}' failed; see above.`);
+}
+
+/**
+ * Returns the path of node.exe, and the whole environment for the program `wine`. Only the first call takes time.
+ * Give `wine` files as its input and output: Node.js under Wine cannot use a pipe of Linux.
+ */
+export function prepareWine() {
+  mkdirSync(folder, { recursive: true });
+  const node = join(folder, "node", "node.exe");
+  const env = {
+    ...process.env,
+    WINEPREFIX: join(folder, "prefix"),
+    WINEPATH: windowsPath(dirname(node)),
+    WINEDLLOVERRIDES: "mscoree,mshtml=",
+    WINEDEBUG: "-all",
+    LC_ALL: "C.UTF-8",
+    NODE_EXTRA_CA_CERTS: "",
+    NODE_OPTIONS: `--require="Z:${join(root, "test", "support", "wine-keepalive.cjs")}"`,
+  };
+  if (!existsSync(node)) {
+    const to = ["--yes", "--quiet", `--prefix=${dirname(node)}`];
+    const from = ["--override-channels", "--channel=conda-forge", "--platform=win-64"];
+    // Node.js 24 does not start under Wine 8.
+    run("micromamba", ["create", ...to, ...from, "nodejs=22"]);
+  }
+  const library = join(env.WINEPREFIX, "drive_c", "windows", "system32", "bcryptprimitives.dll");
+  if (!existsSync(library)) {
+    run("wine", ["reg", "add", "HKCU\\Software\\Wine", "/v", "Version", "/d", "win10", "/f"], env);
+    const source = join(import.meta.dirname, "wine-random.c");
+    run("x86_64-w64-mingw32-gcc-posix", ["-shared", "-o", library, source]);
+  }
+  return { node, env };
+}
