@@ -12,7 +12,8 @@ export function windowsPath(path) {
   return `Z:${path.replaceAll("/", "\\")}`;
 }
 
-function run(program, args, env = process.env) {
+/** Runs a program to its end, and shows only its errors. */
+export function run(program, args, env = process.env) {
   const { status, error } = spawnSync(program, args, {
     env,
     stdio: ["ignore", "ignore", "inherit"],

@@ -1,5 +1,5 @@
 /** Advice for the log when the system has no descriptor or no memory for a connection. */
-import { getSystemErrorName } from "node:util";
+import { errnoName } from "../io/portable/errno.ts";
 
 const noMemory = "the system is out of memory: free some memory";
 
@@ -16,7 +16,7 @@ const remedies: Readonly<Record<string, string>> = {
 
 /** @param error - A negative errno. @returns Its name, and the remedy if one is known. */
 export function errorWithRemedy(error: number): string {
-  const name = getSystemErrorName(error);
+  const name = errnoName(error);
   const remedy = remedies[name];
   return remedy === undefined ? name : `${name}, ${remedy}`;
 }

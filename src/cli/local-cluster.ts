@@ -11,7 +11,7 @@ import { projectRoot } from "../service/project-root.ts";
 import { leftOutText } from "../service/server-output.ts";
 import { endBy, startedByClusterVariable, watchForStop } from "../service/stop-signals.ts";
 import { CommandError } from "./command-error.ts";
-import { mainScript, quoted } from "./paths.ts";
+import { mainScript, npm, quoted } from "./paths.ts";
 import { shortageText } from "./shortage.ts";
 
 /** Replicas that have not stopped after this time are killed. Milliseconds. */
@@ -128,7 +128,7 @@ class LocalCluster {
     const given = this.optionsOf(replica).join(" ");
     this.terminal.error(
       `replica ${replica} has exited${how}; to start it again, in another terminal in '${projectRoot}':\n` +
-        `  npm run --silent pacioli -- start ${given} ${quoted(this.options.files[replica]!)}\n`,
+        `  ${npm} run --silent pacioli -- start ${given} ${quoted(this.options.files[replica]!)}\n`,
     );
   }
 

@@ -1,6 +1,7 @@
 /** Where files that the user names, and the project's own files, are. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { platform } from "../native/platform.ts";
 import { projectRoot } from "../service/project-root.ts";
 import { CommandError } from "./command-error.ts";
 
@@ -24,8 +25,11 @@ export function userPath(path: string): string {
   }
 }
 
+/** npm, for a command that a message suggests. PowerShell would choose npm.ps1, and take `--` and commas for itself. */
+export const npm = platform.posixShell ? "npm" : "npm.cmd";
+
 /** A path as one word of a shell, for a command that a message suggests. */
 export function quoted(path: string): string {
-  if (process.platform === "win32") return /^[\w\\.:-]+$/.test(path) ? path : `"${path}"`;
+  if (!platform.posixShell) return /^[\w\\.:-]+$/.test(path) ? path : `"${path}"`;
   return /^[\w/.@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

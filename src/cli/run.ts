@@ -40,6 +40,7 @@ import { statusCommand } from "./commands/status.ts";
 import { switchoverCommand } from "./commands/switchover.ts";
 import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
+import { npm } from "./paths.ts";
 import { shortageText } from "./shortage.ts";
 import { translate } from "./tigerbeetle/arguments.ts";
 
@@ -78,7 +79,7 @@ ${groups.join("\n\n")}
 
 'pacioli tigerbeetle COMMAND' behaves as TigerBeetle's command does.
 'pacioli COMMAND --help' explains a command. From a clone of the project:
-  npm run --silent pacioli -- COMMAND [OPTIONS]
+  ${npm} run --silent pacioli -- COMMAND [OPTIONS]
 `;
 }
 

@@ -10,9 +10,10 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
+import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { casesWith, has, needs } from "../../test/support/systems.ts";
 import type { DataFileError } from "../core/data-file-error.ts";
 import type { NativeAddon } from "../native/addon.ts";
 
@@ -40,12 +41,13 @@ async function load(withAddon: boolean): Promise<Files> {
   return files;
 }
 
+const directModes = [...casesWith("directIo", true), false];
 const sizeBytes = 3 * 1024 * 1024;
 const zeroed = [{ at: 4096, length: 2 * 1024 * 1024 + 4096 }];
 
 describe.each([
-  ["with the addon", true],
-  ["without the addon", false],
+  ...casesWith("addon", ["with the addon", true]),
+  ["without the addon", false] as const,
 ])("%s", (_, withAddon) => {
   let files: Files;
   beforeEach(async () => {
@@ -65,7 +67,7 @@ describe.each([
     return "none";
   };
 
-  test.each([true, false])("a file is created and opened again, Direct I/O %s", (directIo) => {
+  test.each(directModes)("a file is created and opened again, Direct I/O %s", (directIo) => {
     const path = join(folder, "file");
     const created = files.openDataFile(path, { directIo, create: { sizeBytes, zeroed } });
     expect(created.sizeBytes).toBe(sizeBytes);
@@ -92,11 +94,11 @@ describe.each([
 
   test("what cannot be opened says why", () => {
     const path = join(folder, "file");
-    expect(refusal(path, { directIo: true })).toBe("ERR_FILE_MISSING");
-    expect(refusal(join(path, "below"), { directIo: true })).toBe("ERR_FILE_MISSING");
+    expect(refusal(path, { directIo: has.directIo })).toBe("ERR_FILE_MISSING");
+    expect(refusal(join(path, "below"), { directIo: has.directIo })).toBe("ERR_FILE_MISSING");
     expect(refusal(folder, { directIo: false })).toBe("ERR_FILE_IS_DIRECTORY");
     expect(refusal(folder, { directIo: false, readOnly: true })).toBe("ERR_FILE_IS_DIRECTORY");
-    expect(refusal("/dev/null", { directIo: false, readOnly: true })).toBe("ERR_FILE_KIND");
+    expect(refusal(devNull, { directIo: false, readOnly: true })).toBe("ERR_FILE_KIND");
     expect(readdirSync(folder)).toEqual([]);
   });
 
@@ -107,10 +109,14 @@ describe.each([
     expect(readFileSync(path, "utf8")).toBe("mine");
   });
 
-  test("a file system without Direct I/O is refused, and nothing is left there", () => {
-    // The files of /proc take no O_DIRECT.
-    expect(refusal("/proc/version", { directIo: true, readOnly: true })).toBe("ERR_NO_DIRECT_IO");
-  });
+  test(
+    "a file system without Direct I/O is refused, and nothing is left there",
+    needs("proc"),
+    () => {
+      // The files of /proc take no O_DIRECT.
+      expect(refusal("/proc/version", { directIo: true, readOnly: true })).toBe("ERR_NO_DIRECT_IO");
+    },
+  );
 
   test("a creation that fails leaves nothing", () => {
     const path = join(folder, "file");
@@ -149,17 +155,21 @@ describe.each([
     expect(readdirSync(folder)).toEqual(["file"]);
   });
 
-  test("a lock is void after a restart of the machine, or when its number was given out again", () => {
-    const path = join(folder, "file");
-    writeFileSync(path, new Uint8Array(4096));
-    for (const change of [/^boot .*$/m, /^started .*$/m] as const) {
-      writeFileSync(
-        `${path}.lock`,
-        lockOf(process.pid).replace(change, (line) => `${line}1`),
-      );
-      expect(refusal(path, { directIo: false })).toBe("none");
-    }
-  });
+  test(
+    "a lock is void after a restart of the machine, or when its number was given out again",
+    needs("proc"),
+    () => {
+      const path = join(folder, "file");
+      writeFileSync(path, new Uint8Array(4096));
+      for (const change of [/^boot .*$/m, /^started .*$/m] as const) {
+        writeFileSync(
+          `${path}.lock`,
+          lockOf(process.pid).replace(change, (line) => `${line}1`),
+        );
+        expect(refusal(path, { directIo: false })).toBe("none");
+      }
+    },
+  );
 
   test("a lock of another container binds only without the kernel's lock", () => {
     const path = join(folder, "file");
@@ -179,7 +189,7 @@ describe.each([
     }
   });
 
-  test("a file that may not be written is refused", () => {
+  test("a file that may not be written is refused", needs("proc"), () => {
     // Not even root may open this one for writing.
     expect(refusal("/proc/sys/kernel/random/boot_id", { directIo: false })).toBe(
       "ERR_FILE_PERMISSION",
@@ -189,6 +199,7 @@ describe.each([
 
 /** What a process writes into its lock file. */
 function lockOf(pid: number): string {
+  if (!has.proc) return `pacioli-lock 1\npid ${pid}\nstarted -\nboot -\ncontainer -\n`;
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   const started = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
   const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
@@ -213,23 +224,27 @@ async function lockInChild(path: string, more = ""): Promise<ChildProcess> {
   return child;
 }
 
-test("the kernel's lock binds processes with the addon, whatever became of the lock file", async () => {
-  const files = await load(true);
-  const path = join(folder, "file");
-  writeFileSync(path, new Uint8Array(4096));
-  const child = await lockInChild(path);
-  try {
-    expect(() => files.openDataFile(path, { directIo: false })).toThrow(
-      expect.objectContaining({ code: "ERR_FILE_LOCKED" }),
-    );
-  } finally {
-    child.kill();
-    await once(child, "exit");
-  }
-  files.closeDataFile(files.openDataFile(path, { directIo: false }));
-});
+test(
+  "the kernel's lock binds processes with the addon, whatever became of the lock file",
+  needs("addon"),
+  async () => {
+    const files = await load(true);
+    const path = join(folder, "file");
+    writeFileSync(path, new Uint8Array(4096));
+    const child = await lockInChild(path);
+    try {
+      expect(() => files.openDataFile(path, { directIo: false })).toThrow(
+        expect.objectContaining({ code: "ERR_FILE_LOCKED" }),
+      );
+    } finally {
+      child.kill();
+      await once(child, "exit");
+    }
+    files.closeDataFile(files.openDataFile(path, { directIo: false }));
+  },
+);
 
-test("a lock that a running process holds is not waited for", async () => {
+test("a lock that a running process holds is not waited for", needs("addon"), async () => {
   const files = await load(true);
   const { loadAddon } = await import("../native/addon.ts");
   const path = join(folder, "file");
@@ -268,7 +283,7 @@ if (process.platform === "linux" && process.env["PACIOLI_EXPECT_URING"] !== "0")
 }
 
 test("a folder may lie where the lock file would", async () => {
-  const files = await load(true);
+  const files = await load(has.addon);
   const path = join(folder, "file");
   writeFileSync(path, new Uint8Array(4096));
   mkdirSync(`${path}.lock`);

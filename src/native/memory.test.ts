@@ -11,6 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { has, needs } from "../../test/support/systems.ts";
 import { addonAbsence } from "./addon.ts";
 import {
   allocateLarge,
@@ -23,7 +24,7 @@ import {
   type PageMemory,
 } from "./memory.ts";
 
-const switchedOff = process.env["PACIOLI_NO_ADDON"] === "1";
+const switchedOff = !has.addon || process.env["PACIOLI_NO_ADDON"] === "1";
 
 test("the addon is built where the tests run", () => {
   expect(addonAbsence() === null).toBe(!switchedOff);
@@ -60,7 +61,7 @@ describe.each([
     });
   });
 
-  test("Direct I/O takes the memory", () => {
+  test("Direct I/O takes the memory", needs("directIo"), () => {
     const folder = mkdtempSync(join(tmpdir(), "pacioli-memory-"));
     try {
       const path = join(folder, "file");
@@ -119,6 +120,7 @@ test("committing pages outside of the memory is a bug", () => {
 
 /** Bytes of memory that this process has in use. */
 function usedBytes(): number {
+  if (!has.proc) return process.memoryUsage.rss();
   const pages = Number(readFileSync("/proc/self/statm", "utf8").split(" ")[1]);
   return pages * 4096;
 }

@@ -10,6 +10,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { casesWith, needs } from "../../test/support/systems.ts";
 import type { NativeAddon } from "./addon.ts";
 
 const sizeBytes = 256 * 1024;
@@ -50,6 +51,7 @@ function systemError(code: string): Error {
 
 test.each([true, false])(
   "no page of an opened file is in memory (Direct I/O %s)",
+  needs("directIo"),
   async (direct) => {
     const { files, addon } = await load(true);
     const fd = openSync(path, "r");
@@ -62,7 +64,7 @@ test.each([true, false])(
   },
 );
 
-test("what stays in memory must be what the disk holds", async () => {
+test("what stays in memory must be what the disk holds", needs("directIo"), async () => {
   const { files, addon } = await load(true);
   vi.spyOn(addon, "fileCached").mockReturnValue(8192);
   const differs = vi.spyOn(addon, "fileCacheDiffers").mockReturnValue(0);
@@ -94,9 +96,9 @@ test("writes of an earlier process that cannot be synced keep the file closed", 
       throw systemError("EIO");
     },
   });
-  for (const withAddon of [true, false]) {
+  for (const withAddon of [...casesWith("addon", true), false]) {
     const { files } = await load(withAddon);
-    for (const directIo of [true, false]) {
+    for (const directIo of [...casesWith("directIo", true), false]) {
       expect(() => files.openDataFile(path, { directIo })).toThrow(
         /^Earlier writes to '.*' have not reached the disk \(EIO\); check the disk.*\.$/,
       );
@@ -104,7 +106,7 @@ test("writes of an earlier process that cannot be synced keep the file closed", 
   }
 });
 
-test("without the addon, reads bypass the memory", async () => {
+test("without the addon, reads bypass the memory", needs("directIo"), async () => {
   const { files } = await load(false);
   const { loadAddon } = await import("./addon.ts");
   expect(loadAddon()).toBeNull();
@@ -136,6 +138,7 @@ test("where neither can be done, the log says so", async () => {
 
 test.each([true, false])(
   "without the addon, O_DIRECT is trusted only if reads reach the disk (Direct I/O %s)",
+  needs("directIo"),
   async (directIo) => {
     const real = (await load(false)).files;
     const direct = real.openDataFile(path, { directIo });
@@ -156,7 +159,7 @@ test.each([true, false])(
   },
 );
 
-test("a file on a memory file system is reported", async () => {
+test("a file on a memory file system is reported", needs("diskKinds"), async () => {
   failing({ statfsSync: () => ({ type: 0x0102_1994 }) });
   const { files } = await load(true);
   const file = files.openDataFile(path, { directIo: false });

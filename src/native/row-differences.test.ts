@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { casesWith, needs } from "../../test/support/systems.ts";
 import { loadAddon } from "./addon.ts";
 import { groupRows, portableDifferenceKernels } from "./row-differences.ts";
 
-const both = [portableDifferenceKernels, loadAddon()!];
+const both = [portableDifferenceKernels, ...casesWith("addon", loadAddon()!)];
 const garbage = 0xdead_beef;
 const word = fc.constantFrom(0, 1, 2 ** 31, 2 ** 32 - 1);
 const step = fc.tuple(fc.nat(10), fc.array(fc.tuple(fc.nat(31), word), { maxLength: 40 }));
@@ -41,29 +42,33 @@ test.each(both)(
   },
 );
 
-test("both write the same words, keep to their room, and read the rows back", () => {
-  fc.assert(
-    fc.property(drawnRows, fc.nat(3), (rows, at) => {
-      const count = rows.length / 32;
-      const codes = both.map((kernels) => {
-        const code = new Uint32Array(3400).fill(garbage);
-        const used = kernels.writeDifferences(code, at, 3390, rows, 0, count);
-        const read = new Uint32Array(at + rows.length + 1).fill(garbage);
-        expect(kernels.readDifferences(code, at, used, read, at, count)).toBe(true);
-        expect(read.join()).toBe([...Array(at).fill(garbage), ...rows, garbage].join());
-        expect(kernels.readDifferences(code, at, used - 1, read, at, count)).toBe(count === 0);
-        const short = new Uint32Array(used).fill(garbage);
-        expect(kernels.writeDifferences(short, 0, used - 1, rows, 0, count)).toBe(-1);
-        expect(short.at(-1)).toBe(garbage);
-        return code.join();
-      });
-      expect(codes[1]).toBe(codes[0]);
-    }),
-    { numRuns: 100, seed: 3 },
-  );
-});
+test(
+  "both write the same words, keep to their room, and read the rows back",
+  needs("addon"),
+  () => {
+    fc.assert(
+      fc.property(drawnRows, fc.nat(3), (rows, at) => {
+        const count = rows.length / 32;
+        const codes = both.map((kernels) => {
+          const code = new Uint32Array(3400).fill(garbage);
+          const used = kernels.writeDifferences(code, at, 3390, rows, 0, count);
+          const read = new Uint32Array(at + rows.length + 1).fill(garbage);
+          expect(kernels.readDifferences(code, at, used, read, at, count)).toBe(true);
+          expect(read.join()).toBe([...Array(at).fill(garbage), ...rows, garbage].join());
+          expect(kernels.readDifferences(code, at, used - 1, read, at, count)).toBe(count === 0);
+          const short = new Uint32Array(used).fill(garbage);
+          expect(kernels.writeDifferences(short, 0, used - 1, rows, 0, count)).toBe(-1);
+          expect(short.at(-1)).toBe(garbage);
+          return code.join();
+        });
+        expect(codes[1]).toBe(codes[0]);
+      }),
+      { numRuns: 100, seed: 3 },
+    );
+  },
+);
 
-test("both read any words in the same way", () => {
+test("both read any words in the same way", needs("addon"), () => {
   const code = fc.array(fc.oneof(word, fc.nat(0x222), fc.nat()), { maxLength: 90, size: "max" });
   fc.assert(
     fc.property(code, fc.nat(4), (words, count) => {

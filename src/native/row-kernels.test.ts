@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { casesWith } from "../../test/support/systems.ts";
 import { loadAddon } from "./addon.ts";
 import { portableRowKernels, unpackRow } from "./row-kernels.ts";
 
@@ -19,8 +20,8 @@ const wordsOf = (set: number): number[] =>
   Array.from({ length: 32 }, (_, word) => word).filter((word) => (set >>> word) & 1);
 
 describe.each([
-  ["portable", portableRowKernels],
-  ["native", loadAddon()!],
+  ["portable", portableRowKernels] as const,
+  ...casesWith("addon", ["native", loadAddon()!]),
 ])("%s", (_, kernels) => {
   test("finds the words in use, and packs rows so that they unpack unchanged", () => {
     const extra = fc.oneof(fc.constantFrom(1, -1, 1 << 31), fc.integer());

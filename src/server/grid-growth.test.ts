@@ -11,6 +11,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { addonError } from "../../test/support/error-numbers.ts";
+import { has } from "../../test/support/systems.ts";
 import { Errno } from "../io/io.ts";
 import { PortableIo } from "../io/portable/portable-io.ts";
 import * as addons from "../native/addon.ts";
@@ -44,8 +46,8 @@ function growth(
   preallocate: ((size: number) => number) | null,
   changes: Partial<GrowthOptions> = {},
 ): GridGrowth {
-  const addon = addons.loadAddon();
-  if (addon === null) throw new Error("the addon is built where the tests run");
+  const addon = addons.loadAddon()!;
+  if (addon === null && has.addon) throw new Error("the addon is built where the tests run");
   vi.spyOn(addons, "loadAddon").mockReturnValue(
     preallocate === null ? null : { ...addon, filePreallocate: (_fd, size) => preallocate(size) },
   );
@@ -74,7 +76,7 @@ const extend = (file: GridGrowth, gridBytes: number): Promise<number> =>
   });
 
 test.each([
-  ["a file system without fallocate", () => -95],
+  ["a file system without fallocate", () => addonError("ENOTSUP")],
   ["no addon", null],
 ])("%s: zeros are written behind what is in use", async (_, preallocate) => {
   const file = growth(preallocate);
@@ -159,7 +161,7 @@ test("a file that another machine has taken over keeps its length", async () => 
     return ours;
   });
   io.start(() => undefined);
-  const file = growth(() => -95, { io: io.files, holds: () => ours });
+  const file = growth(() => addonError("ENOTSUP"), { io: io.files, holds: () => ours });
   expect(await extend(file, 3 * mebibyte)).toBe(Errno.canceled);
   expect(statSync(path).size).toBe(taken);
   const allocating = growth(() => expect.unreachable(), { holds: () => false });

@@ -2,22 +2,30 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { has } from "../../test/support/systems.ts";
 import { Reloader, restlessPollsMax, retryPolls } from "./reloader.ts";
 
-/** A certificate and a key that must be equal, mounted as Kubernetes mounts a secret. */
+/** A certificate and a key that must be equal, mounted as Kubernetes mounts a secret, or else as plain files. */
 function mounted() {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const folder = fs.mkdtempSync(join(tmpdir(), "pacioli-"));
   const at = (...names: string[]): string => join(folder, ...names);
   const names = ["cert", "key"];
   function swap(text: string): void {
+    if (!has.symbolicLinks) {
+      for (const name of names) {
+        fs.writeFileSync(at("draft"), text);
+        fs.renameSync(at("draft"), at(name));
+      }
+      return;
+    }
     fs.mkdirSync(at(text));
     for (const name of names) fs.writeFileSync(at(text, name), text);
     fs.symlinkSync(text, at("..data_tmp"));
     fs.renameSync(at("..data_tmp"), at("..data"));
   }
   swap("a");
-  for (const name of names) fs.symlinkSync(join("..data", name), at(name));
+  if (has.symbolicLinks) for (const name of names) fs.symlinkSync(join("..data", name), at(name));
   const reloader = new Reloader(names.map((name) => at(name)));
   const events: string[] = [];
   const check = vi.fn();

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needs } from "../../test/support/systems.ts";
 
 beforeEach(() => {
   vi.resetModules();
@@ -30,7 +31,8 @@ async function told(parent: number, startedByNpm: boolean): Promise<string[]> {
   return texts;
 }
 
-const gone = process.ppid + 1;
+/** No system gives out this process id. */
+const gone = 2 ** 31 - 4;
 
 test("a server whose npm ended before it looked stops as well, once", async () => {
   expect(await told(gone, true)).toEqual(["stopping, since npm has exited"]);
@@ -73,6 +75,7 @@ test.each([
   { terminals: [0, 1, 2], afterMs: 500, action: "stop" },
 ])(
   "SIGHUP $afterMs ms after the terminal on $terminals closed: $action",
+  needs("signals"),
   async ({ terminals, afterMs, action }) => {
     const open = new Set(terminals);
     vi.doMock("node:tty", () => ({ isatty: (fd: number) => open.has(fd) }));
@@ -90,32 +93,29 @@ test.each([
   },
 );
 
-test.skipIf(process.platform === "win32")(
-  "a second signal ends a process whose disk hangs",
-  async () => {
-    vi.useRealTimers();
-    const folder = mkdtempSync(join(tmpdir(), "pacioli-"));
-    // Nobody ever writes into this pipe, so the thread that opens it waits for ever.
-    const pipe = join(folder, "pipe");
-    execFileSync("mkfifo", [pipe]);
-    const program = `
+test("a second signal ends a process whose disk hangs", needs("signals"), async () => {
+  vi.useRealTimers();
+  const folder = mkdtempSync(join(tmpdir(), "pacioli-"));
+  // Nobody ever writes into this pipe, so the thread that opens it waits for ever.
+  const pipe = join(folder, "pipe");
+  execFileSync("mkfifo", [pipe]);
+  const program = `
     import { open } from "node:fs";
     import { endBy, watchForStop } from ${JSON.stringify(pathToFileURL(resolve("dist/service/stop-signals.js")).href)};
     open(${JSON.stringify(pipe)}, "r", () => {});
     watchForStop({ stop: () => setTimeout(() => console.log("stopping"), 600), abort: endBy });
     setTimeout(() => console.log("running"), 100);
     setInterval(() => {}, 1000);`;
-    const child = spawn(process.execPath, ["--input-type=module", "--eval", program]);
-    try {
-      for (const expected of ["running", "stopping"]) {
-        const [said] = await once(child.stdout, "data");
-        expect(String(said).trim()).toBe(expected);
-        child.kill("SIGTERM");
-      }
-      expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);
-    } finally {
-      child.kill("SIGKILL");
-      rmSync(folder, { recursive: true });
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", program]);
+  try {
+    for (const expected of ["running", "stopping"]) {
+      const [said] = await once(child.stdout, "data");
+      expect(String(said).trim()).toBe(expected);
+      child.kill("SIGTERM");
     }
-  },
-);
+    expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);
+  } finally {
+    child.kill("SIGKILL");
+    rmSync(folder, { recursive: true });
+  }
+});

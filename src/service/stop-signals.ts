@@ -106,7 +106,7 @@ function watchTerminal(): { hungUp(): boolean; end(): void } {
 
 /**
  * npm runs scripts through a shell. A SIGTERM ends npm and the shell but never reaches the server. Nor does a SIGKILL
- * of the process that runs a local cluster. So these servers stop when their parent changes.
+ * of the process that runs a local cluster. So these servers stop when their parent exits.
  */
 function watchParent(onGone: (text: string) => void): () => void {
   const text =
@@ -117,9 +117,19 @@ function watchParent(onGone: (text: string) => void): () => void {
         : null;
   if (text === null) return () => {};
   const timer = setInterval(() => {
-    if (process.ppid === parentAtStart) return;
+    if (parentRuns()) return;
     clearInterval(timer);
     onGone(text);
   }, parentCheckMs);
   return () => clearInterval(timer);
+}
+
+function parentRuns(): boolean {
+  if (process.platform !== "win32") return process.ppid === parentAtStart;
+  // On Windows, a process keeps the id of a parent that has exited.
+  try {
+    return process.kill(parentAtStart, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+  }
 }

@@ -21,6 +21,7 @@ import {
   rowsMax,
   second,
 } from "../reference/books/wire.ts";
+import { casesWith, needs } from "../support/systems.ts";
 import { chartItem, entryItem, one } from "./items.ts";
 
 const addon = loadAddon()!;
@@ -87,42 +88,44 @@ function expectBroken(invariant: string, run: () => void): void {
   expect(thrown).toEqual(new InvariantError(invariant));
 }
 
-describe.each([
-  ["the twin", null],
-  ["the kernel", addon],
-])("%s stops at", (_, kernels) => {
-  const kernelHasObjected = ({ posts }: Ledger) => Boolean(posts["kernel"]?.memory.broken[0]);
+describe.each([["the twin", null] as const, ...casesWith("addon", ["the kernel", addon])])(
+  "%s stops at",
+  (_, kernels) => {
+    const kernelHasObjected = ({ posts }: Ledger) => Boolean(posts["kernel"]?.memory.broken[0]);
 
-  test("two accounts that share their totals", () => {
-    const ledger = new Ledger(kernels);
-    const { accounts } = ledger.posts["parts"];
-    accounts.words(1)[accounts.at(1) + bookAccountLayout.word.plainRow] = 0;
-    expectBroken("an account has the totals that the rules have judged", () => ledger.post([one]));
-    expect(kernelHasObjected(ledger)).toBe(kernels !== null);
-  });
+    test("two accounts that share their totals", () => {
+      const ledger = new Ledger(kernels);
+      const { accounts } = ledger.posts["parts"];
+      accounts.words(1)[accounts.at(1) + bookAccountLayout.word.plainRow] = 0;
+      expectBroken("an account has the totals that the rules have judged", () =>
+        ledger.post([one]),
+      );
+      expect(kernelHasObjected(ledger)).toBe(kernels !== null);
+    });
 
-  test("an account that plain transfers can change", () => {
-    const ledger = new Ledger(kernels);
-    ledger.plainAccount(1)[codeFlagsWord]! &= ~accountClosedBit;
-    expectBroken("the accounts of books are closed", () => ledger.post([one]));
-    expect(kernelHasObjected(ledger)).toBe(kernels !== null);
-  });
+    test("an account that plain transfers can change", () => {
+      const ledger = new Ledger(kernels);
+      ledger.plainAccount(1)[codeFlagsWord]! &= ~accountClosedBit;
+      expectBroken("the accounts of books are closed", () => ledger.post([one]));
+      expect(kernelHasObjected(ledger)).toBe(kernels !== null);
+    });
 
-  test.each([
-    ["a release", (ledger: Ledger) => ledger.post([], release)],
-    ["an expiry", (ledger: Ledger) => ledger.harness.sleep(6n * second)],
-  ])("%s of more than an account holds", (_, end) => {
-    const ledger = new Ledger(kernels);
-    ledger.plainAccount(1)[accountBalancesWord + Total.creditsHeld] = 0;
-    expectBroken("an account holds the lines of its open holds", () => end(ledger));
-  });
+    test.each([
+      ["a release", (ledger: Ledger) => ledger.post([], release)],
+      ["an expiry", (ledger: Ledger) => ledger.harness.sleep(6n * second)],
+    ])("%s of more than an account holds", (_, end) => {
+      const ledger = new Ledger(kernels);
+      ledger.plainAccount(1)[accountBalancesWord + Total.creditsHeld] = 0;
+      expectBroken("an account holds the lines of its open holds", () => end(ledger));
+    });
 
-  test("an open hold whose line was released already", () => {
-    const ledger = new Ledger(kernels);
-    ledger.state.setPendingStatus(0, PendingStatus.voided);
-    expectBroken("an open hold's lines are pending", () => ledger.post([], release));
-  });
-});
+    test("an open hold whose line was released already", () => {
+      const ledger = new Ledger(kernels);
+      ledger.state.setPendingStatus(0, PendingStatus.voided);
+      expectBroken("an open hold's lines are pending", () => ledger.post([], release));
+    });
+  },
+);
 
 test("an expiry stops at a total that no rule would have accepted", () => {
   const ledger = new Ledger(null);
@@ -160,13 +163,16 @@ test("a balanced draft that differs from its lines is found afterwards", () => {
   expectBroken("an account has the totals that the rules have judged", () => ledger.post([one]));
 });
 
-test.each([null, addon])("an entry balances although only one side carries (%#)", (kernels) => {
-  const ledger = new Ledger(kernels);
-  ledger.post([{ debit: "0 a", credit: "0 c", amount: 2n ** 96n - 2n }]);
-  ledger.post([one]);
-  const debits = accountBalancesWord + Total.debits;
-  expect([...ledger.plainAccount(0).subarray(debits, debits + 4)]).toEqual([0, 0, 0, 1]);
-});
+test.each([null, ...casesWith("addon", addon)])(
+  "an entry balances although only one side carries (%#)",
+  (kernels) => {
+    const ledger = new Ledger(kernels);
+    ledger.post([{ debit: "0 a", credit: "0 c", amount: 2n ** 96n - 2n }]);
+    ledger.post([one]);
+    const debits = accountBalancesWord + Total.debits;
+    expect([...ledger.plainAccount(0).subarray(debits, debits + 4)]).toEqual([0, 0, 0, 1]);
+  },
+);
 
 describe("a draft stops if its code", () => {
   const writtenOnce = "a draft is written once, after it was accepted and prepared";
@@ -214,16 +220,20 @@ describe("a draft stops if its code", () => {
   });
 });
 
-test("the kernel stops at a late entry whose day trees were prepared for other accounts", () => {
-  const ledger = new Ledger({
-    ...addon,
-    bookEntries: (...values) => {
-      const count = addon.bookEntries(...values);
-      new Uint32Array(values[0].buffer, addon.entryWorkFields["late"]!.atBytes)[0]! &= 1;
-      return count;
-    },
-  });
-  expectBroken("an entry is written as it was prepared", () =>
-    ledger.post([one], { date: ledger.today - 1 }),
-  );
-});
+test(
+  "the kernel stops at a late entry whose day trees were prepared for other accounts",
+  needs("addon"),
+  () => {
+    const ledger = new Ledger({
+      ...addon,
+      bookEntries: (...values) => {
+        const count = addon.bookEntries(...values);
+        new Uint32Array(values[0].buffer, addon.entryWorkFields["late"]!.atBytes)[0]! &= 1;
+        return count;
+      },
+    });
+    expectBroken("an entry is written as it was prepared", () =>
+      ledger.post([one], { date: ledger.today - 1 }),
+    );
+  },
+);

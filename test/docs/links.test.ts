@@ -1,5 +1,5 @@
 /** Links between pages lead somewhere, and so do the names of pages in comments. */
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { expect, test } from "vitest";
 import { anchorsOf, exists, linksOf, pagesIn, sectionsOf, sourcesIn } from "./pages.ts";
 
@@ -59,7 +59,9 @@ function citationsOf(text: string): { page: string; section: string | undefined 
 }
 
 const leadsNowhere = ({ page, section }: { page: string; section: string | undefined }): boolean =>
-  section === undefined ? !exists(page) : sections.get(page)?.has(section) !== true;
+  section === undefined
+    ? !exists(page)
+    : sections.get(page.replaceAll("/", sep))?.has(section) !== true;
 
 test("pages and sections that comments name exist", () => {
   const sources = ["src", "test", "native"].flatMap(sourcesIn);

@@ -9,6 +9,7 @@ import { CreateTransferStatus, type Transfer } from "../../src/client/records.ts
 import { ErrorCodes } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../support/processes/server.ts";
+import { has } from "../support/systems.ts";
 
 afterAll(cleanUp);
 
@@ -75,7 +76,7 @@ test("what was answered is there after a program that ended without closing", as
       code: 1, flags: 0, timestamp: 0n }]);
     process.kill(process.pid, "SIGKILL");`;
   const run = promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
-  await expect(run).rejects.toMatchObject({ signal: "SIGKILL" });
+  await expect(run).rejects.toMatchObject(has.signals ? { signal: "SIGKILL" } : { code: 1 });
   const ledger = await openLedger(path);
   expect(await ledger.lookupAccounts([7n])).toHaveLength(1);
   await ledger.close();

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { closeDataFile, openDataFile } from "../../src/io/files.ts";
+import { needs } from "../support/systems.ts";
 
 /** The descriptor that has claimed the device. */
 const device = vi.hoisted(() => ({ claim: -1 }));
@@ -28,7 +29,7 @@ vi.mock("node:fs", async (importOriginal) => {
   };
 });
 
-test("a device is open once, whatever its nodes", () => {
+test("a device is open once, whatever its nodes", needs("devices"), () => {
   const folder = mkdtempSync(join(tmpdir(), "pacioli-device-"));
   try {
     const nodes = ["one", "two"].map((name) => join(folder, name));

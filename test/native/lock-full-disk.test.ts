@@ -10,6 +10,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needs } from "../support/systems.ts";
 
 const disk = vi.hoisted(() => ({ full: false, links: true }));
 
@@ -55,6 +56,7 @@ const withoutKernel = { PACIOLI_NO_ADDON: "1", PATH: "/nowhere" };
 
 test.each([{}, { PACIOLI_NO_ADDON: "1" }, withoutKernel])(
   "a file is opened and locked on a full disk, with %o",
+  needs("symbolicLinks"),
   async (environment) => {
     const files = await load(environment);
     disk.full = true;
@@ -74,30 +76,34 @@ test.each([{}, { PACIOLI_NO_ADDON: "1" }, withoutKernel])(
   },
 );
 
-test("where not even a link has room, the kernel's lock is enough, and nothing is left behind", async () => {
-  Object.assign(disk, { full: true, links: false });
-  const files = await load({});
-  const file = files.openDataFile(path, { directIo: false });
-  expect(readdirSync(folder)).toEqual(["file"]);
-  expect(() => files.openDataFile(path, { directIo: false })).toThrow(/is in use by/);
-  files.closeDataFile(file);
+test(
+  "where not even a link has room, the kernel's lock is enough, and nothing is left behind",
+  needs("diskKinds", "proc"),
+  async () => {
+    Object.assign(disk, { full: true, links: false });
+    const files = await load({});
+    const file = files.openDataFile(path, { directIo: false });
+    expect(readdirSync(folder)).toEqual(["file"]);
+    expect(() => files.openDataFile(path, { directIo: false })).toThrow(/is in use by/);
+    files.closeDataFile(file);
 
-  // A process without the kernel's lock has it.
-  disk.full = false;
-  writeFileSync(`${path}.lock`, lockOf(process.ppid));
-  disk.full = true;
-  expect(() => files.openDataFile(path, { directIo: false })).toThrow(
-    `is in use by process ${process.ppid};`,
-  );
-  rmSync(`${path}.lock`);
+    // A process without the kernel's lock has it.
+    disk.full = false;
+    writeFileSync(`${path}.lock`, lockOf(process.ppid));
+    disk.full = true;
+    expect(() => files.openDataFile(path, { directIo: false })).toThrow(
+      `is in use by process ${process.ppid};`,
+    );
+    rmSync(`${path}.lock`);
 
-  const without = await load(withoutKernel);
-  expect(() => without.openDataFile(path, { directIo: false })).toThrow(
-    expect.objectContaining({ code: "ERR_NO_SPACE" }),
-  );
-  expect(readdirSync(folder)).toEqual(["file"]);
-  expect(readFileSync(path, "utf8")).toBe("content");
-});
+    const without = await load(withoutKernel);
+    expect(() => without.openDataFile(path, { directIo: false })).toThrow(
+      expect.objectContaining({ code: "ERR_NO_SPACE" }),
+    );
+    expect(readdirSync(folder)).toEqual(["file"]);
+    expect(readFileSync(path, "utf8")).toBe("content");
+  },
+);
 
 /** What an earlier version writes. */
 function lockOf(pid: number): string {

@@ -21,6 +21,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
+import { has } from "../support/systems.ts";
 
 afterAll(cleanUp);
 
@@ -62,17 +63,18 @@ test("the engine and the addon are loaded with the first ledger", () => {
   const program = `
     import { readFileSync } from "node:fs";
     import { createRequire } from "node:module";
+    import { sep } from "node:path";
     import { openLedger } from "pacioli";
     const { cache } = createRequire(import.meta.url);
     const loaded = () =>
-      ["/ledger-", "pacioli.node"].map((part) => Object.keys(cache).some((path) => path.includes(part)));
+      [sep + "ledger-", "pacioli.node"].map((part) => Object.keys(cache).some((path) => path.includes(part)));
     const before = loaded();
     const ledger = await openLedger(":memory:");
     console.log(JSON.stringify([before, loaded()]));
     await ledger.close();`;
   expect(run(program)).toEqual([
     [false, false],
-    [true, true],
+    [true, has.addon],
   ]);
 });
 

@@ -2,20 +2,22 @@
 import { Prng } from "../../src/core/prng.ts";
 import { nativeRunKernels, portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
 import { entryKeyAt, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
+import { casesWith, has } from "./systems.ts";
 
 function required(kernels: RunKernels | null): RunKernels {
   if (kernels === null) throw new Error("the addon is built where the tests run");
   return kernels;
 }
 
+export const portable = portableRunKernels;
+/** Where the addon may be missing, the twins stand in for it. A test that compares the two needs "addon". */
+export const native = has.addon ? required(nativeRunKernels()) : portable;
+
 /** Both implementations, for describe.each. */
 export const implementations: readonly (readonly [string, RunKernels])[] = [
   ["portable", portableRunKernels],
-  ["native", required(nativeRunKernels())],
+  ...casesWith("addon", ["native", native]),
 ];
-
-export const portable = portableRunKernels;
-export const native = required(nativeRunKernels());
 
 export const shapes = [
   "random",

@@ -19,7 +19,7 @@ import { LocalGateway } from "../gateway/local-gateway.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { metricsOption } from "../metrics-option.ts";
 import { addresses, flag, integer, type Option, type OptionValues, text } from "../options.ts";
-import { isClone, quoted, userPath } from "../paths.ts";
+import { isClone, npm, quoted, userPath } from "../paths.ts";
 import { commonOptions, commonSettings, oneAddress } from "../server-options.ts";
 
 const clientReleases = `${releaseText(clientReleaseMin)} to ${releaseText(clientReleaseMax)}`;
@@ -181,7 +181,7 @@ const isInUse = (text: string): boolean => text.includes("' is in use by ");
 
 /** @param options - Options that keep a second server from conflicting with the first. */
 function beside(options: string): string {
-  const start = isClone ? "npm start --" : "pacioli development";
+  const start = isClone ? `${npm} start --` : "pacioli development";
   return `To run another server at the same time, give it its own port and data: ${start} ${options}`;
 }
 
@@ -305,7 +305,7 @@ function missingText(missing: readonly number[], files: readonly string[], folde
   }
   const commands = missing.map((replica) => {
     const options = `--cluster=0 --replica=${replica} --replica-count=${files.length} --development`;
-    return `  npm run --silent pacioli -- recover ${options} '${files[replica]}'\n`;
+    return `  ${npm} run --silent pacioli -- recover ${options} ${quoted(files[replica]!)}\n`;
   });
   return (
     `'${files[missing[0]!]}' is missing, but other files of its cluster exist and hold its ` +

@@ -13,7 +13,7 @@ import { projectRoot } from "../../service/project-root.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { choice, flag, integer, text, u128 } from "../options.ts";
-import { userPath } from "../paths.ts";
+import { npm, userPath } from "../paths.ts";
 
 /** What is used here of test/simulator/driver.ts. */
 interface Simulator {
@@ -240,7 +240,7 @@ export const simulateCommand = defineCommand({
         trace: values.trace === undefined ? undefined : userPath(values.trace),
         html: values.html === undefined ? undefined : userPath(values.html),
         saveDisks: values["save-disks"] === undefined ? undefined : userPath(values["save-disks"]),
-        command: "npm run --silent pacioli -- simulate",
+        command: `${npm} run --silent pacioli -- simulate`,
       },
       terminal,
     );

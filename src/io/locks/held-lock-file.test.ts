@@ -13,6 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { needs } from "../../../test/support/systems.ts";
 
 const system = vi.hoisted(() => ({ descriptorsLeft: true, writable: true }));
 
@@ -120,7 +121,7 @@ test("where no block can be written, the file's time shows that the holder runs"
   file.close();
 });
 
-test("a lock that is a link is ours for as long as it is there", () => {
+test("a lock that is a link is ours for as long as it is there", needs("symbolicLinks"), () => {
   const holder = own();
   symlinkSync(formatLink(holder), path);
   const file = new HeldLockFile(path, holder);

@@ -1,5 +1,5 @@
-import { constants } from "node:os";
 import { expect, test, vi } from "vitest";
+import { addonError } from "../../../test/support/error-numbers.ts";
 import { lockByKernel } from "./kernel-lock.ts";
 
 const fileLock = vi.hoisted(() => vi.fn());
@@ -7,7 +7,7 @@ vi.mock("../../native/addon.ts", () => ({ loadAddon: () => ({ fileLock }) }));
 vi.mock("./id-lock.ts", () => ({ lockById: () => "ENOSYS" }));
 
 test.each(["ENOLCK", "ENOTSUP", "ENOSYS"] as const)("%s means that there are no locks", (name) => {
-  fileLock.mockReturnValue(-constants.errno[name]);
+  fileLock.mockReturnValue(addonError(name));
   expect(lockByKernel("", 0, () => false)).toEqual({
     lockedBy: null,
     release: expect.any(Function),

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { needs } from "../../../test/support/systems.ts";
 import { HeldLockFile } from "./held-lock-file.ts";
 import { acquireLockFile, leaseMs, readLockFile, releaseLockFile, renewMs } from "./lock-file.ts";
 import { judge, type LockHolder, type OwnHolder, ownHolder } from "./lock-holder.ts";
@@ -206,23 +207,27 @@ describe("verdicts", () => {
   });
 });
 
-test("a lock as a link is short enough for every inode, and respected", () => {
-  const own = at("", "addon");
-  const longest: LockHolder = {
-    ...own,
-    pid: 4_194_304,
-    started: "9999999999",
-    details: { ...own.details, descriptor: 999_999 },
-  };
-  expect(formatLink(longest).length).toBeLessThan(60);
-  symlinkSync(formatLink(own), path);
-  const second = ownHolder(path, openSync(join(folder, "file"), "r+"), "addon");
-  expect(acquireLockFile(path, second)).toMatchObject({ holder: { pid: process.pid } });
-  rmSync(path);
-  symlinkSync(formatLink(own), path);
-  releaseLockFile(path, own);
-  expect(() => readlinkSync(path)).toThrow("ENOENT");
-});
+test(
+  "a lock as a link is short enough for every inode, and respected",
+  needs("symbolicLinks"),
+  () => {
+    const own = at("", "addon");
+    const longest: LockHolder = {
+      ...own,
+      pid: 4_194_304,
+      started: "9999999999",
+      details: { ...own.details, descriptor: 999_999 },
+    };
+    expect(formatLink(longest).length).toBeLessThan(60);
+    symlinkSync(formatLink(own), path);
+    const second = ownHolder(path, openSync(join(folder, "file"), "r+"), "addon");
+    expect(acquireLockFile(path, second)).toMatchObject({ holder: { pid: process.pid } });
+    rmSync(path);
+    symlinkSync(formatLink(own), path);
+    releaseLockFile(path, own);
+    expect(() => readlinkSync(path)).toThrow("ENOENT");
+  },
+);
 
 describe("a lock file without content, as a power cut leaves it", () => {
   const ownWith = (kernelLocked: boolean, localDisk: boolean): OwnHolder => {

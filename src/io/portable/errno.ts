@@ -3,6 +3,8 @@
  * Codes that no caller distinguishes become −EIO.
  */
 
+import { getSystemErrorName } from "node:util";
+
 const errnoByCode: ReadonlyMap<string, number> = new Map([
   ["EPERM", -1],
   ["ENOENT", -2],
@@ -45,6 +47,11 @@ const errnoByCode: ReadonlyMap<string, number> = new Map([
 
 export const badHandle = -9;
 export const tooManyHandles = -24;
+
+/** The name of a result of the I/O contract. Only on Linux does Node.js know these numbers. */
+export function errnoName(error: number): string {
+  return [...errnoByCode].find(([, errno]) => errno === error)?.[0] ?? getSystemErrorName(error);
+}
 
 /** The negative errno for an error from `node:fs` or `node:net`. */
 export function errnoOf(error: NodeJS.ErrnoException): number {

@@ -1,5 +1,5 @@
-import { constants } from "node:os";
 import { expect, test } from "vitest";
+import { addonError } from "../../../test/support/error-numbers.ts";
 import { uringRefusal } from "./probe.ts";
 
 const kernel = { release: "6.1.0-18-amd64", filtered: false, disabled: "0" };
@@ -16,5 +16,5 @@ test.each([
   ["EPERM", { ...kernel, disabled: "", filtered: true }, /a seccomp profile forbids it/],
   ["EPERM", kernel, /a kernel security module/],
 ] as const)("%s from %o", (name, facts, reason) => {
-  expect(uringRefusal(-constants.errno[name], facts)).toMatch(reason);
+  expect(uringRefusal(addonError(name), facts)).toMatch(reason);
 });

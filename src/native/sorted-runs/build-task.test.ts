@@ -1,14 +1,15 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { drawEntries, native, portable, shapes } from "../../../test/support/run-entries.ts";
+import { casesWith, has, needs } from "../../../test/support/systems.ts";
 import { assert } from "../../core/assert.ts";
 import { Prng } from "../../core/prng.ts";
 import { workThread } from "../work-thread.ts";
 import { BuildTask, buildOutputsMax, buildPartsMax } from "./build-task.ts";
 import { filterWords, mergeInputsMax, type RunKernels } from "./run-kernels.ts";
 
-const thread = workThread();
-assert(thread !== null, "the addon is built where the tests run");
+const thread = workThread()!;
+assert(thread !== null || !has.addon, "the addon is built where the tests run");
 
 const drawn = fc.record({
   shape: fc.constantFrom(...shapes),
@@ -107,7 +108,7 @@ test("outputs are all entries in order, as many as are certain", () => {
   );
 });
 
-test("the thread and both kernels give the same words", async () => {
+test("the thread and both kernels give the same words", needs("addon"), async () => {
   await fc.assert(
     fc.asyncProperty(drawn, async (value) => {
       const here = makeTask(portable, value);
@@ -130,7 +131,7 @@ test("one input is sorted into one output, here and in the thread", async () => 
   const entries = drawEntries("random", 1000, 6, 3);
   const sorted = entries.slice(0, 6000);
   portable.sortEntries(sorted, 0, 1000, 6, new Uint32Array(6000));
-  for (const kernels of [native, portable, null]) {
+  for (const kernels of [native, portable, ...casesWith("addon", null)]) {
     const task = new BuildTask(kernels ?? native);
     task.begin(6);
     task.addInput(entries, false);
@@ -145,7 +146,7 @@ test("one input is sorted into one output, here and in the thread", async () => 
   }
 });
 
-test("tasks end in the order in which they began", async () => {
+test("tasks end in the order in which they began", needs("addon"), async () => {
   const order: number[] = [];
   const value = fc.sample(drawn, { seed: 1, numRuns: 1 })[0]!;
   await Promise.all(
@@ -156,7 +157,7 @@ test("tasks end in the order in which they began", async () => {
   expect(order).toEqual(Array.from({ length: 50 }, (_, index) => index));
 });
 
-test("the thread refuses what does not lie in its memory", () => {
+test("the thread refuses what does not lie in its memory", needs("addon"), () => {
   const entries = new Uint32Array(60);
   const target = new Uint32Array(60);
   const filters = new Uint32Array(filterWords);

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { implementations, native, portable, putWords } from "../../../test/support/run-entries.ts";
 import { everyNth, sweep } from "../../../test/support/sweeps.ts";
+import { needs } from "../../../test/support/systems.ts";
 import { Prng } from "../../core/prng.ts";
 import { checksumPortable } from "../checksum.ts";
 import { filterIdsMax, filterWords, idWords } from "./run-kernels.ts";
@@ -74,7 +75,7 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("both set the same bits and give the same answers", () => {
+test("both set the same bits and give the same answers", needs("addon"), () => {
   fc.assert(
     fc.property(fc.nat(filterIdsMax), fc.nat(2 ** 32 - 1), fc.boolean(), (count, seed, narrow) => {
       const random = new Prng(seed);

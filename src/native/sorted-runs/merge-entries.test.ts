@@ -9,6 +9,7 @@ import {
   portable,
   shapes,
 } from "../../../test/support/run-entries.ts";
+import { needs } from "../../../test/support/systems.ts";
 import { Prng } from "../../core/prng.ts";
 import { mergeCursorWords } from "./run-kernels.ts";
 
@@ -153,7 +154,7 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("both give the same words, whatever the inputs and wherever they stop", () => {
+test("both give the same words, whatever the inputs and wherever they stop", needs("addon"), () => {
   fc.assert(
     fc.property(drawn, ({ shape, entryWords, counts, room, oneArray, sorted, more, seed }) => {
       const lists = drawLists(shape, counts, entryWords, seed, sorted);

@@ -10,6 +10,7 @@ import {
   shapes,
 } from "../../../test/support/run-entries.ts";
 import { sized, sweep } from "../../../test/support/sweeps.ts";
+import { needs } from "../../../test/support/systems.ts";
 
 const drawn = fc.record({
   shape: fc.constantFrom(...shapes),
@@ -84,13 +85,13 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("the addon refuses memory that other threads may change", () => {
+test("the addon refuses memory that other threads may change", needs("addon"), () => {
   const shared = new Uint32Array(new SharedArrayBuffer(480));
   expect(() => native.sortEntries(shared, 0, 20, 6, new Uint32Array(120))).toThrow(TypeError);
   expect(() => native.sortEntries(new Uint32Array(120), 0, 20, 6, shared)).toThrow(TypeError);
 });
 
-test("both sort many entries alike", sweep, () => {
+test("both sort many entries alike", { ...sweep, ...needs("addon") }, () => {
   const count = sized(10_000, 100_000);
   for (const shape of shapes) {
     for (const entryWords of [4, 6]) {

@@ -15,10 +15,10 @@ export interface Screen {
   show(text: string): Promise<void>;
 }
 
-/** The system shell's exit code for a program that does not exist. */
-const notFound = 127;
+/** The system shell's exit codes for a program that does not exist. cmd.exe has 9009 in batch files. */
+const notFound = platform.posixShell ? [127] : [1, 9009];
 const defaultPager = platform.posixShell
-  ? `command -v less > /dev/null 2>&1 || exit ${notFound}; exec less`
+  ? `command -v less > /dev/null 2>&1 || exit ${notFound[0]}; exec less`
   : "";
 
 /** @param terminal - Where to write what needs no pager. */
@@ -59,7 +59,7 @@ async function page(pager: string, text: string): Promise<boolean> {
         env: { LESS: "FRX", LV: "-c", ...process.env },
       });
       child.on("error", () => resolve(false));
-      child.on("close", (code) => resolve(code !== notFound));
+      child.on("close", (code) => resolve(!notFound.includes(code ?? 0)));
       // The user may quit the pager before it has read everything.
       child.stdin!.on("error", () => {});
       child.stdin!.end(text);

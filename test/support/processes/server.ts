@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript as builtScript } from "../../../src/cli/paths.ts";
+import { askToStop, childServerOptions } from "../../../src/service/child-server.ts";
 import { copyTemplate } from "./data-file-template.ts";
 
 /** The built command; PACIOLI_MAIN names that of another build. */
@@ -228,8 +229,9 @@ export class ServerProcess {
     ];
     const limit = options.fileSizeMax;
     if (limit !== undefined) command.unshift("prlimit", `--fsize=${limit}:`);
-    const env = { ...process.env, ...(options.withoutAddon && { PACIOLI_NO_ADDON: "1" }) };
-    const child = spawn(command[0]!, command.slice(1), { env, stdio: ["ignore", "pipe", "pipe"] });
+    const common = childServerOptions();
+    const env = { ...common.env, ...(options.withoutAddon && { PACIOLI_NO_ADDON: "1" }) };
+    const child = spawn(command[0]!, command.slice(1), { ...common, env });
     return new ServerProcess(child);
   }
 
@@ -311,12 +313,12 @@ export class ServerProcess {
     await this.ended;
   }
 
-  /** SIGTERM; resolves with how it ended, and insists that it does. */
+  /** SIGTERM, or a message on Windows; resolves with how it ended, and insists that it does. */
   async stop(): Promise<Exit> {
     this.assertAlive();
     this.endRequested = true;
     const timer = setTimeout(() => this.child.kill("SIGKILL"), hangLimitMs);
-    this.child.kill("SIGTERM");
+    askToStop(this.child);
     const exit = await this.untilEnded();
     clearTimeout(timer);
     if (exit.code !== 0) {

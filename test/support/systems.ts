@@ -1,0 +1,40 @@
+/**
+ * What tests may need that Windows lacks. These are the only reasons to leave a test out there, and none of them holds
+ * on another system: on Linux, a missing addon fails its tests.
+ *
+ *     test("the addon refuses shared memory", needs("addon"), () => …);
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { projectRoot } from "../../src/service/project-root.ts";
+
+const windows = process.platform === "win32";
+
+export const has = {
+  /** Few developers on Windows have the compiler. An addon that was built must load. */
+  addon: !windows || existsSync(join(projectRoot, "build", "pacioli.node")),
+  /** io_uring, and the error numbers of Linux that it reports. */
+  ring: !windows,
+  /** O_DIRECT, and calls that show what the page cache holds. */
+  directIo: !windows,
+  /** /proc, which describes boots, containers, processes and their open files. */
+  proc: !windows,
+  /** Devices in /dev. */
+  devices: !windows,
+  /** A way to tell a local disk from a shared volume. */
+  diskKinds: !windows,
+  /** On Windows, creating one takes a privilege. */
+  symbolicLinks: !windows,
+  /** Signals from one process to another. */
+  signals: !windows,
+};
+
+/** Options for a test, or a group of tests, that is skipped without one of these. */
+export function needs(...features: (keyof typeof has)[]): { readonly skip?: true } {
+  return features.every((feature) => has[feature]) ? {} : { skip: true };
+}
+
+/** The cases of a table that need a feature, or none without it. */
+export function casesWith<const Case>(feature: keyof typeof has, ...cases: Case[]): Case[] {
+  return has[feature] ? cases : [];
+}
