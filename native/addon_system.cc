@@ -20,7 +20,8 @@ void finalize_wrapped(napi_env, void*, void* hint) {
 }
 
 // allocate(sizeBytes, large): { id, memory }, or null when the allocation fails, or when the runtime has no ArrayBuffer
-// of that length.
+// of that length. reserve(sizeBytes, large) is the same.
+template <uint32_t (BufferRegistry::*obtain)(size_t, bool)>
 Napi::Value allocate(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   size_t size_bytes;
@@ -29,7 +30,7 @@ Napi::Value allocate(const Napi::CallbackInfo& info) {
     return refuse_arguments(env, "allocate(sizeBytes, large): a whole number from 1 to 2^53 - 1");
   }
   AddonData& data = addon_data(env);
-  const uint32_t id = data.buffers->allocate(size_bytes, info[1].As<Napi::Boolean>().Value());
+  const uint32_t id = (*data.buffers.*obtain)(size_bytes, info[1].As<Napi::Boolean>().Value());
   if (id == buffer_none) return env.Null();
   const napi_value memory = wrap_buffer(env, data, id);
   if (memory == nullptr) return env.Null();
@@ -82,23 +83,43 @@ Napi::Value touch(const Napi::CallbackInfo& info) {
   return env.Undefined();
 }
 
-// discard(id, at, sizeBytes): whole pages of the buffer.
-Napi::Value discard(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  AddonData& data = addon_data(env);
+struct Pages {
   uint32_t id;
   size_t at;
   size_t size_bytes;
-  if (info.Length() != 3 || !read_u32(env, info[0], &id) || !data.buffers->contains(id) ||
+};
+
+// Whether the arguments are (id, at, sizeBytes), and name whole pages of a buffer.
+bool read_pages(const Napi::CallbackInfo& info, Pages* pages) {
+  const Napi::Env env = info.Env();
+  const BufferRegistry& buffers = *addon_data(env).buffers;
+  auto& [id, at, size_bytes] = *pages;
+  if (info.Length() != 3 || !read_u32(env, info[0], &id) || !buffers.contains(id) ||
       !read_size(env, info[1], &at) || !read_size(env, info[2], &size_bytes)) {
-    return refuse_arguments(env, "discard(id, at, sizeBytes)");
+    return false;
   }
-  const size_t all_bytes = data.buffers->size_bytes(id);
-  if (size_bytes == 0 || at % page_size != 0 || size_bytes % page_size != 0 || at > all_bytes ||
-      size_bytes > all_bytes - at) {
+  const size_t all_bytes = buffers.size_bytes(id);
+  return size_bytes > 0 && at % page_size == 0 && size_bytes % page_size == 0 && at <= all_bytes &&
+         size_bytes <= all_bytes - at;
+}
+
+Napi::Value claim(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  Pages pages;
+  if (!read_pages(info, &pages)) {
+    return refuse_arguments(env, "claim(id, at, sizeBytes): whole pages of the buffer");
+  }
+  uint8_t* base = addon_data(env).buffers->base(pages.id);
+  return Napi::Boolean::New(env, pages_claim(base + pages.at, pages.size_bytes));
+}
+
+Napi::Value discard(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  Pages pages;
+  if (!read_pages(info, &pages)) {
     return refuse_arguments(env, "discard(id, at, sizeBytes): whole pages of the buffer");
   }
-  data.buffers->discard(id, at, size_bytes);
+  addon_data(env).buffers->discard(pages.id, pages.at, pages.size_bytes);
   return env.Undefined();
 }
 
@@ -192,7 +213,9 @@ napi_value wrap_buffer(napi_env env, AddonData& data, uint32_t id) {
 }
 
 void export_system(Napi::Env env, Napi::Object exports) {
-  exports.Set("allocate", Napi::Function::New<allocate>(env, "allocate"));
+  exports.Set("allocate", Napi::Function::New<allocate<&BufferRegistry::allocate>>(env, "allocate"));
+  exports.Set("reserve", Napi::Function::New<allocate<&BufferRegistry::reserve>>(env, "reserve"));
+  exports.Set("claim", Napi::Function::New<claim>(env, "claim"));
   exports.Set("discard", Napi::Function::New<discard>(env, "discard"));
   exports.Set("touch", Napi::Function::New<touch>(env, "touch"));
   exports.Set("fileLock", Napi::Function::New<with_file<int, file_lock>>(env, "fileLock"));

@@ -7,6 +7,13 @@
 namespace pacioli {
 
 uint32_t BufferRegistry::allocate(size_t size_bytes, bool large) {
+  const uint32_t id = reserve(size_bytes, large);
+  if (id == buffer_none || pages_claim(buffers_[id].base, buffers_[id].size_bytes)) return id;
+  free(id);
+  return buffer_none;
+}
+
+uint32_t BufferRegistry::reserve(size_t size_bytes, bool large) {
   CHECK(size_bytes > 0);
   if (size_bytes > SIZE_MAX / 2) return buffer_none;
   const size_t rounded = (size_bytes + system_page_ - 1) / system_page_ * system_page_;

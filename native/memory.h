@@ -26,6 +26,9 @@ class BufferRegistry {
   // they are touched. Returns buffer_none if the allocation fails.
   uint32_t allocate(size_t size_bytes, bool large);
 
+  // The same without a claim on its pages: see system.h.
+  uint32_t reserve(size_t size_bytes, bool large);
+
   // Unmaps a buffer; a pinned buffer is unmapped when its last pin is released. If that never happens, it stays mapped:
   // a leak is better than the kernel writing into memory that has been reused.
   void free(uint32_t id);

@@ -15,8 +15,10 @@ constexpr size_t huge_page_size = 2 * 1024 * 1024;
 // The kernel's page size: 4 KiB on x86, up to 64 KiB elsewhere. The ranges below are multiples of it.
 size_t system_page_size();
 
-// Zeroed pages, or null. `large` advises huge pages.
+// Addresses for zeroed pages, or null. `large` advises huge pages. A page must be claimed before its first use.
 uint8_t* pages_map(size_t size_bytes, bool large);
+// Returns false if the system cannot promise that much memory. Claiming a page again keeps its content.
+bool pages_claim(uint8_t* base, size_t size_bytes);
 void pages_unmap(uint8_t* base, size_t size_bytes);
 
 // Both are advice: if the system refuses, more memory stays in use. Discarded pages have arbitrary content.

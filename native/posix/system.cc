@@ -66,6 +66,8 @@ uint8_t* pages_map(size_t size_bytes, bool large) {
   return large ? map_large(size_bytes) : map(size_bytes, 0);
 }
 
+bool pages_claim(uint8_t*, size_t) { return true; }
+
 void pages_unmap(uint8_t* base, size_t size_bytes) { CHECK(munmap(base, size_bytes) == 0); }
 
 void pages_keep_small([[maybe_unused]] uint8_t* base, [[maybe_unused]] size_t size_bytes) {
@@ -75,16 +77,27 @@ void pages_keep_small([[maybe_unused]] uint8_t* base, [[maybe_unused]] size_t si
 }
 
 void pages_discard(uint8_t* base, size_t size_bytes) {
+#if defined(__APPLE__)
+  // MADV_DONTNEED would keep the content, and only offer the pages for swapping.
+  static_cast<void>(madvise(base, size_bytes, MADV_FREE));
+#else
   static_cast<void>(madvise(base, size_bytes, MADV_DONTNEED));
+#endif
 }
 
 bool thread_start(pthread_t* thread, void* (*body)(void*), void* argument) {
+  // The usual size with glibc, which the tests have. musl would give 128 KiB, and macOS 512 KiB.
+  constexpr size_t stack_size = 8 * 1024 * 1024;
+  pthread_attr_t attributes;
+  CHECK(pthread_attr_init(&attributes) == 0);
+  CHECK(pthread_attr_setstacksize(&attributes, stack_size) == 0);
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
   CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-  const int error = pthread_create(thread, nullptr, body, argument);
+  const int error = pthread_create(thread, &attributes, body, argument);
   CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
+  CHECK(pthread_attr_destroy(&attributes) == 0);
   return error == 0;
 }
 

@@ -252,7 +252,9 @@ async function memory() {
     }
   }
   assert.equal(addon.allocate(2 ** 52, false), null);
-  const { id, memory } = addon.allocate(65_536, true);
+  const { id, memory } = addon.reserve(65_536, true);
+  assert.throws(() => addon.claim(id, 4096, 65_536));
+  assert.equal(addon.claim(id, 0, 65_536), true);
   new Uint8Array(memory)[4096] = 7;
   await new Promise((resolve) => addon.touch(id, 4096, 8192, resolve));
   assert.equal(new Uint8Array(memory)[4096], 7);

@@ -21,11 +21,13 @@ namespace {
 
 size_t system_page_size() { return page_size; }
 
-// The pages take memory only when touched, but count against the commit limit at once. See `overcommits` in
-// src/native/platform.ts.
 uint8_t* pages_map(size_t size_bytes, bool) {
-  return static_cast<uint8_t*>(
-      VirtualAlloc(nullptr, size_bytes, MEM_RESERVE | MEM_COMMIT, PAGE_READWRITE));
+  return static_cast<uint8_t*>(VirtualAlloc(nullptr, size_bytes, MEM_RESERVE, PAGE_READWRITE));
+}
+
+// The pages take memory only when touched, but count against the machine's commit limit from now on.
+bool pages_claim(uint8_t* base, size_t size_bytes) {
+  return VirtualAlloc(base, size_bytes, MEM_COMMIT, PAGE_READWRITE) != nullptr;
 }
 
 void pages_unmap(uint8_t* base, size_t) { CHECK(VirtualFree(base, 0, MEM_RELEASE)); }

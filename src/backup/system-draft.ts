@@ -11,7 +11,7 @@ import { Completion, type FileIo, type Io } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
 import { systemTime } from "../native/clocks.ts";
 import { codeOf, fileError } from "../native/file-errors.ts";
-import { allocateLarge, commitPages } from "../native/memory.ts";
+import { commitPages, reserveLarge } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
 import { memoryDefault, memoryDevelopment } from "../server/compose.ts";
 import {
@@ -81,7 +81,7 @@ function draftOn({ path, format }: DraftRequest, io: Io, file: DataFile): Draft 
         fileSize: growth.usableBytes,
         time: systemTime(),
         memory: format.slotCount < defaultPreset.slotCount ? memoryDevelopment : memoryDefault,
-        allocateWords: wordArena(allocateLarge, commitPages),
+        allocateWords: wordArena(reserveLarge, commitPages),
         sparseMemory: sparseMemoryOf({ cacheAccountsBytes: undefined }, () => {}),
         extend: growth.extend,
         gridBlocksMax: levelLatest.gridBlocksMax,

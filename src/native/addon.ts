@@ -59,6 +59,10 @@ export interface NativeAddon extends EntryKernels, RowKernels, RunKernels, Trans
 
   /** Allocates zeroed pages, which are freed with the last reference to `memory`. Null if the allocation fails. */
   allocate(sizeBytes: number, large: boolean): { id: number; memory: ArrayBuffer } | null;
+  /** The same, but a page needs `claim` before its first use. */
+  reserve: NativeAddon["allocate"];
+  /** False if the system cannot promise these pages. */
+  claim(id: number, at: number, sizeBytes: number): boolean;
 
   /** Commits pages of a buffer in another thread, without changing their content. */
   touch(id: number, at: number, sizeBytes: number, onDone: () => void): void;

@@ -8,7 +8,7 @@
  * 32-bit words, and names ending in `Max` are limits (`native/sorted_runs/`).
  */
 export const nativeLayout = {
-  version: 19,
+  version: 20,
   pageSize: 4096,
   checksumPiecesMax: 16,
 

@@ -20,6 +20,15 @@ export interface PageMemory {
   readonly id: number;
 }
 
+/**
+ * Memory that counts against no limit of the system until it is claimed. On Windows, using a page before that crashes
+ * the process.
+ */
+export interface ReservedMemory extends PageMemory {
+  /** Makes whole pages usable. Returns false if the system is out of memory. Pages may be claimed again. */
+  claim(at: number, sizeBytes: number): boolean;
+}
+
 /** The system or the runtime refuses to allocate the memory. */
 export class MemoryError extends Error {
   readonly code = "ERR_NO_MEMORY";
@@ -55,6 +64,13 @@ export function allocateLarge(sizeBytes: number): PageMemory {
   return allocate(sizeBytes, true);
 }
 
+/** Like `allocateLarge`. Without the addon, all of it counts as claimed. @throws {MemoryError} */
+export function reserveLarge(sizeBytes: number): ReservedMemory {
+  const memory = allocate(sizeBytes, true, "reserve");
+  const { id } = memory;
+  return { ...memory, claim: (at, size) => id < 0 || loadAddon()!.claim(id, at, size) };
+}
+
 /**
  * Commits these pages in another thread before they are used, then calls back. The first use of a page may take
  * milliseconds if a hypervisor has to find memory for it. Without the addon, does nothing and never calls back.
@@ -87,6 +103,13 @@ export function allocateSparse(sizeBytes: number): PageMemory {
   return memory;
 }
 
+/** Like `allocateSparse`. @throws {MemoryError} */
+export function reserveSparse(sizeBytes: number): ReservedMemory {
+  const memory = reserveLarge(sizeBytes);
+  discardPages(memory.words);
+  return memory;
+}
+
 /**
  * Returns whole pages to the system. Their content is lost, but they can be used again.
  * @param words - A view of memory from this module.
@@ -97,7 +120,11 @@ export function discardPages(words: Uint32Array): void {
   loadAddon()?.discard(id, words.byteOffset, Math.ceil(words.byteLength / pageSize) * pageSize);
 }
 
-function allocate(sizeBytes: number, large: boolean): PageMemory {
+function allocate(
+  sizeBytes: number,
+  large: boolean,
+  how: "allocate" | "reserve" = "allocate",
+): PageMemory {
   assert(Number.isSafeInteger(sizeBytes) && sizeBytes > 0, "memory has a size");
   assert(sizeBytes % 4 === 0, "memory is whole words");
   if (sizeBytes > arraySizeMax) {
@@ -106,7 +133,7 @@ function allocate(sizeBytes: number, large: boolean): PageMemory {
         `allows at most ${arraySizeMax}`,
     );
   }
-  const native = loadAddon()?.allocate(sizeBytes, large) ?? null;
+  const native = loadAddon()?.[how](sizeBytes, large) ?? null;
   if (native !== null) {
     if (large) ids.set(native.memory, native.id);
     return view(native.memory, 0, sizeBytes, native.id);

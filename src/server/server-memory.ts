@@ -1,7 +1,7 @@
 /** Derives a replica's memory settings from the server's options and the system's capabilities. */
 import { pageSize } from "../core/limits.ts";
 import type { LogProblem } from "../core/log.ts";
-import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
+import { canDiscard, discardPages, reserveSparse } from "../native/memory.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import { filterCacheBytesDefault } from "../storage/runs/options.ts";
@@ -99,7 +99,7 @@ export function sparseMemoryOf(
 ): SparseMemory | null {
   // No pages are committed in advance.
   if (canDiscard()) {
-    return { allocateWords: wordArena(allocateSparse, () => {}), discard: discardPages };
+    return { allocateWords: wordArena(reserveSparse, () => {}), discard: discardPages };
   }
   if (options.cacheAccountsBytes !== undefined) {
     warn(

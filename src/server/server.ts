@@ -17,7 +17,7 @@ import { dataFileGuard, whenDataFileLockLost } from "../io/locks/data-file-lock.
 import { openIo } from "../io/open-io.ts";
 import { takeAddonWarning } from "../native/addon-advice.ts";
 import { systemTime } from "../native/clocks.ts";
-import { allocateLarge, commitPages, MemoryError } from "../native/memory.ts";
+import { commitPages, MemoryError, reserveLarge } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { burstBlocksDefault } from "../storage/grid/write-bursts.ts";
@@ -299,7 +299,7 @@ export class Server {
       verifiesPosters: security !== undefined,
       journalTicks: true,
       burstBlocks: burstBlocksDefault,
-      allocateWords: wordArena(allocateLarge, commitPages),
+      allocateWords: wordArena(reserveLarge, commitPages),
       commitAhead: (buffer, at, sizeBytes) => commitPages(buffer, at, sizeBytes, () => {}),
       sparseMemory: sparseMemoryOf(options, warn),
       extend: (this.room ?? growth).extend,

@@ -1,16 +1,17 @@
 import { expect, test } from "vitest";
-import type { PageMemory } from "../native/memory.ts";
+import { MemoryError, type PageMemory, type ReservedMemory } from "../native/memory.ts";
 import { wordArena } from "./word-arena.ts";
 
 const mebibyte = 1024 * 1024;
 
-function memoryOf(sizeBytes: number): PageMemory {
+function memoryOf(sizeBytes: number): ReservedMemory {
   const memory = new ArrayBuffer(sizeBytes);
   return {
     sizeBytes,
     bytes: new Uint8Array(memory),
     words: new Uint32Array(memory),
     id: 0,
+    claim: () => true,
   };
 }
 
@@ -127,4 +128,28 @@ test("a part that takes long holds nobody up", () => {
   const allocate = wordArena(memoryOf, commit, 64 * mebibyte);
   for (let index = 0; index < 60; index += 1) expect(allocate(mebibyte / 4)[7]).toBe(0);
   expect(parts).toBe(1);
+});
+
+test("only claimed pages are handed out or committed, until the system has no more", () => {
+  const claimed = new Uint8Array((64 * mebibyte) / 4096);
+  const pages = (at: number, size: number) => claimed.subarray(at / 4096, (at + size) / 4096);
+  const claim = (at: number, size: number): boolean => {
+    if (at + size > 9 * mebibyte) return false;
+    pages(at, size).fill(1);
+    return true;
+  };
+  const allocate = wordArena(
+    (sizeBytes) => ({ ...memoryOf(sizeBytes), claim }),
+    (_memory, at, size, onDone) => {
+      expect(pages(at, size)).not.toContain(0);
+      onDone();
+    },
+    64 * mebibyte,
+  );
+  for (let count = 1; count <= 9; count += 1) {
+    const { byteOffset, byteLength } = allocate(mebibyte / 4);
+    expect(pages(byteOffset, byteLength)).not.toContain(0);
+    if (count === 1) expect(claimed.indexOf(0) * 4096).toBe(6 * mebibyte);
+  }
+  expect(() => allocate(1)).toThrow(MemoryError);
 });

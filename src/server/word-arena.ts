@@ -9,13 +9,15 @@
  *
  * An allocation that would take much of a region gets its own memory, which is committed to its end in the same steps.
  * Only grown hash tables are that large, and they are filled in order from the start.
+ *
+ * Invariant: a page is claimed before it is handed out or committed.
  */
 
 import { assert } from "../core/assert.ts";
-import type { PageMemory } from "../native/memory.ts";
+import { MemoryError, type PageMemory, type ReservedMemory } from "../native/memory.ts";
 import { platform } from "../native/platform.ts";
 
-/** Bytes of a region. Windows charges all of it to the machine's commit limit at once. */
+/** Bytes of a region. Without the addon, Windows charges all of it to the machine's commit limit at once. */
 const regionSize = (platform.overcommits ? 1024 : 128) * 1024 * 1024;
 
 /** Alignment of each allocation. Bytes. */
@@ -38,7 +40,7 @@ class Region {
   private committing = false;
 
   constructor(
-    private readonly memory: PageMemory,
+    private readonly memory: ReservedMemory,
     private readonly commit: CommitPages,
   ) {}
 
@@ -48,6 +50,9 @@ class Region {
 
   cut(count: number, sizeBytes: number): Uint32Array {
     const at = this.used;
+    if (!this.memory.claim(at, sizeBytes)) {
+      throw new MemoryError(`the system cannot allocate ${sizeBytes} bytes of memory`);
+    }
     this.used += sizeBytes;
     this.commitAhead();
     return this.memory.words.subarray(at / 4, at / 4 + count);
@@ -57,9 +62,10 @@ class Region {
     const { sizeBytes } = this.memory;
     const ahead = Math.min(aheadMax, Math.max(aheadMin, this.used / 2));
     if (this.committing || this.committed >= Math.min(this.used + ahead, sizeBytes)) return;
-    this.committing = true;
     const at = this.committed;
     const stepSize = Math.min(commitSize, sizeBytes - at);
+    if (!this.memory.claim(at, stepSize)) return;
+    this.committing = true;
     this.committed += stepSize;
     this.commit(this.memory, at, stepSize, this.onCommitted);
   }
@@ -75,7 +81,7 @@ class Region {
  * @returns A function that allocates zeroed words, disjoint from all earlier allocations.
  */
 export function wordArena(
-  allocate: (sizeBytes: number) => PageMemory,
+  allocate: (sizeBytes: number) => ReservedMemory,
   commit: CommitPages,
   sizeBytes = regionSize,
 ): (count: number) => Uint32Array {
