@@ -5,10 +5,10 @@
 #include <cstring>
 
 #include "aegis_tables.h"
+#include "x86_features.h"
 
 #if defined(__x86_64__)
 
-#include <cpuid.h>
 #include <immintrin.h>
 
 namespace pacioli {
@@ -76,22 +76,14 @@ PACIOLI_VAES inline void load_chunks(const uint8_t* const* pieces, size_t at, La
 #undef PACIOLI_VAES
 }  // namespace avx512
 
-// Asks CPUID, because __builtin_cpu_supports does not know "vaes" in every compiler.
-bool has_vaes() {
-  unsigned eax, ebx, ecx, edx;
-  if (checksum_x86() == nullptr || !__get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx)) return false;
-  return (ecx & bit_VAES) != 0;
-}
-
 }  // namespace
 
-// __builtin_cpu_supports also checks that the operating system saves the wide registers.
 PiecesFunction checksum_pieces_avx2() {
-  return has_vaes() && __builtin_cpu_supports("avx2") ? avx2::compute_pieces : nullptr;
+  return x86_features().vaes && x86_features().avx2 ? avx2::compute_pieces : nullptr;
 }
 
 PiecesFunction checksum_pieces_avx512() {
-  return has_vaes() && __builtin_cpu_supports("avx512f") ? avx512::compute_pieces : nullptr;
+  return x86_features().vaes && x86_features().avx512 ? avx512::compute_pieces : nullptr;
 }
 
 }  // namespace pacioli

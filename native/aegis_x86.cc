@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "aegis_tables.h"
+#include "x86_features.h"
 
 #if defined(__x86_64__)
 
@@ -56,8 +57,7 @@ PACIOLI_AES void compute(uint8_t* target, const uint8_t* source, size_t length) 
 }  // namespace
 
 ChecksumFunction checksum_x86() {
-  __builtin_cpu_init();
-  return __builtin_cpu_supports("aes") && __builtin_cpu_supports("avx") ? compute : nullptr;
+  return x86_features().aes ? compute : nullptr;
 }
 
 }  // namespace pacioli

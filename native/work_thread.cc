@@ -67,9 +67,13 @@ std::unique_ptr<Work> WorkThread::take_done() {
 void WorkThread::loop() {
   std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
-    // Compiled by GCC 12, `changed_.wait` would need a newer libstdc++ than RHEL 9 has.
     while (!ending_ && waiting_.empty()) {
+#if defined(__GLIBCXX__)
+      // Compiled by GCC 12, `changed_.wait` would need a newer libstdc++ than RHEL 9 has.
       CHECK(pthread_cond_wait(changed_.native_handle(), mutex_.native_handle()) == 0);
+#else
+      changed_.wait(lock);
+#endif
     }
     if (ending_) return;
     std::unique_ptr<Work> work = waiting_.take();

@@ -2,8 +2,9 @@
 // node-gyp: the headers come from npm packages, so neither Python nor a download is needed (see
 // docs/decisions/001-addon-build.md). A system without a compiler gets one warning and the
 // portable backend. The addon is for the system that the compiler targets, so $CXX may name a cross-compiler.
-// Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE]
-//   --objects  the sources that need no Node, compiled already, separated by commas
+// Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE] [--zig-target TRIPLE]
+//   --objects     the sources that need no Node, compiled already, separated by commas
+//   --zig-target  compile for this system with the clang of Zig, whose program $CXX names (scripts/prebuild.mjs)
 import { execFile, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
@@ -28,9 +29,14 @@ process.chdir(root);
 
 const quiet = process.argv.includes("--quiet");
 const sanitize = process.argv.includes("--sanitize");
-const outAt = process.argv.indexOf("--out");
-const objectsAt = process.argv.indexOf("--objects");
-const out = outAt === -1 ? join("build", "pacioli.node") : process.argv[outAt + 1];
+const option = (name) => process.argv.find((_, at) => process.argv[at - 1] === name);
+const out = option("--out") ?? join("build", "pacioli.node");
+const givenObjects = option("--objects")?.split(",") ?? [];
+const zigTarget = option("--zig-target");
+// The oldest processor of its kind. `evex512` only allows the functions that ask for AVX-512 to have it.
+const zigProcessor = zigTarget?.startsWith("x86_64") ? "x86_64+evex512" : "baseline";
+/** The first arguments of every call of the compiler. */
+const driver = zigTarget ? ["c++", "-target", zigTarget, `-mcpu=${zigProcessor}`] : [];
 
 /** Ends the script successfully, because the product works without the addon. */
 function giveUp(why) {
@@ -41,7 +47,7 @@ function giveUp(why) {
 }
 
 function version(compiler) {
-  const result = spawnSync(compiler, ["--version"], { encoding: "utf8" });
+  const result = spawnSync(compiler, [...driver, "--version"], { encoding: "utf8" });
   return result.status === 0 ? result.stdout.split("\n")[0] : null;
 }
 
@@ -72,13 +78,13 @@ function headerFolder(packageName, inside) {
   }
 }
 
-/** What the compiler prints for an option such as `-dumpmachine`. */
-function ask(option) {
-  return (spawnSync(compiler.name, [option], { encoding: "utf8" }).stdout ?? "").trim();
+/** What the compiler prints for a question such as `-dumpmachine`. */
+function ask(question) {
+  return (spawnSync(compiler.name, [question], { encoding: "utf8" }).stdout ?? "").trim();
 }
 
 const compiler = findCompiler();
-const target = ask("-dumpmachine");
+const target = zigTarget ?? ask("-dumpmachine");
 if (/msvc|cygwin|msys/.test(target)) giveUp("on Windows it needs the g++ of MinGW-w64; set CXX");
 const linux = target.includes("linux");
 const windows = /mingw|windows/.test(target);
@@ -94,8 +100,7 @@ const headers = folders.flatMap((folder) => listSources(folder, [".h"]));
 // Files that use Node-API are compiled as one unit, because its headers take longer to compile than their code.
 const speaksToNode = /^(addon|guest_wake|owned_loop)/;
 const together = sources.filter((file) => speaksToNode.test(basename(file)));
-const alone = objectsAt === -1 ? sources.filter((file) => !together.includes(file)) : [];
-const givenObjects = objectsAt === -1 ? [] : process.argv[objectsAt + 1].split(",");
+const alone = givenObjects.length === 0 ? sources.filter((file) => !together.includes(file)) : [];
 
 /** The path of a file that ships with the compiler, or null. */
 function fileOfCompiler(name) {
@@ -106,15 +111,17 @@ function fileOfCompiler(name) {
 // A static libstdc++ would tie the addon to this machine's glibc, so it uses the shared one, as Node.js does.
 // test/package/libraries.test.ts checks the symbol versions. libgcc stays static, because kernels call its popcount.
 const ownRuntime =
-  linux && !sanitize && fileOfCompiler("libgcc.a") !== null ? ["-static-libgcc"] : [];
+  linux && !sanitize && !zigTarget && fileOfCompiler("libgcc.a") !== null ? ["-static-libgcc"] : [];
 
 const sanitizers = sanitize
   ? ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"]
   : [];
 const flags = [
+  ...driver,
   "-std=c++20",
   sanitize ? "-O0" : "-O2",
-  "-g1", // Stack traces need lines; types and variables slow the compiler down.
+  // Stack traces need lines; types and variables slow the compiler down. In the package, size matters more.
+  zigTarget ? "-g0" : "-g1",
   "-fPIC",
   "-pthread",
   "-fvisibility=hidden",
@@ -134,13 +141,15 @@ const flags = [
   ...sanitizers,
 ];
 // GCC does not align the stack for AVX on Windows (its bug 54412), so aligned moves would crash.
-if (windows) flags.push("-Wa,-muse-unaligned-vector-move");
-const linkFlags = ["-pthread", ...sanitizers, ...systemLinkFlags()];
+if (windows && !zigTarget) flags.push("-Wa,-muse-unaligned-vector-move");
+const linkFlags = [...driver, "-pthread", ...sanitizers, ...systemLinkFlags()];
+// Zig compiles its libc++ while it links, and links it statically.
+if (zigTarget) linkFlags.push("-O2", "-s");
 
 function systemLinkFlags() {
-  if (macOs) return ["-bundle", "-undefined", "dynamic_lookup"];
+  if (macOs) return ["-shared", "-undefined", "dynamic_lookup"];
   // Users have none of MinGW's libraries, and Windows cannot read its debug information.
-  if (windows) return ["-shared", "-static", "-s"];
+  if (windows) return zigTarget ? ["-shared"] : ["-shared", "-static", "-s"];
   // `nodelete` keeps the addon mapped after the last worker thread that uses it has ended: libuv still closes its
   // handles then.
   return ["-shared", "-Wl,-z,relro", "-Wl,-z,now", "-Wl,-z,nodelete", ...ownRuntime];
@@ -194,7 +203,9 @@ async function importLibrary() {
   const [list, library] = [join(scratch, "node.def"), join(scratch, "node.a")];
   const nodeApi = readFileSync(headerFolder("node-api-headers", "def/node_api.def"), "utf8");
   writeFileSync(list, `${nodeApi}\nuv_get_osfhandle\nuv_translate_sys_error\n`);
-  await run(ask("-print-prog-name=dlltool"), ["-d", list, "-l", library, "-t", list]);
+  const files = ["-d", list, "-l", library];
+  if (zigTarget) await run(compiler.name, ["dlltool", "-m", "i386:x86-64", ...files]);
+  else await run(ask("-print-prog-name=dlltool"), [...files, "-t", list]);
   return library;
 }
 

@@ -4,8 +4,9 @@
 #include <cstring>
 #include <vector>
 
+#include "../x86_features.h"
+
 #if defined(__x86_64__)
-#include <cpuid.h>
 #include <immintrin.h>
 #elif defined(__aarch64__)
 #include <arm_neon.h>
@@ -120,12 +121,9 @@ inline __m128i load_four(const void* from) { return _mm_loadu_si128(static_cast<
 
 std::vector<ShaVariant> variants_of_processor() {
   std::vector<ShaVariant> found;
-  __builtin_cpu_init();
-  unsigned eax, ebx, ecx, edx;
-  const bool has_sha = __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) != 0 && (ebx & bit_SHA) != 0;
-  if (has_sha && __builtin_cpu_supports("ssse3")) found.push_back({"sha-ni", compress_sha_ni});
-  if (__builtin_cpu_supports("avx512vl")) found.push_back({"avx512", compress_avx512});
-  if (__builtin_cpu_supports("avx2")) found.push_back({"avx2", compress_avx2});
+  if (x86_features().sha) found.push_back({"sha-ni", compress_sha_ni});
+  if (x86_features().avx512) found.push_back({"avx512", compress_avx512});
+  if (x86_features().avx2) found.push_back({"avx2", compress_avx2});
   return found;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "../check.h"
+#include "../x86_features.h"
 
 namespace pacioli {
 
@@ -36,7 +37,7 @@ void build_filter(uint32_t* filter, const uint32_t* ids, size_t stride, size_t c
   CHECK(count <= filter_ids_max);
   std::fill_n(filter, filter_words, 0u);
 #if defined(__x86_64__)
-  if (__builtin_cpu_supports("avx2")) return add_ids_avx2(filter, ids, stride, count, seed);
+  if (x86_features().avx2) return add_ids_avx2(filter, ids, stride, count, seed);
 #endif
   add_ids(filter, ids, stride, count, seed);
 }

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "../x86_features.h"
 #include "test.h"
 
 namespace pacioli {
@@ -34,6 +35,15 @@ TEST(sha_variants_agree, "every variant of SHA-256 gives the keys that another i
     EXPECT(sum == 0xc212bb83496701cbU);
   }
 }
+
+#if defined(__x86_64__)
+TEST(features_agree, "variants are chosen by the features that the compiler's runtime also finds") {
+  const X86Features& found = x86_features();
+  EXPECT(found.aes == (__builtin_cpu_supports("aes") && __builtin_cpu_supports("avx")));
+  EXPECT(found.avx2 == (__builtin_cpu_supports("avx2") != 0));
+  EXPECT(found.avx512 == (__builtin_cpu_supports("avx512vl") != 0));
+}
+#endif
 
 }  // namespace
 }  // namespace pacioli

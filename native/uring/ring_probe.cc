@@ -3,6 +3,7 @@
 #include <memory>
 
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -31,7 +32,8 @@ bool durable_write_known() {
   if (fd < 0) return false;
   char byte = 0;
   const iovec part{&byte, 1};
-  const bool known = pwritev2(fd, &part, 1, 0, static_cast<int>(uring::rwf_dsync)) == 1;
+  // musl has a function for this call only from version 1.2.5.
+  const bool known = syscall(SYS_pwritev2, long{fd}, &part, 1L, 0L, 0L, long{uring::rwf_dsync}) == 1;
   close(fd);
   return known;
 }

@@ -6,12 +6,29 @@
  * A bundler may have moved this code and left `import.meta.url` empty, or set to a path on the build machine. A file
  * that Node's permission model hides counts as missing.
  */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const file = "pacioli.node";
-const folders = ["build", join("prebuilt", `${process.platform}-${process.arch}`)];
+
+/**
+ * The folders below prebuilt/ that may suit a process.
+ * @param readMaps - Lists the files that it has mapped, of which one is the loader of its C library.
+ */
+export function prebuiltNames(
+  { platform, arch }: { platform: string; arch: string } = process,
+  readMaps = (): string => readFileSync("/proc/self/maps", "latin1"),
+): string[] {
+  const [usual, musl] = [`${platform}-${arch}`, `${platform}-${arch}-musl`];
+  if (platform !== "linux") return [usual];
+  try {
+    return [/\/(ld-musl-\w+\.so\.1|libc\.so)( \(deleted\))?$/m.test(readMaps()) ? musl : usual];
+  } catch {
+    // glibc refuses an addon for musl, but musl may load one for glibc.
+    return [musl, usual];
+  }
+}
 
 /** A generator, because the later places require a search through folders. */
 export function* addonPlaces(): Generator<string> {
@@ -31,8 +48,9 @@ export function* addonPlaces(): Generator<string> {
   }
 }
 
-function inPackage(root: string): string[] {
-  return folders.map((folder) => join(root, folder, file));
+function* inPackage(root: string): Generator<string> {
+  yield join(root, "build", file);
+  for (const name of prebuiltNames()) yield join(root, "prebuilt", name, file);
 }
 
 /** The folder of this file, or of the bundle that contains it. */
