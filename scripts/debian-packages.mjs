@@ -15,9 +15,9 @@ export function works(folder, program, ...args) {
 /**
  * Replaces `folder` by the packages' files below `part`. Returns whether it did. Only the first package must exist,
  * because the others differ between releases of Debian. `packages` may be a function that asks `apt-get` for the names;
- * then all must exist.
+ * then all must exist. `options` are for `apt-get`.
  */
-export function unpack(folder, packages, part = ".") {
+export function unpack(folder, packages, part = ".", options = []) {
   mkdirSync(build, { recursive: true });
   const draft = mkdtempSync(`${folder}-`);
   const run = (program, ...args) =>
@@ -26,7 +26,7 @@ export function unpack(folder, packages, part = ".") {
     // The machine's package lists may be missing or outdated, and only root may update them. So use private ones.
     const lists = join(draft, "lists");
     mkdirSync(join(lists, "partial"), { recursive: true });
-    const apt = ["-q", "-o", `Dir::State::lists=${lists}`, "-o", `Dir::Cache=${draft}`];
+    const apt = ["-q", "-o", `Dir::State::lists=${lists}`, "-o", `Dir::Cache=${draft}`, ...options];
     if (!run("apt-get", ...apt, "update")) return false;
     const ask = (...args) => spawnSync("apt-get", [...apt, ...args], { encoding: "utf8" }).stdout;
     const [needed, ...others] = Array.isArray(packages) ? packages : [packages(ask)];

@@ -1,23 +1,23 @@
-// Tries the built program on the system that it runs on: a server, a restart, a crash, a cluster of three, the tools and the embedded
-// ledger, with the client; the lock, and a backup.
-// For systems that continuous integration does not have; docs/internals/io.md says where it was run.
-// Usage: node scripts/smoke.mjs
+// Tries Pacioli on the system that this runs on, through its command and its exports. It needs nothing but Node.js, so
+// it serves for systems that cannot run the tests. The addon must load, unless PACIOLI_NO_ADDON=1.
+// Usage: node scripts/smoke.mjs [FOLDER], of an installed package. The default is this clone, which must be built.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { join, resolve } from "node:path";
 
-const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
-const load = (path) => import(pathToFileURL(join(dist, path)).href);
-const { askToStop, childServerOptions } = await load("service/child-server.js");
-const { createClient } = await load("client/index.js");
-const { openBooks } = await load("books/index.js");
-const { openLedger } = await load("embedded/index.js");
+const root = resolve(process.argv[2] ?? join(import.meta.dirname, ".."));
+const require = createRequire(join(root, "package.json"));
+const { askToStop, childServerOptions } = require("./dist/service/child-server.js");
+const { createClient } = require("pacioli/client");
+const { openBooks } = require("pacioli/books");
+const { openLedger } = require("pacioli/embedded");
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-smoke-"));
-const limitMs = 120_000;
+/** Only for what hangs. An emulated processor is dozens of times slower. */
+const limitMs = 600_000;
 const running = new Set();
 const port = 20_000 + (process.pid % 10_000);
 
@@ -25,12 +25,9 @@ function assert(holds, what) {
   if (!holds) throw new Error(what);
 }
 
-function start(args) {
-  const child = spawn(
-    process.execPath,
-    [join(dist, "cli", "main.js"), ...args],
-    childServerOptions(),
-  );
+function start(args, script = "scripts/pacioli.mjs") {
+  const options = { ...childServerOptions(), cwd: folder };
+  const child = spawn(process.execPath, [join(root, script), ...args], options);
   const server = { child, text: "", code: null, ended: null };
   running.add(child);
   for (const stream of [child.stdout, child.stderr]) {
@@ -52,13 +49,13 @@ async function run(...args) {
   return command.text;
 }
 
-async function listening(args, count = 1) {
+async function listening(args) {
   const server = start(args);
   const startedMs = performance.now();
-  while (server.text.split("listening on ").length <= count) {
-    assert(server.code === null, `'${args.join(" ")}' ended: ${server.text}`);
+  while (!server.text.includes("listening on ")) {
+    assert(running.has(server.child), `'${args.join(" ")}' ended: ${server.text}`);
     assert(performance.now() - startedMs < limitMs, `no server in time: ${server.text}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await new Promise((resume) => setTimeout(resume, 50));
   }
   return server;
 }
@@ -113,7 +110,7 @@ async function use(ledger, count) {
 }
 
 async function useServer(addresses, count) {
-  const client = createClient({ cluster_id: 0n, replica_addresses: addresses });
+  const client = createClient({ cluster_id: 0n, replica_addresses: addresses, timeoutMs: limitMs });
   try {
     await use(client, count);
   } finally {
@@ -121,11 +118,30 @@ async function useServer(addresses, count) {
   }
 }
 
+/** `status` waits only briefly for answers, which an emulated replica may miss. */
+async function primaryOf(ports) {
+  for (const endMs = performance.now() + limitMs; ; ) {
+    const status = start(["status", `--addresses=${ports}`, "--json"]);
+    await status.ended;
+    const leader = /"leader": \{\s*"replica": (\d)/.exec(status.text);
+    if (leader !== null) return Number(leader[1]);
+    assert(performance.now() < endMs, status.text);
+  }
+}
+
 const steps = {
-  async "a development server, stopped, killed and started again"() {
+  async "the addon, or its absence"() {
+    const said = await run("version");
+    assert(/^addon +loaded/m.test(said) === (process.env["PACIOLI_NO_ADDON"] !== "1"), said);
+  },
+  async "the README's program"() {
+    const program = start([], "examples/first-entry.mjs");
+    await program.ended;
+    assert(program.code === 0 && program.text === "87.50 USD\n", program.text);
+  },
+  async "a development server, killed, started again and stopped"() {
     const file = join(folder, "one.pacioli");
     const args = ["development", `--file=${file}`, `--port=${port}`];
-    await stop(await listening(args));
     let server = await listening(args);
     await useServer([port], 50);
     server.child.kill("SIGKILL");
@@ -147,21 +163,22 @@ const steps = {
     await useServer([port], 1);
     await stop(server);
   },
-  async "a cluster of three"() {
+  async "three replicas that lose their primary"() {
     sent = 0n;
-    const args = [
-      "development",
-      "--replicas=3",
-      `--port=${port}`,
-      `--directory=${join(folder, "three")}`,
-    ];
     const ports = [port, port + 1, port + 2];
-    for (const count of [50, 10]) {
-      const cluster = await listening(args, 3);
-      await useServer(ports, count);
-      await run("status", `--addresses=${ports}`);
-      await stop(cluster);
-    }
+    const replicas = await Promise.all(
+      ports.map(async (_, replica) => {
+        const file = ["--development", `replica-${replica}.pacioli`];
+        await run("format", "--cluster=0", `--replica=${replica}`, "--replica-count=3", ...file);
+        return listening(["start", `--addresses=${ports}`, ...file]);
+      }),
+    );
+    await useServer(ports, 50);
+    const [primary] = replicas.splice(await primaryOf(ports), 1);
+    primary.child.kill("SIGKILL");
+    await primary.ended;
+    await useServer(ports, 10);
+    await Promise.all(replicas.map(stop));
   },
   async "an embedded ledger"() {
     sent = 0n;

@@ -65,7 +65,7 @@ const simulate = (set) => () => run("the simulator", [".ci/simulate", set], {}, 
 
 const searches = {
   matrix: script("matrix.mjs"),
-  wine: script("wine.mjs"),
+  systems: script("systems.mjs"),
   model: script("model.mjs"),
   "exhaustive-canaries": script("exhaustive.mjs", "--canaries"),
   "simulator-canaries": simulate("canaries"),

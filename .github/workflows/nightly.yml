@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [tests, matrix, wine, model, exhaustive-canaries, simulator-canaries, fresh-seeds]
+        stage: [tests, matrix, systems, model, exhaustive-canaries, simulator-canaries, fresh-seeds]
         node: ["24"]
         # The oldest supported Node.js, where the version matters.
         include:
@@ -30,15 +30,15 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - if: matrix.stage == 'tests' || matrix.stage == 'wine'
+      - if: matrix.stage == 'tests' || matrix.stage == 'systems'
         uses: mamba-org/setup-micromamba@v2
       # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
       - if: matrix.stage == 'tests'
         run: |
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           .ci/download nightly
-      - if: matrix.stage == 'wine'
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix
+      - if: matrix.stage == 'systems'
+        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix qemu-user musl debian-archive-keyring
       - if: matrix.stage == 'model'
         run: node scripts/spin.mjs
       # Some tests mount file systems, and a skipped test fails the run.

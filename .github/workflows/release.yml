@@ -13,14 +13,16 @@ jobs:
     uses: ./.github/workflows/ci.yml
 
   package:
-    # An addon that is built on a newer system may need a newer glibc than docs/guide/start.md says.
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
-    timeout-minutes: 20
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "24"
+      - uses: mamba-org/setup-micromamba@v2
       - name: Check that the tag names a finished version
         run: |
           version=$(node -p 'require("./package.json").version')
@@ -29,24 +31,69 @@ jobs:
       - name: Pack
         run: |
           npm run build
+          node scripts/prebuild.mjs --all
           mkdir build/release
           npm pack --pack-destination build/release
           node scripts/release-files.mjs build/release/*.tgz
-      # A build without the addon succeeds, because the addon is optional.
-      - name: Install the package, and check that its addon loads
-        run: |
-          cd "$(mktemp -d)"
-          npm install --ignore-scripts "$GITHUB_WORKSPACE"/build/release/*.tgz
-          node_modules/.bin/pacioli version | grep 'checksum *native'
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: build/release
           if-no-files-found: error
 
+  # Each system tries the addon that the package has for it, and then one that its own compiler builds.
+  systems:
+    needs: package
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "24"
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: build/release
+      - shell: bash
+        run: sh .ci/try-package build/release
+
+  # The same with musl, and with the oldest glibc. Actions do not run inside Alpine on Arm, so a step starts the image.
+  containers:
+    needs: package
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        system:
+          - image: node:24-alpine
+            setup: apk add g++ linux-headers
+          - image: almalinux:8
+            setup: dnf -y install @nodejs:22/common gcc-toolset-13-gcc-c++ && . /opt/rh/gcc-toolset-13/enable
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: release
+          path: build/release
+      # Docker's default profile forbids io_uring.
+      - run: >-
+          docker run --security-opt seccomp=unconfined --volume "$PWD:/pacioli" --workdir /pacioli
+          ${{ matrix.system.image }} sh -c '${{ matrix.system.setup }} && sh .ci/try-package build/release'
+
   # The only job that may write. It runs none of the project's code or dependencies.
   draft:
-    needs: [ci, package]
+    needs: [ci, systems, containers]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:

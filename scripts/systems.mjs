@@ -1,0 +1,85 @@
+// Tries the packed package, with its cross-compiled addons, on every system that Linux on x64 can stand in for. Each
+// runs smoke.mjs, and then they pass data files around (systems/relay.mjs). The project must be built, and
+// CONTRIBUTING.md lists the programs that this needs. The logs stay in build/systems/.
+// Usage: node scripts/systems.mjs [SYSTEM…]
+import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build } from "./debian-packages.mjs";
+import { prepareArm64 } from "./systems/arm64.mjs";
+import { prepareMusl } from "./systems/musl.mjs";
+import { run, startOn } from "./systems/programs.mjs";
+import { relay } from "./systems/relay.mjs";
+import { prepareWine } from "./systems/wine.mjs";
+
+process.chdir(join(build, ".."));
+const folder = join(build, "systems");
+
+/** Each returns the command of its Node.js, and the environment for it. */
+const preparations = {
+  "linux-x64": () => ({ command: [process.execPath], env: process.env }),
+  "linux-x64-musl": prepareMusl,
+  "linux-arm64": prepareArm64,
+  "win32-x64"() {
+    const { node, env } = prepareWine();
+    return { command: ["wine", node], env };
+  },
+};
+
+function installPackage(systems) {
+  run(process.execPath, ["scripts/prebuild.mjs", ...systems]);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder);
+  // Some versions of npm run `prepare` despite --ignore-scripts.
+  const built = { ...process.env, PACIOLI_BUILDING: "1" };
+  run("npm", ["pack", "--ignore-scripts", "--silent", `--pack-destination=${folder}`], built);
+  const tarball = join(folder, readdirSync(folder)[0]);
+  console.log(
+    `${(statSync(tarball).size / 1e6).toFixed(1)} MB, with addons for ${readdirSync("prebuilt").join(" ")}`,
+  );
+  writeFileSync(join(folder, "package.json"), '{ "private": true }');
+  run("npm", ["install", "--ignore-scripts", "--no-audit", `--prefix=${folder}`, tarball]);
+  copyFileSync("scripts/smoke.mjs", join(folder, "smoke.mjs"));
+}
+
+async function smoke(name, system) {
+  console.log(`\n${name}`);
+  const { ended, output } = startOn(
+    system,
+    ["smoke.mjs", "node_modules/pacioli"],
+    join(folder, `${name}.log`),
+  );
+  if ((await ended) !== 0) process.exitCode = 1;
+  process.stdout.write(output());
+}
+
+async function main(chosen) {
+  const known = Object.keys(preparations);
+  const unknown = chosen.find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`there is no system '${unknown}'; they are: ${known.join(" ")}.`);
+  const systems = new Map(
+    (chosen.length > 0 ? chosen : known).map((name) => [name, preparations[name]()]),
+  );
+  console.log("compiling and packing, which takes minutes for each addon the first time");
+  installPackage(chosen.length > 0 ? chosen : ["--all"]);
+
+  for (const [name, system] of systems) {
+    await smoke(name, system);
+    // The tests of CI cover the fallbacks of Linux.
+    if (name === "win32-x64")
+      await smoke(`${name} without the addon`, {
+        ...system,
+        env: { ...system.env, PACIOLI_NO_ADDON: "1" },
+      });
+  }
+  if (systems.size > 1) {
+    console.log("\none cluster of all");
+    await relay(folder, [...systems.values()]);
+  }
+  if (process.exitCode) throw new Error("a smoke test failed; see above.");
+}
+
+await main(process.argv.slice(2)).catch((error) => {
+  console.error(`pacioli: ${error.message}`);
+  process.exit(1);
+});
