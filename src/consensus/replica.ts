@@ -4,7 +4,7 @@
  *
  *   request ─ checks ─▶ primary: queue, prepare ─▶ journal, followers ─ quorum ─▶ execution ─▶ reply
  *
- * docs/internals/consensus.md describes the parts, docs/internals/replication.md the protocol.
+ * docs/internals/replication.md describes the parts and the protocol.
  *
  * Invariants:
  * - An op executes only after a replication quorum holds it durably; in a cluster of one, after its write has begun.
