@@ -52,7 +52,7 @@ export interface WriteOptions extends CallOptions {
 }
 
 export interface PostManyOptions extends CallOptions {
-  /** Books all entries or none. Up to 250 entries. Needs format level 6. */
+  /** Books all entries or none. Up to 250 entries. */
   atomic?: boolean | undefined;
 }
 

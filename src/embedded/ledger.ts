@@ -37,7 +37,7 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
    */
   readonly levelMax?: number | undefined;
   /**
-   * From level 2: memory for changed accounts that wait for a checkpoint, in bytes, 1 MiB to 1 TiB. The file remembers
+   * Memory for changed accounts that wait for a checkpoint, in bytes, 1 MiB to 1 TiB. The file remembers
    * it. At first 1 GiB.
    */
   readonly changedAccountsBytes?: number | undefined;

@@ -55,7 +55,7 @@ export interface Settings {
   tags?: Record<string, string> | undefined;
   /** No new line may name the account. Its holds can still be released, and expire. */
   frozen?: boolean | undefined;
-  /** Freezes this name and every name below it, also those that open later. It needs format level 5. */
+  /** Freezes this name and every name below it, also those that open later. */
   frozenBelow?: boolean | undefined;
 }
 

@@ -37,20 +37,20 @@ export interface Line<N extends Names = Names> {
   /** An account's name. A credit raises a liability, equity or income, and lowers the other types. */
   credit: AccountName<N>;
   amount: Money<N>;
-  /** Needs format level 5. */
+  /** A text for this line alone. */
   memo?: string | undefined;
 }
 
 /**
- * A line whose amount may depend on a balance, from format level 5 on. The ledger works it out, line by line, so callers
+ * A line whose amount may depend on a balance. The ledger works it out, line by line, so callers
  * never conflict. Results show the plain amount that it got, which may be zero. Not in a reversal or a part of a hold.
  */
 export interface NewLine<N extends Names = Names> extends Line<N> {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
   amount: Money<N> | "rest" | `all ${CurrencyCode<N>}`;
   /**
-   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. From format
-   * level 6 on, it may be a branch above that account: the line then takes no more than both have.
+   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. It
+   * may also be a branch above that account: the line then takes no more than both have.
    */
   upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
@@ -79,7 +79,7 @@ export interface Force<N extends Names = Names> {
 /** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
 export interface Expectation<N extends Names = Names> {
   account: GroupName<N>;
-  /** Bounds of the available balance after the entry. With accounts below the name, they need format level 6. */
+  /** Bounds of the available balance after the entry. They cover the accounts below the name too. */
   min?: Money<N> | undefined;
   max?: Money<N> | undefined;
   /** The `version` of its balance before the entry. */
@@ -109,13 +109,13 @@ export interface NewEntry<N extends Names = Names> {
    * `lines` is `[]`, or held anew with `hold`.
    */
   settles?: string | undefined;
-  /** With `settles`. Needs format level 5. */
+  /** With `settles`. */
   action?: HoldAction | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
   /** Conditions on balances. If one does not hold, the entry is refused. */
   expect?: Expectation<N>[] | undefined;
-  /** For what has happened already, such as a chargeback. Needs format level 5, and the right `force`. */
+  /** For what has happened already, such as a chargeback. Needs the right `force`. */
   force?: Force<N>[] | undefined;
 }
 
@@ -168,7 +168,7 @@ export interface Balance<N extends Names = Names> {
   held: Money<N>;
   /** `posted` less `held`. */
   available: Money<N>;
-  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`, from format level 5 on. */
+  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`. */
   incoming?: Money<N>;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
