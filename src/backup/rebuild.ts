@@ -183,7 +183,7 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       words.set(base.state.words, word.checkpoint);
       u64WriteNumber(words, word.commitMax, base.op);
-      // The first release can open the file, unless a cluster needs a history to tell its files from earlier ones,
+      // Early 0.1.0 can open the file, unless a cluster needs a history to tell its files from earlier ones,
       // or to end the old sessions: with a rewritten log, a retry would be answered for events that it never sent.
       const history = historyOf(catalog.identity);
       const keepsLevel =

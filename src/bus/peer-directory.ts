@@ -50,7 +50,7 @@ export function namesSender(command: number): boolean {
       return false;
     case Command.levels:
     case Command.fitness:
-      // As in the first release. The bus drops them unless a ping has identified their sender.
+      // As in early 0.1.0. The bus drops them unless a ping has identified their sender.
       return false;
     case statusCommand:
       // Clients send it too.

@@ -13,7 +13,7 @@
  *
  * The files start a new history (wal/history.ts). Its id is random if one run creates them all. Otherwise it is a hash
  * of the log, so that separate runs agree on it. Their view jumps far ahead: an old primary's prepares then count as
- * outdated, and old clients accept their eviction. A cluster that the first release can still run gets no history,
+ * outdated, and old clients accept their eviction. A cluster that early 0.1.0 can still run gets no history,
  * because that release would not show it in its pings.
  *
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.

@@ -2,7 +2,7 @@
  * A restore starts a new history: the same cluster, with other ops after the restore point. The superblock, pings and
  * backups all hold it in the layout below. A cluster that was never restored has zeros.
  *
- * Invariant: in a cluster of several, only a file of version 2 or later has a history. The first release keeps the
+ * Invariant: in a cluster of several, only a file of version 2 or later has a history. Early 0.1.0 keeps the
  * field but ignores it, so its pings would differ from those of its peers.
  */
 import { defineLayout } from "../core/layout.ts";

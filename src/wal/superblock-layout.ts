@@ -85,7 +85,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["peerFileIds", 8 * replicasMax],
   /** In a file created by `restore`: the log's end at that time. Clients restart, so none needs an earlier reply. */
   ["restoredOp", 8],
-  /** See `FormatOptions.levelMax`. The first release keeps it, and writes 0 into new files. */
+  /** See `FormatOptions.levelMax`. Early 0.1.0 keeps it, and writes 0 into new files. */
   ["levelMax", 4],
   /** See history.ts. */
   ["history", historyLayout.size],

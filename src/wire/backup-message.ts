@@ -3,7 +3,7 @@
  * replica never sends unasked, so a slow backup holds nothing but its own answers.
  *
  * A frame with this command but without the signature is invalid like any undefined command. A release that does not
- * know the signature therefore closes the connection, as the first release does.
+ * know the signature therefore closes the connection, as early 0.1.0 does.
  */
 import { assert } from "../core/assert.ts";
 import { defineLayout } from "../core/layout.ts";

@@ -34,7 +34,7 @@ export const pingHeader = defineLayout(
     /** 1: the sender's file was made to replace a lost one, however long ago; otherwise 0. */
     ["replacement", 1],
     ["padding", 5],
-    /** See wal/history.ts. The first release drops a ping in which it is not zero. */
+    /** See wal/history.ts. Early 0.1.0 drops a ping in which it is not zero. */
     ["history", 16],
     ["reserved", 48],
   ],

@@ -1,6 +1,6 @@
 /**
  * The `status` message (docs/protocol/wire.md §11): a question from a client or a peer, and a replica's answer. It uses
- * a retired command number, which the first release drops unread. It never enters the log. An administrator's question
+ * a retired command number, which early 0.1.0 drops unread. It never enters the log. An administrator's question
  * can also ask the primary to hand over.
  *
  * Releases that are years apart must understand each other here. So the fields never move, and a receiver ignores the

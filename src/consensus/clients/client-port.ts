@@ -1,7 +1,7 @@
 /**
  * Sends clients everything except new replies: pongs, evictions and stored replies.
  *
- * Clients see the durable log view. A primary of the first release drops requests that name a view above its own, so a
+ * Clients see the durable log view. A primary of early 0.1.0 drops requests that name a view above its own, so a
  * client that learned a future view would be locked out there.
  */
 

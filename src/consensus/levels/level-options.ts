@@ -9,7 +9,7 @@ import {
 import type { Superblock } from "../../wal/superblock.ts";
 
 export interface LevelOptions {
-  /** The highest level of this release; default: the latest. Tests lower it. With 1, it acts as the first release. */
+  /** The highest level of this release; default: the latest. Tests lower it. With 1, it acts as early 0.1.0. */
   readonly supported?: number | undefined;
   /** The highest level to raise to. It only postpones: a replica follows a cluster that is higher already. */
   readonly max?: number | undefined;

@@ -86,7 +86,7 @@ export class Levels implements LevelRange {
 
   // ── Peers ────────────────────────────────────────────────────────────────────────────────────
 
-  /** The first release neither asks nor answers. */
+  /** Early 0.1.0 neither asks nor answers. */
   private get talks(): boolean {
     return this.supported > levelFirst.number;
   }

@@ -10,7 +10,7 @@ import type { LevelReport } from "../../wire/levels-message.ts";
 const reportSeconds = 3;
 /** The same peers must hold a raise back for this many seconds before that is logged. */
 const waitingSeconds = 5;
-/** A peer that pings but reports nothing for this many seconds runs the first release. */
+/** A peer that pings but reports nothing for this many seconds runs early 0.1.0. */
 const silentSeconds = 10;
 
 interface PeerLevelsOptions {
@@ -38,7 +38,7 @@ export class PeerLevels {
     this.peers = Array.from({ length: options.memberCount }, () => new PeerEntry());
   }
 
-  /** Null if the member is this replica, is down, or runs the first release. */
+  /** Null if the member is this replica, is down, or runs early 0.1.0. */
   reportOf(member: number): LevelReport | null {
     return this.peers[member]!.report;
   }

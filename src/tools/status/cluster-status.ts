@@ -2,7 +2,7 @@
  * What a client can learn about a cluster without a session. Each replica gets a ping, a `status` question and a second
  * ping. The pong has its index, its latest log view and its format levels; the status answer has its health.
  *
- * A replica answers in order, so two pongs without a status answer show the first release, with no need to wait. The
+ * A replica answers in order, so two pongs without a status answer show early 0.1.0, with no need to wait. The
  * question is not first, because that release would log its sender as a replica if the cluster id is wrong. A standby,
  * and a replica that is opening, send the status answer alone.
  */

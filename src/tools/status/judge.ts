@@ -2,7 +2,7 @@
  * Turns the replicas' answers into the facts that `status` shows. The result is its JSON, so a field is never renamed
  * or removed.
  *
- * Invariant: what no replica said is null, not a guess. The first release reports no health, and only its role is
+ * Invariant: what no replica said is null, not a guess. Early 0.1.0 reports no health, and only its role is
  * inferred, from the views.
  */
 import { conditionText } from "../../consensus/health.ts";
@@ -56,7 +56,7 @@ export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
   const known = replies.map(({ report }) => (report ? report.commit + report.lag : 0));
   const replicas = replies.map((reply) => judgeReplica(reply, leader, Math.max(...known)));
   const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
-  // The first release has no report, and so no `op`. A condition of a later release is a reason not to be ready.
+  // Early 0.1.0 has no report, and so no `op`. A condition of a later release is a reason not to be ready.
   const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
   const allReady = replicas.every(({ health }) => health === "ready");
   return { healthy: led || (asksSome(replies) && allReady), leader, replicas };
