@@ -46,7 +46,9 @@ test("development serves the manual's curl examples, although its HTTP port is b
   expect(served.output.stdout).toContain(`port ${busy.port} is not available`);
   const run = (page: string): string =>
     shell(
-      /^book=[^`]*/m.exec(readFileSync(page, "utf8"))![0].replace(/http:\/\/[^/]+/, served.url),
+      /^(book=|curl )[^`]*/m
+        .exec(readFileSync(page, "utf8"))![0]
+        .replace(/http:\/\/[^/]+/g, served.url),
     );
   expect(run("README.md")).toContain('"available":"12.50 USD"');
   expect(run("docs/gateway.md")).toMatch(

@@ -16,8 +16,22 @@ function programOf(name: string): string {
   return text.replace("../../src/books/index.ts", "pacioli/books");
 }
 
+/** The README's program, and the two mistakes that its text names. CommonJS has no top-level `await`. */
+const [firstImport, ...firstLines] = pagesIn("README.md")[0]!
+  .blocks.find(({ language }) => language === "js")!
+  .text.split("\n");
+const readme = `${firstImport}
+  export async function main() {
+    ${firstLines.join("\n")}
+    // @ts-expect-error '"walets:ada"' is not assignable
+    books.balance("walets:ada", "USD");
+    // @ts-expect-error '"12.50 UDS"' is not assignable
+    books.post("k", { lines: [{ debit: ada, credit: bob, amount: "12.50 UDS" }] });
+  }`;
+
 const rules = Array.from({ length: 500 }, (_, n) => `"g${n % 50}:a${n}${n % 5 ? "" : ":*"}"`);
 const programs = {
+  readme,
   manual: pagesIn("docs/books.md")[0]!.blocks.find(({ text }) => text.includes("NamesOf"))!.text,
   plain: programOf("plain-books"),
   typed: programOf("typed-books"),
