@@ -79,7 +79,7 @@ export interface Force<N extends Names = Names> {
 /** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
 export interface Expectation<N extends Names = Names> {
   account: GroupName<N>;
-  /** Bounds of the available balance after the entry. They cover the accounts below the name too. */
+  /** Bounds of the available balance after the entry. */
   min?: Money<N> | undefined;
   max?: Money<N> | undefined;
   /** The `version` of its balance before the entry. */
