@@ -131,7 +131,7 @@ test.each([1, 3])("a log that is damaged ends before the damage, with %i", (repl
   expectServing(cluster, log.op);
 });
 
-/** Their files stay usable for the first release, so a restore gives them no history and no new view. */
+/** Their files stay usable for early 0.1.0, so a restore gives them no history and no new view. */
 const atFirstLevel = { levels: { max: 1 } };
 
 test("no view begins that is older than the checkpoint", () => {

@@ -1,7 +1,7 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
  * a return and a raise. CI runs one from the latest release. The whole sweep adds one each from
- * c05a9a5 and 29dae8f3, and two from the first release, one with a standby. In CI, first-release.test.ts and
+ * c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI, first-release.test.ts and
  * levels.test.ts in test/consensus/ cover those cases without processes. test/interop/client-releases.test.ts raises a
  * cluster of c05a9a5, and each night test/releases/book-upgrade.test.ts one of 29dae8f3.
  *

@@ -24,7 +24,7 @@ test.each(["feb387d", "c05a9a5"] as const)("from %s", async (release) => {
   const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
   onTestFinished(() => client.destroy());
   for (const [options, remedy] of [
-    // The first release does not tell that it is alone.
+    // Early 0.1.0 does not tell that it is alone.
     [{ main }, `upgrade and restart ${release === "feb387d" ? "every replica" : "the server"}`],
     [{}, "restart the server"],
   ] as const) {

@@ -1,4 +1,4 @@
-/** A restore to before a level raise gives files that the first release runs. */
+/** A restore to before a level raise gives files that early 0.1.0 runs. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Format levels in messages, and what the first release makes of them. */
+/** Format levels in messages, and what early 0.1.0 makes of them. */
 import { afterAll, describe, expect, test } from "vitest";
 import { changedPagesLimit, levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";

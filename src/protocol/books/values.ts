@@ -49,8 +49,8 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
   /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
   amount: Money<N> | "rest" | `all ${CurrencyCode<N>}`;
   /**
-   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. It
-   * may also be a branch above that account: the line then takes no more than both have.
+   * The line's debit or credit account, which the line must lower. Its available balance stops at `floor`.
+   * It may also be a branch above that account: the line then takes no more than both have.
    */
   upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */

@@ -21,7 +21,7 @@ import type { Machine } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
 import { operationUpgrade } from "./prepare.ts";
 
-/** The level and the file version of the first release. */
+/** The level and the file version of early 0.1.0. */
 const first = 1;
 /** That release opens a file if this many copies of the superblock have its version. */
 const openQuorum = 2;

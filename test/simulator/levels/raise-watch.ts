@@ -117,7 +117,7 @@ export class RaiseWatch {
       checker.openedByOldRelease(index, release.levelMax);
     }
     upgraded[index] = release === thisRelease;
-    // The first release knows nothing of levels.
+    // Early 0.1.0 knows nothing of levels.
     if (release.levelMax === levelFirst.number) return;
     const { peers } = replica;
     const { levels } = peers;
