@@ -1,6 +1,8 @@
 // Tries Pacioli on the system that this runs on, through its command and its exports. It needs nothing but Node.js, so
 // it serves for systems that cannot run the tests. The addon must load, unless PACIOLI_NO_ADDON=1.
-// Usage: node scripts/smoke.mjs [FOLDER], of an installed package. The default is this clone, which must be built.
+// Usage: node scripts/smoke.mjs [FOLDER [RELEASE]]
+//   FOLDER   an installed package; the default is this clone, which must be built
+//   RELEASE  the folder of an earlier release, to try the lock against it
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
@@ -27,7 +29,7 @@ function assert(holds, what) {
 
 function start(args, script = "scripts/pacioli.mjs") {
   const options = { ...childServerOptions(), cwd: folder };
-  const child = spawn(process.execPath, [join(root, script), ...args], options);
+  const child = spawn(process.execPath, [resolve(root, script), ...args], options);
   const server = { child, text: "", code: null, ended: null };
   running.add(child);
   for (const stream of [child.stdout, child.stderr]) {
@@ -49,8 +51,8 @@ async function run(...args) {
   return command.text;
 }
 
-async function listening(args) {
-  const server = start(args);
+async function listening(args, script) {
+  const server = start(args, script);
   const startedMs = performance.now();
   while (!server.text.includes("listening on ")) {
     assert(running.has(server.child), `'${args.join(" ")}' ended: ${server.text}`);
@@ -64,6 +66,11 @@ async function stop(server) {
   askToStop(server.child);
   await server.ended;
   assert(server.code === 0, `no clean stop (${server.code}): ${server.text}`);
+}
+
+async function isLockedOut(args, script) {
+  const said = await listening(args, script).then(() => "a second writer started", String);
+  assert(said.includes("is in use by"), said);
 }
 
 const common = {
@@ -193,9 +200,7 @@ const steps = {
     const ledger = await openLedger(before);
     renameSync(before, after);
     const args = ["start", `--addresses=${port}`, "--development", after];
-    const said = await listening(args).then(() => "a second writer started", String);
-    await ledger.close();
-    assert(said.includes("is in use by"), said);
+    await isLockedOut(args).finally(() => ledger.close());
     await stop(await listening(args));
   },
   async "books, a backup and a restore, in a path of over 260 characters"() {
@@ -215,6 +220,19 @@ const steps = {
     assert(available === "5000.00 EUR", `the bank has ${available}`);
   },
 };
+
+if (process.argv[3] !== undefined) {
+  steps["the lock against an earlier release, both ways"] = async () => {
+    const programs = [process.argv[3], root].map((each) => resolve(each, "scripts", "pacioli.mjs"));
+    const file = ["--development", "shared.pacioli"];
+    await start(["format", "--cluster=0", ...file], programs[0]).ended;
+    for (const [holder, other] of [programs, programs.toReversed()]) {
+      const server = await listening(["start", `--addresses=${port}`, ...file], holder);
+      await isLockedOut(["start", `--addresses=${port + 1}`, ...file], other);
+      await stop(server);
+    }
+  };
+}
 
 let failed = false;
 for (const [name, step] of Object.entries(steps)) {

@@ -38,6 +38,8 @@ function installPackage(systems) {
   );
   writeFileSync(join(folder, "package.json"), '{ "private": true }');
   run("npm", ["install", "--ignore-scripts", "--no-audit", `--prefix=${folder}`, tarball]);
+  // Release 0.3.0, in a folder named "package".
+  run("tar", ["-xzf", "test/releases/0514db22.tgz", "-C", folder]);
   copyFileSync("scripts/smoke.mjs", join(folder, "smoke.mjs"));
 }
 
@@ -45,7 +47,7 @@ async function smoke(name, system) {
   console.log(`\n${name}`);
   const { ended, output } = startOn(
     system,
-    ["smoke.mjs", "node_modules/pacioli"],
+    ["smoke.mjs", "node_modules/pacioli", "package"],
     join(folder, `${name}.log`),
   );
   if ((await ended) !== 0) process.exitCode = 1;
