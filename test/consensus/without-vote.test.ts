@@ -128,6 +128,28 @@ test.each(["primary", "other follower"])(
   },
 );
 
+test("a syncing replica that is needed while its superblock moves joins only afterwards", () => {
+  const [cluster, primary, , syncing] = duringSync();
+  const { write } = syncing.io;
+  const held: Parameters<typeof write>[] = [];
+  syncing.io.write = (...call) => {
+    if (call[5] === 0) held.push(call);
+    else write.apply(syncing.io, call);
+  };
+  cluster.askTimes(2 * primary.format.checkpointInterval);
+  reach(cluster, () => held.length > 0);
+  const op = acknowledged(cluster);
+  primary.stop();
+  wait(cluster, 3);
+  expect(said(syncing, "needs this replica")).toBe(false);
+  syncing.io.write = write;
+  for (const call of held) write.apply(syncing.io, call);
+  reach(cluster, () => syncing.replica.isNormalFollower && cluster.primary !== null, 9);
+  expect(said(syncing, "needs this replica")).toBe(true);
+  cluster.loses = () => false;
+  expectKept(cluster, op, [cluster.primary!, syncing]);
+});
+
 test("a syncing replica does not let the ledger move on with its state on one disk", () => {
   const [cluster, primary, other, syncing] = duringSync();
   const { client, send } = otherClient(cluster);

@@ -5,6 +5,7 @@
 export const rare: Readonly<Record<string, string>> = {
   // Only a warning. The few seeds that reach it repeat it, so its count swings with every change of timing.
   "BlockRepair.logStuck": "test/replica/block-repair.test.ts",
+  "CheckpointFetching.pin: no": "test/consensus/without-vote.test.ts",
   "RepairQueue.isWriting: yes": "test/storage/repair.test.ts",
   "RepairQueue.leaveLine": "test/storage/repair-line.test.ts",
   "RepairQueue.offer: no": "test/storage/repair.test.ts",
