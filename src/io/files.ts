@@ -16,12 +16,13 @@ import {
   type Stats,
   statSync,
 } from "node:fs";
+import { dirname } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "../native/addon.ts";
-import { createDataFile, type NewDataFile } from "../native/create-data-file.ts";
+import { createDataFile, type NewDataFile, trySyncDirectory } from "../native/create-data-file.ts";
 import {
   codeOf,
   directIoAdvice,
@@ -34,6 +35,7 @@ import {
 import { flushWeakness } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
 import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
+import { platform } from "../native/platform.ts";
 import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
 import type { LockPatience } from "./locks/lock-patience.ts";
 
@@ -154,7 +156,8 @@ function open(path: string, directIo: boolean, readOnly: boolean, creates: boole
 
 function weakFlushOf(path: string, fd: number): string | null {
   try {
-    return flushWeakness(fd);
+    if (platform.syncsFolders || trySyncDirectory(dirname(path))) return flushWeakness(fd);
+    return "the data file's folder cannot be flushed, so a power cut may lose a new file; keep it in a writable folder on a local NTFS drive";
   } catch (error) {
     throw unsyncedWrites(path, codeOf(error));
   }

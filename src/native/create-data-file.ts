@@ -107,14 +107,21 @@ function writeZeros(fd: number, range: FileRange): void {
   }
 }
 
-/** Makes the creation and removal of names in this folder durable. */
+/** Makes the creation and removal of names in this folder durable, unless Windows refuses to. */
 export function syncDirectory(path: string): void {
+  trySyncDirectory(path);
+}
+
+/** Returns false if Windows refuses. */
+export function trySyncDirectory(path: string): boolean {
   try {
     // Windows flushes only what is open for writing.
     flushPath(path, platform.syncsFolders ? constants.O_RDONLY : constants.O_RDWR);
+    return true;
   } catch (error) {
     // Its file systems refuse in many ways, so only the errors of a disk count there.
     if (platform.syncsFolders || ["EIO", "ENOSPC"].includes(codeOf(error))) throw error;
+    return false;
   }
 }
 

@@ -7,9 +7,11 @@
  */
 
 import {
+  closeSync,
   constants,
   existsSync,
   fstatSync,
+  openSync,
   readlinkSync,
   readSync,
   rmSync,
@@ -129,6 +131,7 @@ export class FileWatch {
 
   private look(): Fate {
     const { path, fd } = this;
+    if (platform.openFilesKeepNames && awaitsDeletion(path)) return { kind: "deleted" };
     const file = fstatSync(fd, { bigint: true });
     try {
       const named = statSync(path, { bigint: true });
@@ -171,6 +174,19 @@ export class FileWatch {
   private get copyCommand(): string | null {
     if (!existsSync(this.descriptorPath("self"))) return null;
     return `cp ${this.descriptorPath(process.pid)} NEW_FILE && sync NEW_FILE && kill -KILL ${process.pid}`;
+  }
+}
+
+/**
+ * On Windows, a deleted file may keep its name until it is closed, and meanwhile refuses to be opened. Changed
+ * permissions look the same, and cost only a needless copy.
+ */
+function awaitsDeletion(path: string): boolean {
+  try {
+    closeSync(openSync(path, "r"));
+    return false;
+  } catch (error) {
+    return codeOf(error) === "EPERM";
   }
 }
 

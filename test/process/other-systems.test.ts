@@ -129,16 +129,36 @@ test("on Windows, a folder is flushed if it can be, and an error of the disk cou
   expect(program("win32", setUp, body).stdout).toBe("EIO\n");
 });
 
-test("on Windows, a new ledger maps less than 512 MiB", () => {
-  const setUp = `const { allocate } = addon;
-    let mapped = 0;
-    addon.allocate = (size, large) => { mapped += size; return allocate(size, large); };`;
-  const { stdout } = program(
-    "win32",
-    setUp,
-    `${openOnce} console.log("" + Math.floor(mapped / 2 ** 29));`,
-  );
-  expect(stdout).toBe("0\n");
+test("on Windows, opening a file warns only if its folder cannot be flushed", () => {
+  // Linux refuses to open a folder for writing.
+  expect(program("win32", "", openOnce).stderr).toContain("folder cannot be flushed");
+  const setUp = `const { openSync } = fs;
+    fs.openSync = (path, ...more) => [".", process.cwd()].includes(path) ? openSync(path) : openSync(path, ...more);`;
+  expect(program("win32", setUp, openOnce).stderr).toBe("");
+});
+
+test("on Windows, a new ledger commits less than 256 MiB", () => {
+  const setUp = `const { allocate, claim } = addon;
+    let committed = 0;
+    addon.allocate = (size, large) => { committed += size; return allocate(size, large); };
+    addon.claim = (id, at, size) => { committed += size; return claim(id, at, size); };`;
+  const body = `${openOnce} console.log("" + Math.floor(committed / 2 ** 28));`;
+  expect(program("win32", setUp, body).stdout).toBe("0\n");
+});
+
+test("on Windows, a deleted file is saved although it keeps its name while it is open", () => {
+  const setUp = `const { openSync } = fs;
+    let refusal;
+    fs.openSync = (path, ...more) => path === "file" && refusal ? fail(refusal) : openSync(path, ...more);`;
+  const body = `const { FileWatch } = await import(${built("dist/server/file-watch.js")});
+    fs.writeFileSync("file", "the books");
+    const watch = new FileWatch("file", fs.openSync("file", "r+"), true, () => {});
+    for (refusal of ["", "EBUSY", "EPERM"]) {
+      await watch.save();
+      assert.equal(fs.existsSync("file.saved-" + process.pid), refusal === "EPERM");
+    }
+    assert.equal(fs.readFileSync("file.saved-" + process.pid, "utf8"), "the books");`;
+  program("win32", setUp, body);
 });
 
 test("a deleted file is saved without /proc", () => {
