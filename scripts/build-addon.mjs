@@ -3,6 +3,7 @@
 // docs/decisions/001-addon-build.md). A system without a compiler gets one warning and the
 // portable backend. The addon is for the system that the compiler targets, so $CXX may name a cross-compiler.
 // Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE] [--zig-target TRIPLE]
+//        node scripts/build-addon.mjs --digest, which only prints a digest of the sources
 //   --objects     the sources that need no Node, compiled already, separated by commas
 //   --zig-target  compile for this system with the clang of Zig, whose program $CXX names (scripts/prebuild.mjs)
 import { execFile, spawnSync } from "node:child_process";
@@ -47,7 +48,7 @@ function giveUp(why) {
 }
 
 function version(compiler) {
-  const result = spawnSync(compiler, [...driver, "--version"], { encoding: "utf8" });
+  const result = spawnSync(compiler, [...driver.slice(0, 1), "--version"], { encoding: "utf8" });
   return result.status === 0 ? result.stdout.split("\n")[0] : null;
 }
 
@@ -61,9 +62,9 @@ function findCompiler() {
   giveUp(wanted ? `$CXX is '${wanted}', which does not run` : "no C++ compiler is on the PATH");
 }
 
-function listSources(folder, extensions) {
+function listSources(folder) {
   return readdirSync(folder)
-    .filter((name) => extensions.some((extension) => name.endsWith(extension)))
+    .filter((name) => name.endsWith(".cc"))
     .sort()
     .map((name) => join(folder, name));
 }
@@ -83,6 +84,25 @@ function ask(question) {
   return (spawnSync(compiler.name, [question], { encoding: "utf8" }).stdout ?? "").trim();
 }
 
+/** Covers the sources of all systems, this script, and the versions of the headers. */
+function digestOfSources() {
+  const ours = readdirSync("native", { recursive: true })
+    .map((name) => `native/${name.replaceAll("\\", "/")}`)
+    .filter((path) => /\.(cc|h)$/.test(path) && !path.startsWith("native/test/"));
+  const hash = createHash("sha256");
+  for (const path of ["scripts/build-addon.mjs", ...ours.sort()])
+    hash.update(path).update(readFileSync(path));
+  for (const name of ["node-addon-api", "node-api-headers"])
+    hash.update(JSON.parse(readFileSync(headerFolder(name, "package.json"), "utf8")).version);
+  return hash.digest("hex");
+}
+
+const sourcesDigest = digestOfSources();
+if (process.argv.includes("--digest")) {
+  writeFileSync(1, sourcesDigest);
+  process.exit(0);
+}
+
 const compiler = findCompiler();
 const target = zigTarget ?? ask("-dumpmachine");
 if (/msvc|cygwin|msys/.test(target)) giveUp("on Windows it needs the g++ of MinGW-w64; set CXX");
@@ -95,8 +115,7 @@ const folders = [
   ...["sorted_runs", "rows", "ledger", "tls"].map((name) => join("native", name)),
 ];
 if (linux) folders.push(join("native", "uring"));
-const sources = folders.flatMap((folder) => listSources(folder, [".cc"]));
-const headers = folders.flatMap((folder) => listSources(folder, [".h"]));
+const sources = folders.flatMap((folder) => listSources(folder));
 // Files that use Node-API are compiled as one unit, because its headers take longer to compile than their code.
 const speaksToNode = /^(addon|guest_wake|owned_loop)/;
 const together = sources.filter((file) => speaksToNode.test(basename(file)));
@@ -147,7 +166,8 @@ const linkFlags = [...driver, "-pthread", ...sanitizers, ...systemLinkFlags()];
 if (zigTarget) linkFlags.push("-O2", "-s");
 
 function systemLinkFlags() {
-  if (macOs) return ["-shared", "-undefined", "dynamic_lookup"];
+  // Its own name would otherwise be that of a temporary file.
+  if (macOs) return ["-shared", "-undefined", "dynamic_lookup", "-Wl,-install_name,pacioli.node"];
   // Users have none of MinGW's libraries, and Windows cannot read its debug information.
   if (windows) return zigTarget ? ["-shared"] : ["-shared", "-static", "-s"];
   // `nodelete` keeps the addon mapped after the last worker thread that uses it has ended: libuv still closes its
@@ -155,10 +175,8 @@ function systemLinkFlags() {
   return ["-shared", "-Wl,-z,relro", "-Wl,-z,now", "-Wl,-z,nodelete", ...ownRuntime];
 }
 
-const hash = createHash("sha256");
-hash.update(JSON.stringify([compiler, flags, linkFlags, target]));
-for (const file of [...sources, ...headers]) hash.update(file).update(readFileSync(file));
-const digest = hash.digest("hex");
+const settings = JSON.stringify([compiler, flags, linkFlags, target]);
+const digest = `${sourcesDigest} ${createHash("sha256").update(settings).digest("hex")}`;
 const stamp = `${out}.stamp`;
 if (existsSync(out) && existsSync(stamp) && readFileSync(stamp, "utf8") === digest) process.exit(0);
 

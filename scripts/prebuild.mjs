@@ -5,8 +5,7 @@
 // it takes from $PACIOLI_ZIG, or else from conda-forge with micromamba.
 //
 // Invariant: afterwards, every addon there is built from the present sources. The loader would not notice every old one.
-import { spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -17,6 +16,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { loadAddon } from "../dist/native/addon.js";
 import { prebuiltNames } from "../dist/native/addon-places.js";
 
 process.chdir(join(import.meta.dirname, ".."));
@@ -39,17 +39,13 @@ function fail(sentence) {
 }
 
 const addonOf = (system) => join("prebuilt", system, "pacioli.node");
-/** Only a cross-compiled addon has this file. */
-const digestFileOf = (system) => join("prebuilt", system, "sources.sha256");
 
-function digestOfSources() {
-  const sources = readdirSync("native", { recursive: true })
-    .map((name) => `native/${name.replaceAll("\\", "/")}`)
-    .filter((path) => /\.(cc|h)$/.test(path) && !path.startsWith("native/test/"));
-  const hash = createHash("sha256").update(JSON.stringify([zigVersion, zigTargets]));
-  for (const path of ["scripts/build-addon.mjs", ...sources.sort()])
-    hash.update(path).update(readFileSync(path));
-  return hash.digest("hex");
+/** By the stamp that build-addon.mjs has left beside it. */
+function isFrom(digest, addon) {
+  const stamp = `${addon}.stamp`;
+  return (
+    existsSync(addon) && existsSync(stamp) && readFileSync(stamp, "utf8").split(" ")[0] === digest
+  );
 }
 
 function findZig() {
@@ -75,17 +71,14 @@ function mingwNotices(zig) {
   return `${readFileSync(join(libc, "mingw", "COPYING"), "utf8")}\nwinpthreads:\n\n${threads.split("#ifndef")[0]}`;
 }
 
-function crossCompile(system, digest) {
+function crossCompile(system) {
   console.log(`the addon for ${system}`);
   const zig = findZig();
   const out = addonOf(system);
   const args = ["scripts/build-addon.mjs", "--zig-target", zigTargets[system], "--out", out];
   spawnSync(process.execPath, args, { env: { ...process.env, CXX: zig }, stdio: "inherit" });
-  // That script succeeds without an addon too.
-  if (!existsSync(out)) fail(`the addon for ${system} does not compile; see above.`);
-  rmSync(`${out}.stamp`);
-  if (system === "win32-x64") writeFileSync(join(dirname(out), "NOTICES.txt"), mingwNotices(zig));
-  writeFileSync(digestFileOf(system), digest);
+  if (system === "win32-x64" && existsSync(out))
+    writeFileSync(join(dirname(out), "NOTICES.txt"), mingwNotices(zig));
 }
 
 const known = Object.keys(zigTargets);
@@ -94,19 +87,27 @@ const unknown = wanted.find((system) => !known.includes(system));
 if (unknown !== undefined)
   fail(`there is no system '${unknown}'; use --all, or some of ${known.join(" ")}.`);
 
-const digest = digestOfSources();
+for (const system of wanted) crossCompile(system);
+
+const digest = execFileSync(process.execPath, ["scripts/build-addon.mjs", "--digest"], {
+  encoding: "utf8",
+});
 mkdirSync("prebuilt", { recursive: true });
 for (const system of readdirSync("prebuilt")) {
-  const file = digestFileOf(system);
-  if (existsSync(file) && readFileSync(file, "utf8") === digest) continue;
-  if (existsSync(file) && !wanted.includes(system))
+  const addon = addonOf(system);
+  if (isFrom(digest, addon)) continue;
+  // The copy of a local addon has no stamp, and is made anew below.
+  if (existsSync(`${addon}.stamp`))
     console.error(
-      `pacioli: removed the outdated addon for ${system}; 'node scripts/prebuild.mjs --all' builds it again.`,
+      `pacioli: removed the outdated addon for ${system}; 'node scripts/prebuild.mjs ${system}' builds it again.`,
     );
-  rmSync(dirname(file), { recursive: true });
+  rmSync(dirname(addon), { recursive: true });
 }
-for (const system of wanted) if (!existsSync(addonOf(system))) crossCompile(system, digest);
+const missing = wanted.find((system) => !existsSync(addonOf(system)));
+if (missing !== undefined) fail(`the addon for ${missing} was not built; see above.`);
 
-// A cross-compiled one stays, because it also runs on older systems than this.
+// A cross-compiled one stays, because it also runs on older systems than this. Loading the local one shows that $CXX
+// has built it for this system.
 const [built, local] = [join("build", "pacioli.node"), addonOf(prebuiltNames().at(-1))];
-if (existsSync(built) && !existsSync(local)) cpSync(built, local);
+Object.assign(process.env, { PACIOLI_ADDON_PATH: built, PACIOLI_NO_ADDON: "" });
+if (!existsSync(local) && isFrom(digest, built) && loadAddon() !== null) cpSync(built, local);

@@ -5,10 +5,11 @@
 //   RELEASE  the folder of an earlier release, to try the lock against it
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { closeSync, mkdirSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 const root = resolve(process.argv[2] ?? join(import.meta.dirname, ".."));
 const require = createRequire(join(root, "package.json"));
@@ -53,11 +54,9 @@ async function run(...args) {
 
 async function listening(args, script) {
   const server = start(args, script);
-  const startedMs = performance.now();
   while (!server.text.includes("listening on ")) {
     assert(running.has(server.child), `'${args.join(" ")}' ended: ${server.text}`);
-    assert(performance.now() - startedMs < limitMs, `no server in time: ${server.text}`);
-    await new Promise((resume) => setTimeout(resume, 50));
+    await sleep(50);
   }
   return server;
 }
@@ -140,6 +139,14 @@ const steps = {
   async "the addon, or its absence"() {
     const said = await run("version");
     assert(/^addon +loaded/m.test(said) === (process.env["PACIOLI_NO_ADDON"] !== "1"), said);
+  },
+  async "the addon's own lock, if there is one"() {
+    const addon = require("./dist/native/addon.js").loadAddon();
+    if (addon === null) return;
+    const [first, second] = [1, 2].map(() => openSync(join(folder, "locked"), "w+"));
+    assert(addon.fileLock(first) === 0 && addon.fileLock(second) !== 0, "it excludes nobody");
+    assert(addon.fileUnlock(first) === 0 && addon.fileLock(second) === 0, "it is not released");
+    for (const fd of [first, second]) closeSync(fd);
   },
   async "the README's program"() {
     const program = start([], "examples/first-entry.mjs");
@@ -237,7 +244,8 @@ if (process.argv[3] !== undefined) {
 let failed = false;
 for (const [name, step] of Object.entries(steps)) {
   try {
-    await step();
+    const late = sleep(limitMs).then(() => assert(false, "it hangs"));
+    await Promise.race([step(), late]);
     console.log(`works: ${name}`);
   } catch (error) {
     failed = true;

@@ -2,8 +2,9 @@
 // runs smoke.mjs, and then they pass data files around (systems/relay.mjs). The project must be built, and
 // CONTRIBUTING.md lists the programs that this needs. The logs stay in build/systems/.
 // Usage: node scripts/systems.mjs [SYSTEM…]
+import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { build } from "./debian-packages.mjs";
 import { prepareArm64 } from "./systems/arm64.mjs";
 import { prepareMusl } from "./systems/musl.mjs";
@@ -14,14 +15,14 @@ import { prepareWine } from "./systems/wine.mjs";
 process.chdir(join(build, ".."));
 const folder = join(build, "systems");
 
-/** Each returns the command of its Node.js, and the environment for it. */
+/** Each returns the command of its Node.js, the environment for it, and the I/O backend that it must choose. */
 const preparations = {
-  "linux-x64": () => ({ command: [process.execPath], env: process.env }),
+  "linux-x64": () => ({ command: [process.execPath], env: process.env, backend: "io_uring" }),
   "linux-x64-musl": prepareMusl,
   "linux-arm64": prepareArm64,
   "win32-x64"() {
     const { node, env } = prepareWine();
-    return { command: ["wine", node], env };
+    return { command: ["wine", node], env, backend: "portable" };
   },
 };
 
@@ -54,6 +55,22 @@ async function smoke(name, system) {
   process.stdout.write(output());
 }
 
+/** All other tests use the local compiler's addon. These compare kernels with their twins, and use the ring and TLS. */
+function testShippedAddon() {
+  console.log("\nthe tests of the addon, with the prebuilt one");
+  const files = [
+    "src/native/",
+    "test/io/uring.test",
+    "test/io/tls/",
+    "test/ledger/kernels",
+    "test/books/kernel",
+  ];
+  const env = { ...process.env, PACIOLI_ADDON_PATH: resolve("prebuilt/linux-x64/pacioli.node") };
+  const vitest = ["node_modules/vitest/vitest.mjs", "run", "--reporter=dot", ...files];
+  if (spawnSync(process.execPath, vitest, { env, stdio: "inherit" }).status !== 0)
+    process.exitCode = 1;
+}
+
 async function main(chosen) {
   const known = Object.keys(preparations);
   const unknown = chosen.find((name) => !known.includes(name));
@@ -74,11 +91,12 @@ async function main(chosen) {
         env: { ...system.env, PACIOLI_NO_ADDON: "1" },
       });
   }
+  if (systems.has("linux-x64")) testShippedAddon();
   if (systems.size > 1) {
     console.log("\none cluster of all");
     await relay(folder, [...systems.values()]);
   }
-  if (process.exitCode) throw new Error("a smoke test failed; see above.");
+  if (process.exitCode) throw new Error("a test failed; see above.");
 }
 
 await main(process.argv.slice(2)).catch((error) => {

@@ -2,7 +2,8 @@
  * One round of one build, on new files. It is a process of its own, so that two builds share neither a heap nor compiled
  * code. It takes `RoundOptions` as JSON, and its last message to the parent is `Figures[]`.
  *
- * Invariant: it works only during its turn. It ends a turn with the message "waiting", and any message begins the next.
+ * Invariant: it makes calls only during its turn. It ends a turn with the message "waiting", and any message begins the
+ * next. What its replicas still have to merge or write then falls into the other build's turn, and is not counted.
  */
 import { once } from "node:events";
 import { processUsage, processWrittenBytes } from "../../src/tools/benchmark/process-usage.ts";

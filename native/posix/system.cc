@@ -19,6 +19,15 @@ namespace {
 #define MAP_NORESERVE 0
 #endif
 
+#if defined(__APPLE__)
+// Keeps the addon loaded after the last worker thread that uses it has ended, as `-z nodelete` does on Linux.
+[[gnu::constructor]] void pin_addon() {
+  Dl_info addon;
+  if (dladdr(reinterpret_cast<void*>(&pin_addon), &addon) == 0) return;
+  dlopen(addon.dli_fname, RTLD_NOW | RTLD_NOLOAD | RTLD_NODELETE);
+}
+#endif
+
 uint8_t* map(size_t size_bytes, int flags) {
   void* base = mmap(nullptr, size_bytes, PROT_READ | PROT_WRITE,
                     MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);

@@ -36,7 +36,6 @@ function download() {
   symlinkSync("usr/lib", join(root, "lib"));
 }
 
-/** Returns the command and its environment. */
 export function prepareArm64() {
   mkdirSync(folder, { recursive: true });
   if (!existsSync(join(root, "lib"))) download();
@@ -47,5 +46,9 @@ export function prepareArm64() {
   writeFileSync(node, `#!/bin/sh\nroot=$(dirname "$0")/root\nexec ${qemu} "$@"\n`, { mode: 0o755 });
   const preload = join(folder, "exec-path.cjs");
   writeFileSync(preload, `process.execPath = ${JSON.stringify(node)};\n`);
-  return { command: [node], env: { ...process.env, NODE_OPTIONS: `--require="${preload}"` } };
+  return {
+    command: [node],
+    backend: "portable",
+    env: { ...process.env, NODE_OPTIONS: `--require="${preload}"` },
+  };
 }

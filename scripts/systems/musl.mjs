@@ -9,7 +9,6 @@ import { fromCondaForge, run } from "./programs.mjs";
 
 const glibcLoader = "ld-linux-x86-64.so.2";
 
-/** Returns the command and its environment. */
 export function prepareMusl() {
   const folder = join(build, "musl");
   const [original, node] = ["node", "node-musl"].map((name) => join(folder, "bin", name));
@@ -35,5 +34,5 @@ export function prepareMusl() {
 
   const maps = 'require("fs").readFileSync("/proc/self/maps", "latin1")';
   run(node, ["-e", `require("assert").doesNotMatch(${maps}, /libc\\.so\\.6/)`], env);
-  return { command: [node], env };
+  return { command: [node], env, backend: "io_uring" };
 }

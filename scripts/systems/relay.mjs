@@ -3,7 +3,7 @@
 //
 // A checkpoint's id covers all of its blocks. So equal ids mean equal tables and indexes, provided that no replica has
 // fetched any from a peer. The load therefore waits for the slowest replica, and the end of a round checks the metrics.
-import { deepStrictEqual, ok, strictEqual } from "node:assert";
+import { ok, strictEqual } from "node:assert";
 import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -17,8 +17,13 @@ const limitMs = 600_000;
 /** With two ops each, a round passes two checkpoints. */
 const stepsPerRound = 25;
 const entriesPerStep = 40;
+/** So many that every round writes runs of the indexes, and later rounds merge them. */
+const transfersPerStep = 8000;
 
 const fileOf = (replica) => `relay-${replica}.pacioli`;
+/** Scattered, so that they need sorting. */
+const idOf = (number) =>
+  BigInt.asUintN(100, BigInt(number + 1) * 0x9_e377_9b97_f4a7_c15f_39cc_0605n);
 const portOf = (replica) => firstPort + 2 * replica;
 
 async function metric(replica, name) {
@@ -82,7 +87,22 @@ async function book(client, books, step) {
     pending_id: 0n,
     timeout: 0,
   };
-  await client.createTransfers(numbers.map((number) => ({ ...transfer, id: BigInt(number + 1) })));
+  await client.createTransfers(
+    Array.from({ length: transfersPerStep }, (_, at) => ({
+      ...transfer,
+      id: idOf(step * transfersPerStep + at),
+    })),
+  );
+}
+
+/** A replica may have finished one more checkpoint before it was killed. */
+function commonCheckpoint(superblocks) {
+  const op = Math.min(...superblocks.map(({ checkpointOp }) => checkpointOp));
+  const ids = superblocks.map((each) =>
+    each.checkpointOp === op ? each.checkpointId : each.parentCheckpointId,
+  );
+  strictEqual(new Set(ids).size, 1, `the checkpoints of op ${op} differ: ${ids}`);
+  return { op, id: ids[0] };
 }
 
 /** @param folder - Has the package installed. */
@@ -90,6 +110,8 @@ export async function relay(folder, systems) {
   const require = createRequire(join(folder, "package.json"));
   const pacioli = (...args) =>
     execFileSync(process.execPath, [command, ...args], { cwd: folder, encoding: "utf8" });
+  const inspect = (topic, replica) =>
+    JSON.parse(pacioli("inspect", topic, "--json", fileOf(replica)));
   const replicas = [...systems.keys()];
   const ports = replicas.map(portOf);
   for (const replica of replicas) {
@@ -99,15 +121,19 @@ export async function relay(folder, systems) {
 
   let [step, lastOp] = [0, 0];
   for (const round of replicas) {
+    const systemOf = (replica) => systems[(replica + round) % systems.length];
     const servers = replicas.map((replica) => {
       const options = [`--addresses=${ports}`, `--metrics=${portOf(replica) + 1}`, "--development"];
-      const system = systems[(replica + round) % systems.length];
       const log = join(folder, `relay-${round}-${replica}.log`);
-      return startOn(system, [command, "start", ...options, fileOf(replica)], log);
+      return startOn(systemOf(replica), [command, "start", ...options, fileOf(replica)], log);
     });
     await until(servers, "all listen", () =>
       servers.every(({ output }) => /^listening on/m.test(output())),
     );
+    for (const [replica, { output }] of servers.entries()) {
+      ok(!output().includes("addon_missing"), output());
+      ok(output().includes(`I/O backend: ${systemOf(replica).backend}`), output());
+    }
     const client = require("pacioli/client").createClient({
       cluster_id: 0n,
       replica_addresses: ports,
@@ -121,7 +147,12 @@ export async function relay(folder, systems) {
     }
     const count = step * entriesPerStep;
     strictEqual((await books.balance("wallets", "EUR")).available, `${count}.00 EUR`);
-    strictEqual((await client.lookupAccounts([1n]))[0].debits_posted, BigInt(count));
+    strictEqual(
+      (await client.lookupAccounts([1n]))[0].debits_posted,
+      BigInt(step * transfersPerStep),
+    );
+    const earlier = Array.from({ length: step }, (_, at) => idOf(at * transfersPerStep));
+    strictEqual((await client.lookupTransfers(earlier)).length, step);
     client.destroy();
     await untilEqual(servers, "checkpoint_age_ops");
     for (const name of ["reopenings_total", "blocks_repaired_total"])
@@ -130,15 +161,16 @@ export async function relay(folder, systems) {
     for (const { child } of servers) child.kill("SIGKILL");
     await Promise.all(servers.map(({ ended }) => ended));
 
-    const checkpoints = replicas.map((replica) => {
-      const { current } = JSON.parse(pacioli("inspect", "superblock", "--json", fileOf(replica)));
-      return { op: current.checkpointOp, id: current.checkpointId };
-    });
-    const [{ op, id }] = checkpoints;
-    for (const checkpoint of checkpoints) deepStrictEqual(checkpoint, { op, id });
+    const { op, id } = commonCheckpoint(
+      replicas.map((replica) => inspect("superblock", replica).current),
+    );
     ok(op > lastOp, "the round has a new checkpoint");
     lastOp = op;
     console.log(`works: ${replicas.length} systems have the checkpoint ${id} at op ${op}`);
   }
-  for (const replica of replicas) pacioli("inspect", "integrity", fileOf(replica));
+  ok(
+    inspect("tables", 0).indexes.some(({ runs }) => runs > 0),
+    "the checkpoints have indexes",
+  );
+  for (const replica of replicas) inspect("integrity", replica);
 }

@@ -45,19 +45,22 @@ const newest: Record<string, string> = {
   GCC: "7.0.0",
 };
 
-test.runIf(process.platform === "linux")("the addon that is packed needs only glibc 2.34", () => {
-  const addon = join(projectRoot, "build", "pacioli.node");
-  const versions = execFileSync("readelf", ["--version-info", "--wide", addon], {
-    encoding: "utf8",
-  });
-  const needed = [...versions.matchAll(/ ([A-Z]+)_(\S+) /g)];
-  expect(needed.length).toBeGreaterThan(0);
-  const tooNew = needed.filter(
-    ([, library, version]) =>
-      version!.localeCompare(newest[library!] ?? "", "en", { numeric: true }) > 0,
-  );
-  expect(tooNew.map(([name]) => name.trim())).toEqual([]);
-});
+test.runIf(process.platform === "linux")(
+  "an addon that is built here needs only glibc 2.34",
+  () => {
+    const addon = join(projectRoot, "build", "pacioli.node");
+    const versions = execFileSync("readelf", ["--version-info", "--wide", addon], {
+      encoding: "utf8",
+    });
+    const needed = [...versions.matchAll(/ ([A-Z]+)_(\S+) /g)];
+    expect(needed.length).toBeGreaterThan(0);
+    const tooNew = needed.filter(
+      ([, library, version]) =>
+        version!.localeCompare(newest[library!] ?? "", "en", { numeric: true }) > 0,
+    );
+    expect(tooNew.map(([name]) => name.trim())).toEqual([]);
+  },
+);
 
 test.runIf(process.platform === "linux")("the addon loads without libuv, as under Deno", () => {
   const addon = join(projectRoot, "build", "pacioli.node");
