@@ -232,7 +232,11 @@ if (process.argv[3] !== undefined) {
   steps["the lock against an earlier release, both ways"] = async () => {
     const programs = [process.argv[3], root].map((each) => resolve(each, "scripts", "pacioli.mjs"));
     const file = ["--development", "shared.pacioli"];
-    await start(["format", "--cluster=0", ...file], programs[0]).ended;
+    // On Windows, 0.3.0 aborts in a console without a title.
+    process.env["NODE_OPTIONS"] = `${process.env["NODE_OPTIONS"] ?? ""} --title=pacioli`;
+    const format = start(["format", "--cluster=0", ...file], programs[0]);
+    await format.ended;
+    assert(format.code === 0, format.text);
     for (const [holder, other] of [programs, programs.toReversed()]) {
       const server = await listening(["start", `--addresses=${port}`, ...file], holder);
       await isLockedOut(["start", `--addresses=${port + 1}`, ...file], other);
