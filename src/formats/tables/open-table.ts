@@ -46,14 +46,18 @@ export function openText(
     head: new TextDecoder(encoding).decode(head),
     async *chunks() {
       const decoder = new TextDecoder(encoding);
+      const stream = createReadStream(path);
       let done = 0;
       try {
-        for await (const bytes of createReadStream(path) as AsyncIterable<Buffer>) {
+        for await (const bytes of stream as AsyncIterable<Buffer>) {
           done += bytes.length;
           yield { text: decoder.decode(bytes, { stream: true }), share: done / size };
         }
       } catch (error) {
         throw readError(path, error);
+      } finally {
+        // A reader that stops early only starts the closing. On Windows, an open file cannot be replaced.
+        if (!stream.closed) await new Promise<void>((resolve) => stream.once("close", resolve));
       }
       yield { text: decoder.decode(), share: 1 };
     },
