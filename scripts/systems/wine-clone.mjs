@@ -8,7 +8,7 @@ import { closeSync, existsSync, openSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { prepareWine, run } from "./wine.mjs";
+import { prepareTar, prepareWine, run } from "./wine.mjs";
 
 const { values: options, positionals: testFiles } = parseArgs({
   options: { addon: { type: "boolean" } },
@@ -19,6 +19,7 @@ const root = join(import.meta.dirname, "..", "..");
 const env = Object.fromEntries(
   Object.entries(prepareWine().env).filter(([name]) => !/^npm_/i.test(name)),
 );
+env.WINEPATH += `;${prepareTar()}`;
 // On drive Z:, programs would find /proc and /dev. The space is there because many users' folders have one.
 const clone = join(env.WINEPREFIX, "drive_c", "my projects", "pacioli");
 /** For the build and the stop: only for one that hangs. */

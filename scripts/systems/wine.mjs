@@ -1,7 +1,7 @@
 // Sets up Wine and Node.js for Windows in build/wine/, with the workarounds for the faults of Wine 8.
 // Needs Wine, the gcc of MinGW-w64 and, for conda-forge's node.exe, micromamba.
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -24,6 +24,11 @@ export function run(program, args, env = process.env) {
   if (status !== 0) throw new Error(`'${program} ${args.join(" ")}' failed; see above.`);
 }
 
+function install(name, prefix) {
+  const from = ["--override-channels", "--channel=conda-forge", "--platform=win-64"];
+  run("micromamba", ["create", "--yes", "--quiet", `--prefix=${prefix}`, ...from, name]);
+}
+
 /**
  * Returns the path of node.exe, and the whole environment for the program `wine`. Only the first call takes time.
  * Give `wine` files as its input and output: Node.js under Wine cannot use a pipe of Linux.
@@ -41,12 +46,8 @@ export function prepareWine() {
     NODE_EXTRA_CA_CERTS: "",
     NODE_OPTIONS: `--require="Z:${join(root, "test", "support", "wine-keepalive.cjs")}"`,
   };
-  if (!existsSync(node)) {
-    const to = ["--yes", "--quiet", `--prefix=${dirname(node)}`];
-    const from = ["--override-channels", "--channel=conda-forge", "--platform=win-64"];
-    // Node.js 24 does not start under Wine 8.
-    run("micromamba", ["create", ...to, ...from, "nodejs=22"]);
-  }
+  // Node.js 24 does not start under Wine 8.
+  if (!existsSync(node)) install("nodejs=22", dirname(node));
   const library = join(env.WINEPREFIX, "drive_c", "windows", "system32", "bcryptprimitives.dll");
   if (!existsSync(library)) {
     run("wine", ["reg", "add", "HKCU\\Software\\Wine", "/v", "Version", "/d", "win10", "/f"], env);
@@ -54,4 +55,14 @@ export function prepareWine() {
     run("x86_64-w64-mingw32-gcc-posix", ["-shared", "-o", library, source]);
   }
   return { node, env };
+}
+
+/** Windows comes with libarchive's tar, and Wine has none. Returns a folder for WINEPATH that has it. */
+export function prepareTar() {
+  const programs = join(folder, "tar", "Library", "bin");
+  if (!existsSync(join(programs, "tar.exe"))) {
+    install("libarchive", join(folder, "tar"));
+    copyFileSync(join(programs, "bsdtar.exe"), join(programs, "tar.exe"));
+  }
+  return windowsPath(programs);
 }
