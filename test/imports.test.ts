@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 const root = join(import.meta.dirname, "..");
@@ -137,7 +137,10 @@ beforeAll(() => {
   const args = [biome, "lint", "--reporter=github", "--max-diagnostics=none", "src"];
   const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
   const ours = /^::error title=[\w/]*(?:plugin|noImportCycles),/;
-  errors = stdout.split("\n").filter((line) => ours.test(line));
+  errors = stdout
+    .replaceAll(sep, "/")
+    .split("\n")
+    .filter((line) => ours.test(line));
   expect(errors.length, stderr).toBeGreaterThan(0);
   const layers = checkLayers(folder);
   expect(layers.status).toBe(1);

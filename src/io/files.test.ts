@@ -122,7 +122,8 @@ describe.each([
     const path = join(folder, "file");
     const create = { sizeBytes: 2 ** 52, zeroed: [] };
     // Without the addon every sector is written; the size itself is refused first.
-    expect(["ERR_NO_SPACE", "ERR_FILE_SIZE"]).toContain(refusal(path, { directIo: false, create }));
+    const codes = ["ERR_NO_SPACE", has.limits ? "ERR_FILE_SIZE" : "ERR_FILE_IO"];
+    expect(codes).toContain(refusal(path, { directIo: false, create }));
     expect(readdirSync(folder)).toEqual([]);
   });
 

@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { has, needs } from "../../test/support/systems.ts";
 import { checkPageCache } from "../native/page-cache.ts";
 import { savedCopyText } from "../native/saved-copy.ts";
 import { FileWatch } from "./file-watch.ts";
@@ -58,43 +59,55 @@ test("a file that stays where it is, is written to and grows is no news, also at
   expect(readdirSync(folder)).toEqual(["0.pacioli"]);
 });
 
-test("a deleted file is reported every minute, and saved at the end", async () => {
-  pass(look);
-  rmSync(path);
-  const [alarm, ...more] = pass(look);
-  expect(alarm).toMatch(/^error '.*0\.pacioli' was deleted while in use: .*SIGTERM.*\.saved-/);
-  expect(more).toEqual([]);
-  expect(pass(repeat)).toEqual([alarm]);
+test(
+  "a deleted file is reported every minute, and saved at the end",
+  needs("removalOfOpenFiles"),
+  async () => {
+    pass(look);
+    rmSync(path);
+    const [alarm, ...more] = pass(look);
+    expect(alarm).toMatch(/^error '.*0\.pacioli' was deleted while in use: .*SIGTERM.*\.saved-/);
+    expect(more).toEqual([]);
+    expect(pass(repeat)).toEqual([alarm]);
 
-  // Another file that has got the name is not touched.
-  writeFileSync(path, "new books");
-  await watch.save();
-  expect(readFileSync(path, "utf8")).toBe("new books");
-  const saved = readdirSync(folder).filter((name) => name !== "0.pacioli");
-  expect(saved).toHaveLength(1);
-  expect(readFileSync(join(folder, saved[0]!), "utf8")).toBe("the books");
-  expect(said.at(-1)).toContain(`rename '${join(folder, saved[0]!)}' to '${path}'`);
-});
+    // Another file that has got the name is not touched.
+    writeFileSync(path, "new books");
+    await watch.save();
+    expect(readFileSync(path, "utf8")).toBe("new books");
+    const saved = readdirSync(folder).filter((name) => name !== "0.pacioli");
+    expect(saved).toHaveLength(1);
+    expect(readFileSync(join(folder, saved[0]!), "utf8")).toBe("the books");
+    expect(said.at(-1)).toContain(`rename '${join(folder, saved[0]!)}' to '${path}'`);
+  },
+);
 
-test("in a program that ends as it likes, the alarm says how to copy the file", () => {
-  watch = new FileWatch(path, fd, false, (level, text) => said.push(`${level} ${text}`));
-  rmSync(path);
-  const copying = `kill -STOP ${process.pid} && cp /proc/${process.pid}/fd/${fd} NEW_FILE && sync NEW_FILE && kill -KILL`;
-  expect(pass(look)[0]).toContain(`holds its data; to save it: ${copying}`);
-});
+test(
+  "in a program that ends as it likes, the alarm says how to copy the file",
+  needs("removalOfOpenFiles", "proc"),
+  () => {
+    watch = new FileWatch(path, fd, false, (level, text) => said.push(`${level} ${text}`));
+    rmSync(path);
+    const copying = `kill -STOP ${process.pid} && cp /proc/${process.pid}/fd/${fd} NEW_FILE && sync NEW_FILE && kill -KILL`;
+    expect(pass(look)[0]).toContain(`holds its data; to save it: ${copying}`);
+  },
+);
 
-test("an earlier copy of the same process id stays, and the newest one is named", async () => {
-  const earlier = `${path}.saved-${process.pid}`;
-  writeFileSync(earlier, "old books");
-  utimesSync(earlier, 1, 1);
-  rmSync(path);
-  await watch.save();
-  expect(readFileSync(earlier, "utf8")).toBe("old books");
-  expect(readFileSync(`${earlier}-2`, "utf8")).toBe("the books");
-  expect(savedCopyText(path)).toContain(`'${earlier}-2'`);
-});
+test(
+  "an earlier copy of the same process id stays, and the newest one is named",
+  needs("removalOfOpenFiles"),
+  async () => {
+    const earlier = `${path}.saved-${process.pid}`;
+    writeFileSync(earlier, "old books");
+    utimesSync(earlier, 1, 1);
+    rmSync(path);
+    await watch.save();
+    expect(readFileSync(earlier, "utf8")).toBe("old books");
+    expect(readFileSync(`${earlier}-2`, "utf8")).toBe("the books");
+    expect(savedCopyText(path)).toContain(`'${earlier}-2'`);
+  },
+);
 
-test("a copy that the disk has damaged is made again", async () => {
+test("a copy that the disk has damaged is made again", needs("removalOfOpenFiles"), async () => {
   vi.mocked(checkPageCache).mockImplementationOnce((_, draft) => {
     writeSync(draft, "rot", 0);
     return { readFd: draft, bypassesCache: false, note: null };
@@ -107,25 +120,30 @@ test("a copy that the disk has damaged is made again", async () => {
   expect(said.some((line) => line.includes("the copy reads back wrong"))).toBe(readBack);
 });
 
-test("a file whose folder was deleted is saved in the nearest folder above", async () => {
-  const inner = join(folder, "a", "b", "1.pacioli");
-  mkdirSync(dirname(inner), { recursive: true });
-  renameSync(path, inner);
-  watch = new FileWatch(inner, fd, true, (level, text) => said.push(`${level} ${text}`));
-  rmSync(join(folder, "a"), { recursive: true });
-  const saved = join(folder, `1.pacioli.saved-${process.pid}`);
-  expect(pass(look)[0]).toContain(`to save it as '${saved}'`);
-  await watch.save();
-  expect(watch.atRisk).toBe(false);
-  expect(readFileSync(saved, "utf8")).toBe("the books");
-  expect(savedCopyText(inner)).toContain(`'${saved}'`);
-});
+test(
+  "a file whose folder was deleted is saved in the nearest folder above",
+  needs("removalOfOpenFiles"),
+  async () => {
+    const inner = join(folder, "a", "b", "1.pacioli");
+    mkdirSync(dirname(inner), { recursive: true });
+    renameSync(path, inner);
+    watch = new FileWatch(inner, fd, true, (level, text) => said.push(`${level} ${text}`));
+    rmSync(join(folder, "a"), { recursive: true });
+    const saved = join(folder, `1.pacioli.saved-${process.pid}`);
+    expect(pass(look)[0]).toContain(`to save it as '${saved}'`);
+    await watch.save();
+    expect(watch.atRisk).toBe(false);
+    expect(readFileSync(saved, "utf8")).toBe("the books");
+    expect(savedCopyText(inner)).toContain(`'${saved}'`);
+  },
+);
 
 test("a file that was renamed is named, until it is back; nothing has to be saved", async () => {
   const elsewhere = join(folder, "old.pacioli");
   renameSync(path, elsewhere);
   writeFileSync(path, "another file in its place");
-  expect(pass(look)[0]).toContain(`which is now at '${elsewhere}'`);
+  const where = has.proc ? `at '${elsewhere}'` : "under another name";
+  expect(pass(look)[0]).toContain(`which is now ${where}`);
   await watch.save();
   expect(readdirSync(folder).sort()).toEqual(["0.pacioli", "old.pacioli"]);
   renameSync(elsewhere, path);

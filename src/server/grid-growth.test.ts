@@ -41,13 +41,16 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+/** An addon that gives no memory, so that the portable allocator is used. */
+const standIn = { allocate: () => null } as unknown as addons.NativeAddon;
+
 /** @param preallocate - Null: there is no addon. */
 function growth(
   preallocate: ((size: number) => number) | null,
   changes: Partial<GrowthOptions> = {},
 ): GridGrowth {
-  const addon = addons.loadAddon()!;
-  if (addon === null && has.addon) throw new Error("the addon is built where the tests run");
+  const addon = has.addon ? addons.loadAddon() : standIn;
+  if (addon === null) throw new Error("the addon is built where the tests run");
   vi.spyOn(addons, "loadAddon").mockReturnValue(
     preallocate === null ? null : { ...addon, filePreallocate: (_fd, size) => preallocate(size) },
   );

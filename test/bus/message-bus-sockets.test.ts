@@ -9,6 +9,7 @@ import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import type { Io } from "../../src/io/io.ts";
 import { IoBackendError, openIo } from "../../src/io/open-io.ts";
 import { requestHeader } from "../../src/wire/header.ts";
+import { casesWith } from "../support/systems.ts";
 import { hex } from "../wire/bytes.ts";
 import { cluster, ping, request } from "./bus-harness.ts";
 
@@ -75,7 +76,7 @@ function read(socket: Socket, length: number): Promise<Buffer> {
   });
 }
 
-describe.each(["portable", "uring"] as const)("%s", (backend) => {
+describe.each(["portable", ...casesWith("ring", "uring")] as const)("%s", (backend) => {
   const open = ({ skip }: TestContext): Io => {
     try {
       return openIo({ backend, drive: "guest" }).io;

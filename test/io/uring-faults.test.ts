@@ -6,6 +6,7 @@ import { FileOperations } from "../../src/io/uring/file-operations.ts";
 import { uringRefusal } from "../../src/io/uring/probe.ts";
 import { SocketOperations } from "../../src/io/uring/socket-operations.ts";
 import { nativeLayout } from "../../src/native/layout.ts";
+import { needs } from "../support/systems.ts";
 import { type Script, ScriptedRing, type Taken } from "./scripted-ring.ts";
 
 const { opcodeRead, opcodeWrite, opcodeSync, opcodeAccept, opcodeReceive, opcodeSend } =
@@ -154,7 +155,7 @@ describe("files", () => {
     expect(results).toEqual([badHandle, Errno.noSpace, Errno.invalid, 0, 4096]);
   });
 
-  test("a registered file is named by its place", () => {
+  test("a registered file is named by its place", needs("ring"), () => {
     const { ring, files, results, completion } = open(inTurn());
     expect(files.register(file)).toBe(true);
     files.write(completion(), file, buffer, 0, 4096, 0, true);
@@ -176,7 +177,7 @@ describe("files", () => {
     expect(registered.filesRefusal).toMatch(/table is full/);
   });
 
-  test("a file that the kernel will not keep serves by its descriptor", () => {
+  test("a file that the kernel will not keep serves by its descriptor", needs("ring"), () => {
     const { ring, files, results, completion } = open(inTurn());
     ring.registration = -1;
     expect(files.register(file)).toBe(false);
@@ -381,7 +382,7 @@ describe("the end", () => {
   });
 });
 
-test("a refusal of io_uring is told in words", () => {
+test("a refusal of io_uring is told in words", needs("ring"), () => {
   expect(uringRefusal(-1)).toMatch(/not permitted/);
   expect(uringRefusal(-38)).toMatch(/no usable io_uring/);
   expect(uringRefusal(-12)).toMatch(/ulimit -l/);

@@ -8,7 +8,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export type ReleaseName = "feb387d" | "29dae8f3" | "0514db22";
@@ -77,7 +77,8 @@ function unpack(release: ReleaseName): string {
   mkdirSync(parent, { recursive: true });
   const draft = mkdtempSync(join(parent, "draft-"));
   try {
-    execFileSync("tar", ["-xzf", archive], { cwd: draft });
+    // The tar of Git for Windows would take a drive letter for the name of a host.
+    execFileSync("tar", ["-xzf", relative(draft, archive)], { cwd: draft });
     renameSync(join(draft, "package"), folder);
   } catch (error) {
     // Another process may have been faster.

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { formatFile } from "../../src/server/format-file.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { has } from "../support/systems.ts";
 
 afterAll(cleanUp);
 
@@ -31,7 +32,12 @@ test("what a crash has left of a file does not stand in the way of the next atte
   const path = join(folder, "books.pacioli");
   const left = `${path}.0123abcd.draft`;
   writeFileSync(left, "half of");
-  writeFileSync(`${left}.lock`, "pacioli-lock 1\npid 1\nstarted 0\nboot earlier\ncontainer -\n");
+  // A process of an earlier boot or, where boots have no id, one that does not exist.
+  const [pid, boot] = has.proc ? [1, "earlier"] : [4_000_000, "-"];
+  writeFileSync(
+    `${left}.lock`,
+    `pacioli-lock 1\npid ${pid}\nstarted 0\nboot ${boot}\ncontainer -\n`,
+  );
   writeFileSync(join(folder, "books.pacioli.draft"), "somebody's own");
   await (await openLedger(path)).close();
   expect(readdirSync(folder).sort()).toEqual(["books.pacioli", "books.pacioli.draft"]);

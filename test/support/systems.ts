@@ -25,6 +25,10 @@ export const has = {
   diskKinds: !windows,
   /** On Windows, creating one takes a privilege. */
   symbolicLinks: !windows,
+  /** An open file can be replaced, and loses its name at once when removed. On Windows, it may keep the name. */
+  removalOfOpenFiles: !windows,
+  /** `ulimit`, and an error code for a file that is too large. */
+  limits: !windows,
   /** Signals from one process to another. */
   signals: !windows,
 };

@@ -78,24 +78,28 @@ describe("a process without free descriptors", () => {
     file.close();
   });
 
-  test("notices that another process has the lock, or that it was removed", () => {
-    const file = hold();
-    const theirs = formatHolder({ ...own(), pid: 17 });
-    writeFileSync(`${path}.new`, theirs);
-    renameSync(`${path}.new`, path);
-    system.descriptorsLeft = false;
-    expect(file.renew()).toMatchObject({ pid: 0 });
-    system.descriptorsLeft = true;
-    expect(file.renew()).toMatchObject({ pid: 17 });
-    expect(readFileSync(path, "utf8")).toBe(theirs);
-    rmSync(path);
-    for (const descriptorsLeft of [false, true]) {
-      system.descriptorsLeft = descriptorsLeft;
-      expect(file.renew()).toBe(null);
-    }
-    expect(existsSync(path)).toBe(false);
-    file.close();
-  });
+  test(
+    "notices that another process has the lock, or that it was removed",
+    needs("removalOfOpenFiles"),
+    () => {
+      const file = hold();
+      const theirs = formatHolder({ ...own(), pid: 17 });
+      writeFileSync(`${path}.new`, theirs);
+      renameSync(`${path}.new`, path);
+      system.descriptorsLeft = false;
+      expect(file.renew()).toMatchObject({ pid: 0 });
+      system.descriptorsLeft = true;
+      expect(file.renew()).toMatchObject({ pid: 17 });
+      expect(readFileSync(path, "utf8")).toBe(theirs);
+      rmSync(path);
+      for (const descriptorsLeft of [false, true]) {
+        system.descriptorsLeft = descriptorsLeft;
+        expect(file.renew()).toBe(null);
+      }
+      expect(existsSync(path)).toBe(false);
+      file.close();
+    },
+  );
 
   test("says so when it had none from the start, and renews as soon as it has one", () => {
     const holder = own();
@@ -160,10 +164,14 @@ describe("after a long time without a renewal", () => {
     expect(count()).toBe(2);
   });
 
-  test("another machine may have come to the end of its wait just then", () => {
-    meanwhile = () => rmSync(path);
-    const { found, lease } = wakeUp();
-    expect(found).toBe(null);
-    expect(lease.isFresh).toBe(false);
-  });
+  test(
+    "another machine may have come to the end of its wait just then",
+    needs("removalOfOpenFiles"),
+    () => {
+      meanwhile = () => rmSync(path);
+      const { found, lease } = wakeUp();
+      expect(found).toBe(null);
+      expect(lease.isFresh).toBe(false);
+    },
+  );
 });

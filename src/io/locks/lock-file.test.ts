@@ -1,5 +1,6 @@
 /** One lock file between processes that cannot look each other up: who gets it. */
 import {
+  closeSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -13,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { needs } from "../../../test/support/systems.ts";
+import { has, needs } from "../../../test/support/systems.ts";
 import { HeldLockFile } from "./held-lock-file.ts";
 import { acquireLockFile, leaseMs, readLockFile, releaseLockFile, renewMs } from "./lock-file.ts";
 import { judge, type LockHolder, type OwnHolder, ownHolder } from "./lock-holder.ts";
@@ -26,11 +27,20 @@ let fd = 0;
 let atLook: (count: number) => void = () => {};
 let looks = 0;
 
+const descriptors: number[] = [];
+
+/** Until the end of the test. */
+function open(name: string, flags: string): number {
+  const opened = openSync(name, flags);
+  descriptors.push(opened);
+  return opened;
+}
+
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "pacioli-lock-file-"));
   path = join(folder, "file.lock");
   writeFileSync(join(folder, "file"), "");
-  fd = openSync(join(folder, "file"), "r+");
+  fd = open(join(folder, "file"), "r+");
   atLook = () => {};
   looks = 0;
   vi.spyOn(Atomics, "wait").mockImplementation(() => {
@@ -43,6 +53,7 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
+  for (const opened of descriptors.splice(0)) closeSync(opened);
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -51,7 +62,9 @@ function at(place: string, lockedBy: "addon" | "system" | null = null): OwnHolde
   vi.stubEnv("PACIOLI_TEST_PLACE", place);
   const own = ownHolder(path, fd, lockedBy);
   vi.unstubAllEnvs();
-  return own;
+  if (has.diskKinds) return own;
+  const onThisMachine = place.split("/")[0] === "";
+  return { ...own, details: { ...own.details, localDisk: onThisMachine } };
 }
 
 describe("a lock of another machine", () => {
@@ -71,7 +84,9 @@ describe("a lock of another machine", () => {
   test.each([1, 40, 80])("is respected when it is renewed before look %i", (last) => {
     const [one, two] = [at("one/1/"), at("two/1/")];
     expect(acquireLockFile(path, one)).toBe(null);
-    expect(new HeldLockFile(path, one).renew()).toBe("renewed");
+    const held = new HeldLockFile(path, one);
+    expect(held.renew()).toBe("renewed");
+    held.close();
     const text = readFileSync(path, "utf8");
     expect(text).toBe(formatHolder(one).replace(/renewed 0+\n/, "renewed 0000000001\n"));
     atLook = (count) => {
@@ -149,7 +164,7 @@ describe("verdicts", () => {
     const own = at("", "addon");
     const details = { ...own.details, localDisk: false, device };
     if (device === 2) return { ...own, details };
-    return { ...own, details: { ...details, descriptor: openSync(folder, "r") } };
+    return { ...own, details: { ...details, descriptor: open(folder, "r") } };
   };
   const onLocalDisk = (): OwnHolder => {
     const there = mounted(1);
@@ -220,7 +235,7 @@ test(
     };
     expect(formatLink(longest).length).toBeLessThan(60);
     symlinkSync(formatLink(own), path);
-    const second = ownHolder(path, openSync(join(folder, "file"), "r+"), "addon");
+    const second = ownHolder(path, open(join(folder, "file"), "r+"), "addon");
     expect(acquireLockFile(path, second)).toMatchObject({ holder: { pid: process.pid } });
     rmSync(path);
     symlinkSync(formatLink(own), path);
