@@ -80,6 +80,8 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
   let locked = false;
   try {
     if (!readOnly) {
+      // Windows opens a folder for writing too, and only refuses to lock it.
+      if (fstatSync(fd).isDirectory()) throw fileError(path, "EISDIR");
       lockDataFile(path, fd, options.patience);
       locked = true;
     }
