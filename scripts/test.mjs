@@ -84,6 +84,7 @@ const stages = {
       ]),
     ),
     ...searches,
+    "wine-clone": script("systems/wine-clone.mjs"),
     exhaustive: script("exhaustive.mjs"),
     "fixed-seeds": simulate("fixed"),
     coverage: simulate("coverage"),

@@ -1,7 +1,7 @@
 // Runs and installs the programs that stand in for other systems.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** Runs a program to its end, and shows only its errors. */
@@ -18,9 +18,11 @@ export function run(program, args, env = process.env) {
 
 /** Does nothing if the folder has its packages already. */
 export function fromCondaForge(folder, ...words) {
-  if (existsSync(join(folder, "conda-meta", "history"))) return;
+  const done = join(folder, "installed");
+  if (existsSync(done)) return;
   const from = ["--override-channels", "--channel=conda-forge"];
   run("micromamba", ["create", "--yes", "--quiet", `--prefix=${folder}`, ...from, ...words]);
+  writeFileSync(done, "");
 }
 
 const running = new Set();

@@ -1,19 +1,16 @@
-// Does under Wine what a developer on Windows does first: clones the last commit with core.autocrlf=true, runs
-// `npm start`, books a transfer, presses Ctrl-C, and runs `npm test`. The clone and the logs stay in build/wine/.
-// Usage: node scripts/systems/wine-clone.mjs [--addon] [TEST_FILE...]
-//   --addon  puts the cross-compiled addon into the clone, which otherwise has none
+// Does under Wine what a developer on Windows without a compiler does first: clones the last commit with
+// core.autocrlf=true, runs `npm start`, books a transfer, presses Ctrl-C, and runs `npm test`. The clone and the logs
+// stay in build/wine/.
+// Usage: node scripts/systems/wine-clone.mjs [TEST_FILE...]
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, openSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
-import { prepareTar, prepareWine, run } from "./wine.mjs";
+import { run } from "./programs.mjs";
+import { prepareTar, prepareWine } from "./wine.mjs";
 
-const { values: options, positionals: testFiles } = parseArgs({
-  options: { addon: { type: "boolean" } },
-  allowPositionals: true,
-});
+const testFiles = process.argv.slice(2);
 const root = join(import.meta.dirname, "..", "..");
 // The settings of an npm that runs this script name paths of Linux.
 const env = Object.fromEntries(
@@ -62,11 +59,6 @@ function makeClone() {
     "--ignore-scripts",
     "--no-audit",
   ]);
-  if (!options.addon) return;
-  const compiler = { ...process.env, CXX: "x86_64-w64-mingw32-g++-posix" };
-  run(process.execPath, [join(clone, "scripts", "build-addon.mjs")], compiler);
-  if (!existsSync(join(clone, "build", "pacioli.node")))
-    throw new Error("the addon was not built.");
 }
 
 async function checkStart() {
@@ -84,7 +76,6 @@ async function checkStart() {
 
 // Ends every program of this Wine prefix.
 process.on("exit", () => spawnSync("wineserver", ["--kill"], { env }));
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
 
 makeClone();
 await checkStart();

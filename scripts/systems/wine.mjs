@@ -1,32 +1,15 @@
 // Sets up Wine and Node.js for Windows in build/wine/, with the workarounds for the faults of Wine 8.
 // Needs Wine, the gcc of MinGW-w64 and, for conda-forge's node.exe, micromamba.
-import { spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { fromCondaForge, run } from "./programs.mjs";
 
 const root = join(import.meta.dirname, "..", "..");
 const folder = join(root, "build", "wine");
 
 /** The name that a program under Wine has for an absolute path. */
-export function windowsPath(path) {
+function windowsPath(path) {
   return `Z:${path.replaceAll("/", "\\")}`;
-}
-
-/** Runs a program to its end, and shows only its errors. */
-export function run(program, args, env = process.env) {
-  const { status, error } = spawnSync(program, args, {
-    env,
-    stdio: ["ignore", "ignore", "inherit"],
-  });
-  if (error !== undefined) {
-    throw new Error(`'${program}' does not run; install it, as CONTRIBUTING.md says.`);
-  }
-  if (status !== 0) throw new Error(`'${program} ${args.join(" ")}' failed; see above.`);
-}
-
-function install(name, prefix) {
-  const from = ["--override-channels", "--channel=conda-forge", "--platform=win-64"];
-  run("micromamba", ["create", "--yes", "--quiet", `--prefix=${prefix}`, ...from, name]);
 }
 
 /**
@@ -47,7 +30,7 @@ export function prepareWine() {
     NODE_OPTIONS: `--require="Z:${join(root, "test", "support", "wine-keepalive.cjs")}"`,
   };
   // Node.js 24 does not start under Wine 8.
-  if (!existsSync(node)) install("nodejs=22", dirname(node));
+  fromCondaForge(dirname(node), "--platform=win-64", "nodejs=22");
   const library = join(env.WINEPREFIX, "drive_c", "windows", "system32", "bcryptprimitives.dll");
   if (!existsSync(library)) {
     run("wine", ["reg", "add", "HKCU\\Software\\Wine", "/v", "Version", "/d", "win10", "/f"], env);
@@ -61,7 +44,7 @@ export function prepareWine() {
 export function prepareTar() {
   const programs = join(folder, "tar", "Library", "bin");
   if (!existsSync(join(programs, "tar.exe"))) {
-    install("libarchive", join(folder, "tar"));
+    fromCondaForge(join(folder, "tar"), "--platform=win-64", "libarchive");
     copyFileSync(join(programs, "bsdtar.exe"), join(programs, "tar.exe"));
   }
   return windowsPath(programs);

@@ -1,6 +1,6 @@
 /**
- * What tests may need that Windows lacks. These are the only reasons to leave a test out there, and none of them holds
- * on another system: on Linux, a missing addon fails its tests.
+ * What tests may need that Windows or macOS lacks. These are the only reasons to leave a test out there. None of them
+ * holds on Linux, where a missing addon fails its tests.
  *
  *     test("the addon refuses shared memory", needs("addon"), () => …);
  */
@@ -9,20 +9,21 @@ import { join } from "node:path";
 import { projectRoot } from "../../src/service/project-root.ts";
 
 const windows = process.platform === "win32";
+const linux = process.platform === "linux";
 
 export const has = {
   /** Few developers on Windows have the compiler. An addon that was built must load. */
   addon: !windows || existsSync(join(projectRoot, "build", "pacioli.node")),
   /** io_uring, and the error numbers of Linux that it reports. */
-  ring: !windows,
+  ring: linux,
   /** O_DIRECT, and calls that show what the page cache holds. */
-  directIo: !windows,
+  directIo: linux,
   /** /proc, which describes boots, containers, processes and their open files. */
-  proc: !windows,
+  proc: linux,
   /** Devices in /dev. */
   devices: !windows,
   /** A way to tell a local disk from a shared volume. */
-  diskKinds: !windows,
+  diskKinds: linux,
   /** On Windows, creating one takes a privilege. */
   symbolicLinks: !windows,
   /** An open file can be replaced, and loses its name at once when removed. On Windows, it may keep the name. */
