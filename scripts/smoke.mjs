@@ -1,7 +1,7 @@
 // Tries Pacioli on the system that this runs on, through its command and its exports. It needs nothing but Node.js, so
 // it serves for systems that cannot run the tests. The addon must load, unless PACIOLI_NO_ADDON=1.
 // Usage: node scripts/smoke.mjs [FOLDER [RELEASE]]
-//   FOLDER   an installed package; the default is this clone, which must be built
+//   FOLDER   an installed package; the default is the package or built clone that has this script
 //   RELEASE  the folder of an earlier release, to try the lock against it
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -3,7 +3,7 @@ import { addonAbsence, isAddonSwitchedOff } from "./addon.ts";
 
 export const addonCost = "writes take several times as much CPU time";
 export const addonRemedy =
-  "install a C++ compiler, and run 'node scripts/build-addon.mjs' in Pacioli's folder";
+  "install a C++ compiler, and run 'node scripts/build-addon.mjs' in node_modules/pacioli, or in the clone";
 
 /** The reason, the cost and the remedy; null if the addon is loaded. */
 export function addonAdvice(): string | null {

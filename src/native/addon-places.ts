@@ -48,6 +48,13 @@ export function* addonPlaces(): Generator<string> {
   }
 }
 
+/** What to say if none of the places has a file. */
+export function whyNoPlace(): string {
+  return process.env["PACIOLI_ADDON_PATH"] === undefined
+    ? `not built for ${prebuiltNames().at(-1)}`
+    : "PACIOLI_ADDON_PATH names no file";
+}
+
 function* inPackage(root: string): Generator<string> {
   yield join(root, "build", file);
   for (const name of prebuiltNames()) yield join(root, "prebuilt", name, file);

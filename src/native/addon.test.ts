@@ -57,7 +57,7 @@ test(
     const other = JSON.stringify({ ...nativeLayout, controlWake: 12 });
     const cases: [Record<string, string>, RegExp][] = [
       [{ PACIOLI_NO_ADDON: "1" }, /PACIOLI_NO_ADDON/],
-      [{ PACIOLI_ADDON_PATH: join(folder, "nothing.node") }, /^not built$/],
+      [{ PACIOLI_ADDON_PATH: join(folder, "nothing.node") }, /^PACIOLI_ADDON_PATH names no file$/],
       [{ PACIOLI_ADDON_PATH: fake(`exports.layout = ${other};`) }, /'controlWake' differs/],
       [{ PACIOLI_ADDON_PATH: changed("checksum() {}") }, /'checksum' computes a wrong answer/],
     ];

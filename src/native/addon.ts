@@ -5,7 +5,7 @@
 
 import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
-import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
+import { addonPlaces, isThere, requireFrom, whyNoPlace } from "./addon-places.ts";
 import { wrongKernel } from "./known-answers.ts";
 import { layoutDifference } from "./layout.ts";
 import type { RowKernels } from "./row-kernels.ts";
@@ -142,12 +142,13 @@ export function loadAddon(): NativeAddon | null {
     absence = "switched off by PACIOLI_NO_ADDON";
     return null;
   }
-  absence = "not built";
+  absence = null;
   for (const path of addonPlaces()) {
     if (isThere(path)) absence = load(path);
-    if (absence === null) break;
+    if (loaded !== null) return loaded;
   }
-  return loaded;
+  absence ??= whyNoPlace();
+  return null;
 }
 
 export function isAddonSwitchedOff(): boolean {

@@ -178,7 +178,7 @@ test("a deleted file is saved without /proc", () => {
 });
 
 test("a missing addon is named once, with its cost and the remedy, unless it is switched off", () => {
-  const advice = /missing \(not built\), so .* CPU time; .*build-addon/g;
+  const advice = /missing \(PACIOLI_ADDON_PATH names no file\), so .* CPU time; .*build-addon/g;
   expect(program("linux", "", openOnce + openOnce, noAddon).stderr.match(advice)).toHaveLength(1);
   expect(program("linux", "", openOnce, { PACIOLI_NO_ADDON: "1" }).stderr).toBe("");
   const version = [resolve("scripts/pacioli.mjs"), "version"];
