@@ -15,7 +15,7 @@ test("a shop notices a purchase that was not booked", async () => {
   await shop.check(books);
 });
 
-test("the table has the medians of each phase, and their ratio to the other build", () => {
+test("the table has the medians of each phase, and the median of the ratios to the other build", () => {
   const others = { callerUs: 7, replicasUs: null, callsPerRequest: null, writtenBytes: null };
   const rounds = (phase: Phase, ...rates: number[]): Figures[] =>
     rates.map((perSecond) => ({ load: "a", phase, perSecond, ...others }));
@@ -24,7 +24,7 @@ test("the table has the medians of each phase, and their ratio to the other buil
     [...rounds("cold", 2), ...rounds("warm", 20, 5, 21)],
   );
   expect(table.replace(/ +/g, " ").split("\n").slice(1, -1)).toEqual([
-    "a warm 1.50 30 7 90 10 30",
+    "a warm 2.00 30 7 90 10 30",
     " against 20 7 20 5 21",
     "a cold 0.50 1 7 1",
     " against 2 7 2",
