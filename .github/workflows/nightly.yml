@@ -43,3 +43,5 @@ jobs:
         run: node scripts/spin.mjs
       # Some tests mount file systems, and a skipped test fails the run.
       - run: sudo --preserve-env env "PATH=$PATH" npm run test:nightly -- --stage=${{ matrix.stage }}
+        env:
+          PACIOLI_DEBIAN_MIRROR: ${{ vars.PACIOLI_DEBIAN_MIRROR }}

@@ -1,5 +1,6 @@
 // Provides a Node.js for arm64 that runs under qemu, in build/arm64/. Needs Debian's qemu-user and its archive keyring.
 // The program is that of Debian 13, the first release whose Node.js is new enough.
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build, unpack } from "../debian-packages.mjs";
@@ -7,13 +8,20 @@ import { build, unpack } from "../debian-packages.mjs";
 const folder = join(build, "arm64");
 const root = join(folder, "root");
 
+/** The one that $PACIOLI_DEBIAN_MIRROR names, or else this machine's own. */
+function mirror() {
+  const args = ["indextargets", "--no-release-info", "--format", "$(REPO_URI)"];
+  const found =
+    process.env["PACIOLI_DEBIAN_MIRROR"] ||
+    /^\S+\/debian\/$/m.exec(execFileSync("apt-get", args, { encoding: "utf8" }))?.[0];
+  if (!found) throw new Error("apt knows no mirror of Debian; set PACIOLI_DEBIAN_MIRROR to one.");
+  return found;
+}
+
 function download() {
   const sources = join(folder, "sources.list");
   const keys = "/usr/share/keyrings/debian-archive-keyring.gpg";
-  writeFileSync(
-    sources,
-    `deb [arch=arm64 signed-by=${keys}] http://deb.debian.org/debian trixie main\n`,
-  );
+  writeFileSync(sources, `deb [arch=arm64 signed-by=${keys}] ${mirror()} trixie main\n`);
   const settings = [
     "APT::Architecture=arm64",
     `Dir::Etc::sourcelist=${sources}`,
