@@ -147,10 +147,25 @@ test("a bundle beyond its limits is invalid", () => {
   expect(() => send(rig, [empty], BundleOperation.read)).toThrow(new InvalidBody(5));
 });
 
-test.each([
+const bundleKinds = [
   [BundleOperation.write, post],
   [BundleOperation.read, read],
-])(
+] as const;
+
+test.each(bundleKinds)("a bundle %i has at most the items of one request", (bundle, operation) => {
+  const rig = openRig();
+  const sectionOf = (count: number): Section => ({
+    ...posting(
+      rig,
+      times(count, () => ({ kind: Kind.entry, content: [0] })),
+    ),
+    operation,
+  });
+  expect(send(rig, [sectionOf(4095), sectionOf(1)], bundle)).toHaveLength(2);
+  expect(() => send(rig, [sectionOf(4095), sectionOf(2)], bundle)).toThrow(new InvalidBody(5));
+});
+
+test.each(bundleKinds)(
   "any flipped bit in the table of %i, and any cut, is judged as by the model",
   (bundle, operation) => {
     const whole = encodeBundle(times(3, () => ({ operation, body: emptyRequest() })));

@@ -12,9 +12,10 @@
  * - It only writes or only reads, and every section names a book.
  * - The rooms of its writes and its table together fit the largest room. So no section has that room, and no item is
  *   refused as too large because of its neighbours.
+ * - It has no more items than one request may have. Items take the ledger's time even if they are not executed.
  */
 import { bundleFor, isBundle, Operation } from "../operations.ts";
-import { Envelope, roomMax } from "./envelope.ts";
+import { Envelope, itemsMax, roomMax } from "./envelope.ts";
 import { cellWords } from "./format.ts";
 import { noWords, type Words } from "./words.ts";
 
@@ -104,14 +105,16 @@ export class BundleFraming {
     this.rows = writes ? sections.tableCells : roomMax;
     this.span = 0;
     this.claimsIdentity = false;
+    let items = 0;
     while (sections.next()) {
       if (bundleFor(sections.operation) !== operation || (sections.follows && !writes))
         return false;
       if (!sections.open(envelope, memory) || memory.words[envelope.bookAt] === 0) return false;
       if (writes) this.rows += envelope.rows;
+      items += envelope.items;
       this.span += 1 + envelope.span;
       this.claimsIdentity ||= envelope.claimsIdentity;
     }
-    return this.rows <= roomMax;
+    return this.rows <= roomMax && items <= itemsMax;
   }
 }

@@ -52,6 +52,7 @@ export function isValidBundle(operation: number, body: Uint8Array): boolean {
   const sections = decodeBundle(body);
   const requests = sections?.map((section) => decodeBookRequest(section.body));
   if (sections === null || !requests?.every((request) => request?.book)) return false;
+  if (requests.flatMap((request) => request!.items).length > 4096) return false;
   if (operation === BundleOperation.read)
     return sections.every((each) => each.operation === BookOperation.read && !each.follows);
   const writes: number[] = [BookOperation.post, BookOperation.change];
