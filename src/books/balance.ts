@@ -14,31 +14,32 @@ import type { BalanceOptions } from "./types.ts";
 
 export const balanceFields = ["through", "knownAt", "exact"];
 
+/** The index of a type's sign. */
+const sideIndex = (sign: bigint): 0 | 1 => (sign > 0n ? 0 : 1);
+
 /** Of one or more accounts, as the ledger lists them. */
 export class Totals {
   net = 0n;
   version = 0n;
   /** Undefined if it has no account. */
   firstType: AccountType | undefined;
-  /** By the sign of the accounts' types. */
-  readonly held = new Map<bigint, bigint>();
-  readonly incoming = new Map<bigint, bigint>();
+  /** By the `sideIndex` of the accounts. */
+  readonly held: [bigint, bigint] = [0n, 0n];
+  readonly incoming: [bigint, bigint] = [0n, 0n];
   /** The `TotalsFlag`s of any account. */
   flags = 0;
 
   /** Adds the `accountTotals` at words[at]. */
   add(type: AccountType, words: Uint32Array, at: number): this {
-    const sign = signOf(type);
+    const side = sideIndex(signOf(type));
     this.firstType ??= type;
     const version = wideAt(words, at + accountTotals.version);
     this.net += netAt(words, at + accountTotals.through);
-    this.held.set(sign, (this.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held));
+    this.held[side] += unitsAt(words, at + accountTotals.held);
     const flags = words[at + accountTotals.type]!;
     this.flags |= flags & (TotalsFlag.hasIncoming | TotalsFlag.lacksIncoming);
-    if ((flags & TotalsFlag.hasIncoming) !== 0) {
-      const incoming = unitsAt(words, at + accountTotals.words);
-      this.incoming.set(sign, (this.incoming.get(sign) ?? 0n) + incoming);
-    }
+    if ((flags & TotalsFlag.hasIncoming) !== 0)
+      this.incoming[side] += unitsAt(words, at + accountTotals.words);
     if (version > this.version) this.version = version;
     return this;
   }
@@ -80,7 +81,8 @@ export class BalanceReader {
     const knownAt = await forEachAccount(
       this.channel,
       {
-        ...query,
+        currency: query.currency,
+        through: query.through,
         knownAt: moment,
         text: selection.prefix,
         flags: selection.isSingle ? QueryFlag.exact : 0,
@@ -99,10 +101,12 @@ export class BalanceReader {
     const { selection, totals, knownAt } = listed;
     const type = selection.type(channel, totals.firstType);
     const sign = signOf(type ?? "asset");
-    const held = await this.heldOf(listed, sign);
+    const then = this.momentOfHolds(listed, sign);
+    const held =
+      then === null ? totals.held[sideIndex(sign)] : await this.heldAt(then, listed, sign);
     const available = sign * totals.net - held;
     if (!wants(available)) return null;
-    let incoming = totals.incoming.get(sign) ?? 0n;
+    let incoming = totals.incoming[sideIndex(sign)];
     // An account has changed between two pages.
     if ((totals.flags & TotalsFlag.lacksIncoming) !== 0) {
       const reserved = reservedAt(channel, selection.prefix, currency.code, knownAt);
@@ -120,17 +124,26 @@ export class BalanceReader {
     };
   }
 
-  private async heldOf({ selection, totals, knownAt }: Listed, sign: bigint): Promise<bigint> {
-    const { channel, currency, period } = this;
-    const listed = totals.held.get(sign) ?? 0n;
+  /** The moment whose open holds count as held. Null if the listed totals have just those. */
+  private momentOfHolds({ totals, knownAt }: Listed, sign: bigint): bigint | null {
+    const { channel, period } = this;
+    const listed = totals.held[sideIndex(sign)];
     const end = period.through < dayMax ? channel.chart!.zone.endOf(period.through) : knownAt;
     // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
-    if (end >= totals.version && (listed === 0n || knownAt !== period.knownAt)) return listed;
-    const then = end > knownAt ? knownAt : end > 0n ? end : 1n;
+    if (end >= totals.version && (listed === 0n || knownAt !== period.knownAt)) return null;
+    return end > knownAt ? knownAt : end > 0n ? end : 1n;
+  }
+
+  private async heldAt(
+    then: bigint,
+    { selection, knownAt }: Listed,
+    sign: bigint,
+  ): Promise<bigint> {
+    const { channel, currency, period } = this;
     // The answer to the tag shows the level of this history, which a restore may have lowered.
     const query = { currency: currency.number, through: dayMax, tags: [incomingTag] };
     const past = (await this.list(selection, then, query)).totals;
-    const held = past.held.get(sign) ?? 0n;
+    const held = past.held[sideIndex(sign)];
     if (held === 0n) return held;
     const times = { then, day: period.through, knownAt };
     const ended = endedSince(channel, selection.prefix, currency.code, times, past.flags !== 0);
@@ -161,9 +174,10 @@ export async function balance(
 ): Promise<Balance> {
   checkFields("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
+  const currency = channel.withChart((chart) => chart.currency(code));
   const reader = new BalanceReader(
     channel,
-    await channel.withChart((chart) => chart.currency(code)),
+    currency instanceof Promise ? await currency : currency,
     at,
   );
   // A misspelt pattern is refused before it costs a scan.

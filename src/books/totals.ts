@@ -104,16 +104,19 @@ export async function forEachAccount(
   isEnough?: () => boolean,
 ): Promise<bigint> {
   const query = { limit: pageAccounts, ...given, kind: ItemKind.listTotals };
-  let page: Page | null = await channel.read(query);
+  const { text = "" } = query;
+  let page = await channel.read(query);
   const moment = momentOfFirst(page, given.knownAt);
-  while (page !== null && !isEnough?.()) {
-    const current: Page = page;
+  while (page.more) {
+    if (isEnough?.()) return moment;
+    const current = page;
     // The next request goes out first, so that the ledger works on it meanwhile.
     [page] = await Promise.all([
-      current.more ? channel.read({ ...query, ...current.next }) : null,
-      Promise.resolve().then(() => visitPage(current, query.text ?? "", visit)),
+      channel.read({ ...query, ...current.next }),
+      Promise.resolve().then(() => visitPage(current, text, visit)),
     ]);
   }
+  if (!isEnough?.()) visitPage(page, text, visit);
   return moment;
 }
 

@@ -16,6 +16,16 @@ test("a moment has the same text whichever moment came before it", () => {
   }
 });
 
+test("a moment has the text that Date gives it", () => {
+  const random = new Prng(2);
+  const edges = [0, 59, 60, 3599, 3600, 86_399, 86_400, 951_782_400, 18_446_744_073];
+  const others = Array.from({ length: 3000 }, () => 2 * random.u32() + random.below(2));
+  for (const seconds of [...edges, ...others]) {
+    const expected = new Date(1000 * seconds + 12).toISOString().replace("Z", "000345Z");
+    expect(momentText(BigInt(seconds) * 10n ** 9n + 12_000_345n)).toBe(expected);
+  }
+});
+
 test.each([
   [0n, "0.00 X"],
   [99_999n, "999.99 X"],

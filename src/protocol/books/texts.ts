@@ -30,9 +30,17 @@ export function rememberingDays<From, To>(convert: (value: From) => To): (value:
 export const dayText: (day: number) => Day = rememberingDays((day) =>
   new Date((day - dayOfEpoch) * dayMs).toISOString().slice(0, 10),
 );
-const secondText = remembering((second: string) =>
-  new Date(1000 * Number(second)).toISOString().slice(0, 20),
-);
+
+const twoDigits = Array.from({ length: 60 }, (_, value) => String(value).padStart(2, "0"));
+const daySeconds = dayMs / 1000;
+
+/** Up to the point. `Date` takes several times as long, and the versions of accounts seldom share their second. */
+const secondText = remembering((digits: string) => {
+  const seconds = Number(digits);
+  const day = dayText(dayOfEpoch + Math.floor(seconds / daySeconds));
+  const hour = twoDigits[Math.floor(seconds / 3600) % 24];
+  return `${day}T${hour}:${twoDigits[Math.floor(seconds / 60) % 60]}:${twoDigits[seconds % 60]}.`;
+});
 
 export function momentText(nanoseconds: bigint): Moment {
   const digits = String(nanoseconds).padStart(10, "0");
