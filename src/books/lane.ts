@@ -80,6 +80,7 @@ export abstract class Waiter {
   abstract readonly item: Item;
   /** By the client's default. */
   timeout: Timeout<Waiter> | null = null;
+  lane: Lane | null = null;
   limits: CallLimits | null = null;
   ended = false;
   /** The request that it is in, until that is settled. */
@@ -171,16 +172,22 @@ const answersAtOnce = 32;
 const withdrawnMax = 1024;
 
 export class Lane {
+  /** Of all lanes. One with a single call at a time would otherwise set and clear a timer for each. */
+  private static readonly timeouts = new Timeouts<Waiter>((passed) => {
+    const errors = new Map<Lane, RequestError>();
+    for (const waiter of passed) {
+      const lane = waiter.lane!;
+      if (!errors.has(lane)) errors.set(lane, timedOut(lane.send));
+      lane.withdraw(waiter, errors.get(lane));
+    }
+  });
+
   private waiters: Waiter[] = [];
   /** The waiters before it were taken. Removing them at once would move a long queue for every request. */
   private first = 0;
   private idleRequests = 0;
   /** Since ended waiters were last removed. */
   private withdrawn = 0;
-  private readonly timeouts = new Timeouts<Waiter>((passed) => {
-    const error = timedOut(this.send);
-    for (const waiter of passed) this.withdraw(waiter, error);
-  });
   private flight: Flight | null = null;
   /** False for good once the client has lacked one of the rights that a request needed. */
   private mixesRights = true;
@@ -192,8 +199,9 @@ export class Lane {
   /** Returns true if the lane was idle. The caller must then `take` until it gets nothing. */
   enter(waiter: Waiter): boolean {
     const { timeoutMs = Number.POSITIVE_INFINITY } = this.send;
+    waiter.lane = this;
     if (timeoutMs !== Number.POSITIVE_INFINITY && waiter.limits?.timeoutMs === undefined)
-      waiter.timeout = this.timeouts.add(waiter, timeoutMs);
+      waiter.timeout = Lane.timeouts.add(waiter, timeoutMs);
     return this.waiters.push(waiter) === 1;
   }
 
