@@ -73,6 +73,8 @@ export class PostEntries {
   private readonly next = new ItemPosition();
   /** The first items, whose own lines and accounts fit the room. */
   private gathered = 0;
+  /** The first of those, which may be executed. */
+  private items = 0;
   /** By item: the lines of all entries up to it. */
   private readonly linesThrough = new Uint32Array(itemsMax);
   private readonly likelyRows = new Float64Array(lookupsMax);
@@ -103,22 +105,49 @@ export class PostEntries {
   }
 
   *run(book: Book, end: Uint32Array): Work {
-    const { draft, booking, kernel, list, next, parts } = this;
-    const { envelope, room, reply, accounts, disk, marksEntries } = parts;
+    const { kernel, list, next } = this;
+    const { reply } = this.parts;
+    this.items = yield* this.prefetch(book, end);
+    while (this.hasNext) {
+      if (this.isForKernel) yield* kernel!.book(this.items);
+      if (next.item < reply.results) this.passBooked();
+      else yield* this.runTwin(book, end);
+    }
+    assert(!list.isOpen, "a request ends between two lists");
+  }
+
+  private get hasNext(): boolean {
+    return this.next.item < this.items && (this.list.isOpen || !this.parts.room.isSpent);
+  }
+
+  private get isForKernel(): boolean {
+    return this.kernel?.takes(this.next.item) === true;
+  }
+
+  /** Moves on to the first item that the kernel has not booked. */
+  private passBooked(): void {
+    const { next } = this;
+    const { envelope, reply } = this.parts;
+    const { itemKeys, itemAccounts } = this.kernel!.memory;
+    while (next.item < reply.results) {
+      next.key += itemKeys[next.item]!;
+      next.account += itemAccounts[next.item]!;
+      next.pass(envelope.memory.words);
+    }
+  }
+
+  /**
+   * Executes the next item, and those after it until one is for the kernel. V8 takes long to compile this loop, and would
+   * do so again for the first entry of the kernel if both shared a function.
+   */
+  private *runTwin(book: Book, end: Uint32Array): Work {
+    const { draft, booking, list, next, parts, items } = this;
+    const { envelope, accounts, disk, marksEntries } = parts;
     const { words } = envelope.memory;
-    const items = yield* this.prefetch(book, end);
-    while (next.item < items && (list.isOpen || !room.isSpent)) {
+    do {
       const { item, at } = next;
-      if (item === reply.results && kernel?.takes(item)) yield* kernel.book(items);
-      if (item < reply.results) {
-        // The kernel has booked it.
-        next.key += kernel!.memory.itemKeys[item]!;
-        next.account += kernel!.memory.itemAccounts[item]!;
-        next.pass(words);
-        continue;
-      }
       if (marksEntries && !list.isOpen && list.open() && list.end > items)
-        return list.stop(this.gathered, list.end > this.gathered ? this.noRoom : again);
+        return this.stop(this.gathered, list.end > this.gathered ? this.noRoom : again);
       next.pass(words);
       writeTime(draft.time, 0, end, next.back);
       let status = this.begin(book, at);
@@ -138,17 +167,22 @@ export class PostEntries {
         status = this.noRoom;
       if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree()))
         status = again;
-      if (status === again) return list.stop(item, again);
+      if (status === again) return this.stop(item, again);
       if (list.isOpen) status = list.verdict(status);
-      if (!answerEntry(parts, draft, book, status)) return list.stop(item, this.noRoom);
+      if (!answerEntry(parts, draft, book, status)) return this.stop(item, this.noRoom);
       if (status === ok && list.isOpen) draft.planned.add(draft);
       if (status === ok && words[at] !== ItemKind.dryRun && !list.isJudging) {
         if (draft.mustPrepare) yield* booking.prepare(book);
         booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
       }
       if (list.isOpen) list.pass();
-    }
-    assert(!list.isOpen, "a request ends between two lists");
+    } while (this.hasNext && !this.isForKernel);
+  }
+
+  /** Ends the request early: see `EntryList.stop`. */
+  private stop(item: number, status: typeof again | typeof BookStatus.tooLarge): void {
+    this.list.stop(item, status);
+    this.items = 0;
   }
 
   /** The status of an entry that does not fit. */
