@@ -72,6 +72,8 @@ export class Journal {
   private readonly ops: Float64Array;
   /** Op that the slot may have lost, or `noOp`. */
   private readonly faultyOps: Float64Array;
+  /** No faulty op is higher. It spares every tick a search of the slots. */
+  private faultyOpMax = noOp;
   private readonly dirty: Uint8Array;
   private readonly writing: Uint8Array;
 
@@ -161,6 +163,7 @@ export class Journal {
     this.faultyOps.set(recovery.faultyOps);
     for (let slot = 0; slot < this.slotCount; slot += 1) {
       this.dirty[slot] = this.faultyOps[slot] === noOp ? 0 : 1;
+      this.faultyOpMax = Math.max(this.faultyOpMax, this.faultyOps[slot]!);
     }
     this.opened = true;
   }
@@ -329,7 +332,7 @@ export class Journal {
    * @param head - The end of a log that is known to hold every op that this replica acknowledged, or to have dropped it.
    */
   clearFaultyAbove(head: number): void {
-    if (this.clearing !== -1) return;
+    if (this.clearing !== -1 || this.faultyOpMax <= head) return;
     for (let slot = 0; slot < this.slotCount; slot += 1) {
       const op = this.faultyOps[slot]!;
       if (op <= head || !this.canWrite(op)) continue;
@@ -482,6 +485,7 @@ export class Journal {
     const slot = op % this.slotCount;
     this.dirty[slot] = 1;
     if (op > this.checkpointOp) this.faultyOps[slot] = op;
+    this.faultyOpMax = Math.max(this.faultyOpMax, op);
   }
 
   /** A read has ended. False: its owner must not be called back. */

@@ -50,6 +50,8 @@ export class PrepareRequests {
   private index = 0;
   private tableWord = 0;
   private deltas: TimestampDeltas;
+  /** The timestamp delta of each request in a group. Finding one reads the whole body. */
+  private readonly groupDeltas = new Uint32Array(groupRequestsMax);
   private group = false;
 
   constructor(deltas: TimestampDeltas) {
@@ -111,14 +113,16 @@ export class PrepareRequests {
   /** Sets `timestamp` to the group's base: the prepare's timestamp is that of its last request. */
   private rewindTimestamp(): boolean {
     assert(this.prepare !== null, "a prepare is open");
-    const words = this.words;
+    const { words, bytes } = this.prepare;
     let span = this.count - 1;
     let bodyAt = headerSize;
     for (let index = 0; index < this.count; index += 1) {
       const at = this.tableWord + index * entryWords;
       const bodySize = words[at + groupEntry.word.bodySize]!;
       const operation = words[at + groupEntry.word.operation]!;
-      span += this.deltas.timestampDelta(operation, words, this.prepare.bytes, bodyAt, bodySize);
+      const delta = this.deltas.timestampDelta(operation, words, bytes, bodyAt, bodySize);
+      this.groupDeltas[index] = delta;
+      span += delta;
       bodyAt += bodySize;
     }
     const low = words[prepareHeader.word.timestamp]! - span;
@@ -160,13 +164,7 @@ export class PrepareRequests {
       this.bodyAt + this.bodySize <= this.tableWord * 4,
       "bodies end before the checked table",
     );
-    const delta = this.deltas.timestampDelta(
-      this.operation,
-      words,
-      this.prepare.bytes,
-      this.bodyAt,
-      this.bodySize,
-    );
+    const delta = this.groupDeltas[this.index]!;
     u64AddNumber(this.timestamp, 0, this.timestamp[0]!, this.timestamp[1]!, 1 + delta);
     return true;
   }
