@@ -97,7 +97,10 @@ function reachNote({ replica, reaches }: ReplicaStatus, all: readonly ReplicaSta
     peer === null || peer === replica || role === "standby" || reaches.includes(peer) ? [] : [peer],
   );
   const names = [...new Set(peers)].join(" or ");
-  return names === "" ? "" : `does not reach replica ${names}, although this command does`;
+  const remedy = "check the network between them, and the --addresses of both";
+  return names === ""
+    ? ""
+    : `does not reach replica ${names}, although this command does; ${remedy}`;
 }
 
 function verdict(

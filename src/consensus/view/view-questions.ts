@@ -24,8 +24,8 @@ const warningTicks = 6000;
 
 /** The way out of a wait that damage on several disks can make endless. */
 export const stallRemedy =
-  "start all replicas; if they have all run for a minute and none is the primary, stop them, and create new " +
-  "files with 'pacioli restore --from=OLD --from=OLD ... NEW NEW ...'";
+  "start all replicas, with the same --addresses; if they have all run for a minute and 'pacioli status' shows no " +
+  "primary, stop them, and create new files with 'pacioli restore --from=OLD --from=OLD ... NEW NEW ...'";
 
 type Parts = Pick<ConsensusParts, "peers" | "prng" | "state" | "watch">;
 
