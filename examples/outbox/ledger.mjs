@@ -16,7 +16,7 @@ const chart = {
 };
 
 const client = createClient({
-  cluster_id: 0n,
+  cluster_id: BigInt(process.env.LEDGER_CLUSTER ?? 0),
   replica_addresses: (process.env.LEDGER_ADDRESSES ?? "3001").split(","),
   reconnect: true,
   timeoutMs: 5000,
