@@ -11,6 +11,8 @@
  *   --rounds=N          default 3
  *   --scale=X           multiplies the numbers of transfers; 0.01 shows that everything works
  *   --seconds=X         how long each row of reads in `shop` is timed; default 3
+ *   --rest=X            seconds to wait after each database; default 0. A virtual machine can stall its disk while it
+ *                       returns the memory of an ended process to its host, which would slow the next database.
  *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
  *   --tigerbeetle=PATH  also measures this binary
  *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's generator of `plain`, without PostgreSQL
@@ -23,6 +25,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { formatJson } from "../src/formats/terminal/output.ts";
 import { projectRoot } from "../src/service/project-root.ts";
@@ -51,6 +54,7 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "3" },
     scale: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
+    rest: { type: "string", default: "0" },
     postgres: { type: "string" },
     tigerbeetle: { type: "string" },
     generator: { type: "string", default: "own" },
@@ -166,6 +170,7 @@ async function main(): Promise<void> {
   if (!Number.isSafeInteger(rounds) || rounds < 1) throw new Error("'--rounds' takes a count");
   if (!Number.isFinite(scale) || scale <= 0) throw new Error("'--scale' takes a positive number");
   if (!(Number(values.seconds) > 0)) throw new Error("'--seconds' takes a positive number");
+  if (!(Number(values.rest) >= 0)) throw new Error("'--rest' takes a number of seconds");
   const scenarios = selectScenarios(values.rows.split(","), scale);
   const contenders = chooseContenders();
   const results = new Results(contenders);
@@ -182,6 +187,7 @@ async function main(): Promise<void> {
         const contender = able[(round + turn) % able.length]!;
         if ("orders" in scenario) await playShop(scenario, contender, results);
         else await play(scenario, contender, results);
+        await sleep(1000 * Number(values.rest));
       }
     }
   }
