@@ -5,6 +5,7 @@
  * Invariants:
  * - A bundle begins with the oldest batch. Later ones may pass a batch that does not fit, which then is the next to go.
  * - The sections of one call stay together, and each follows the one before.
+ * - Each item takes at least four rows, so the limit on rows also keeps a bundle within its limit on items.
  */
 import { headerSize, headerWords } from "../core/limits.ts";
 import {

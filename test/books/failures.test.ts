@@ -215,16 +215,17 @@ test("calls of two clients that end together each get their own outcome", async 
   const [first, second, served] = [await stalled(), await stalled(), await stalled()];
   await first.watch("sent", first.books.post("sent", entry), 0);
   await served.watch("sent", served.books.post("sent", entry), 0);
-  await second.watch("sent", second.books.post("sent", entry), 0);
+  await second.watch("read", second.books.entry("sent"), 0);
+  // Its request waits in the client, and only its own lane can take that back.
   await second.watch("waiting", second.books.post("waiting", entry), 0);
   expect(await served.resume()).toEqual(["sent", "last"]);
   await served.watch("pause", turn(), 1100);
   expect([first.ends, second.ends, served.ends["sent"]]).toEqual([
     { sent: "ERR_TIMEOUT unknown" },
-    { sent: "ERR_TIMEOUT unknown", waiting: "ERR_TIMEOUT none" },
+    { read: "ERR_TIMEOUT none", waiting: "ERR_TIMEOUT none" },
     "ok",
   ]);
-  expect(await second.resume()).toEqual(["sent", "last"]);
+  expect(await second.resume()).toEqual(["last"]);
 });
 
 test("an abort just after its request has ended does not claim that nothing happened", async () => {
