@@ -69,8 +69,10 @@ test("the table has each replica's facts, and sentences follow it", () => {
     "      2  10.0.0.2:3001  follower     1  90    0      2  ready          0, 1      1.00 ms",
     "release 0.17.9, level max 2, supports 1 to 2",
     "10.0.0.0:3001: hears no primary that can commit",
-    "10.0.0.0:3001: does not reach replica 1, although this command does; check the network between them, and the --addresses of both",
-    "10.0.0.1:3001: does not reach replica 0, although this command does; check the network between them, and the --addresses of both",
+    "10.0.0.0:3001: does not reach replica 1, although this command does; check the network between them,",
+    "  and the --addresses of both",
+    "10.0.0.1:3001: does not reach replica 0, although this command does; check the network between them,",
+    "  and the --addresses of both",
     "replica 1 was elected last; 3 of 3 replicas answer",
     "",
   ]);
