@@ -259,6 +259,10 @@ nightlyTest("1,000 entries", () =>
 test("1,000 entries, read with shrunken budgets", () =>
   run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true, level: 4 }), 1000));
 
-releaseTest("100,000 entries", () =>
-  run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400, level: 4 }), 100_000),
+// The model answers each read from its whole history, so this takes over an hour on a fast core.
+releaseTest(
+  "100,000 entries",
+  () =>
+    run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400, level: 4 }), 100_000),
+  5 * 3_600_000,
 );

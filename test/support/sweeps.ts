@@ -41,8 +41,12 @@ export function everyNthSeed(n: number, count: number): readonly number[] {
 }
 
 /** A test of `npm run test:release` only: an expensive variant of something that the other tiers cover. */
-export function releaseTest(name: string, body: () => void | Promise<void>): void {
-  if (whole) test(name, sweep, body);
+export function releaseTest(
+  name: string,
+  body: () => void | Promise<void>,
+  timeoutMs?: number,
+): void {
+  if (whole) test(name, { ...sweep, ...(timeoutMs !== undefined && { timeout: timeoutMs }) }, body);
 }
 
 /** The first `count` cases in CI, and all of them in nightly and release runs. */
