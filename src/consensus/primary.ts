@@ -18,7 +18,7 @@ import type { FormatSettings } from "../core/format-level.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { headerSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { replicasText } from "../core/log.ts";
-import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
+import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { opGapNs } from "../protocol/books/format.ts";
 import { mayPostEntries, Operation, pulseExpiryMax } from "../protocol/operations.ts";
@@ -184,7 +184,9 @@ export class Primary {
     const sound = this.requests.open(prepare.buffer);
     assert(sound, "a prepare in the log has a sound table");
     while (this.requests.next()) {
-      this.clientsInFlight.set(this.requests.words, this.requests.clientAt, 0);
+      const { words, clientAt } = this.requests;
+      // Pulses and upgrades have no client, and so no reply that would remove it again.
+      if (!u128IsZero(words, clientAt)) this.clientsInFlight.set(words, clientAt, 0);
     }
     this.requests.close();
     this.noteOwn(prepare, true);

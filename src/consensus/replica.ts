@@ -236,8 +236,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** For tests, between events: returns what is wrong with the state, or null. Throws if a part is inconsistent. */
   invariants(): string | null {
     const broken = brokenInvariant(this, this.chain);
-    if (broken === null) this.assertInvariants();
-    return broken;
+    if (broken !== null) return broken;
+    this.assertInvariants();
+    const { isIdle, owesReplies } = this.primary;
+    return isIdle && owesReplies ? "an idle primary still owes a reply" : null;
   }
 
   /** The local invariants (invariants.ts), checked on every tick. */

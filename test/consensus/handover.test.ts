@@ -88,6 +88,20 @@ test("a handover does not wait for pulses", () => {
   reach(cluster, () => next.replica.view > next.replica.logView, 0.02);
 });
 
+test("a primary that has inherited a pulse hands over at once", () => {
+  const [cluster, primary, next, last] = begin();
+  cluster.lost.add(Command.prepareOk);
+  expect(primary.replica.primary.pad()).toBe(true);
+  cluster.tick();
+  primary.replica.handover.begin(next.index);
+  reach(cluster, () => next.replica.isNormalPrimary);
+  expect(next.replica.op).toBe(next.replica.commitMin + 1);
+  cluster.lost.clear();
+  wait(cluster, 0.6);
+  expect(next.replica.handover.begin(last.index)).toBe(true);
+  reach(cluster, () => cluster.primary === last, 0.02);
+});
+
 test("without a name, the handover passes over a follower that was slow", () => {
   const [cluster, primary, next, last] = begin();
   slowDisk(cluster, next, 300);
