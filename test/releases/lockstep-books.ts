@@ -2,7 +2,7 @@
  * The requests of level 4 for lockstep.test.ts: books, the feed and copies, among plain requests. Some follow from
  * earlier replies, as a client's do. Scripted cases come first and last, and random days lie between them.
  *
- * Never change what this file generates: the digests of levels 4 and 5 depend on it. That is also why it uses neither
+ * Never change what this file generates: the digests from level 4 on depend on it. That is also why it uses neither
  * the library nor the simulator's workload.
  *
  * It leaves out two answers that were wrong in 0.2.0. No reversal is of zero. Holds and captures are backdated only in
@@ -155,22 +155,26 @@ export class BookRequests {
     return yield { operation, body, nowNs: this.nowNs };
   }
 
+  protected requestOf(items: Item[], head: Partial<BookRequest>): BookRequest {
+    const { book = "main" } = head;
+    const chartVersion = this.chartVersions.get(book) ?? 0;
+    const poster = this.any(["", "shop", "Büro für Zahlungen"]);
+    return { rows: 2000, chartVersion, today: this.today, book, poster, items, ...head };
+  }
+
   protected *send(
     operation: number,
     items: Item[],
     head: Partial<BookRequest> = {},
   ): Steps<Result[]> {
-    const { book = "main" } = head;
-    const chartVersion = this.chartVersions.get(book) ?? 0;
-    const poster = this.any(["", "shop", "Büro für Zahlungen"]);
-    const request = { rows: 2000, chartVersion, today: this.today, book, poster, items, ...head };
+    const request = this.requestOf(items, head);
     const results = decodeResults(yield* this.request(operation, encodeBookRequest(request)))!;
     for (const [index, { status }] of results.entries()) {
       this.reached.statuses.add(status);
       if (status !== "ok") continue;
       const { kind } = items[index]!;
       this.reached.kinds.add(kind);
-      if (kind === Kind.chart) this.chartVersions.set(book, chartVersion + 1);
+      if (kind === Kind.chart) this.chartVersions.set(request.book, request.chartVersion + 1);
     }
     return results;
   }

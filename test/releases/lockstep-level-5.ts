@@ -2,7 +2,7 @@
  * The requests of level 5 for lockstep-level-5.test.ts, in two logs. `all` fills books at level 4, raises the level, and
  * repeats the requests of level 4 with extensions among them. `fresh` has what needs an empty ledger or many groups.
  *
- * Never change what this file generates once level 5 is pinned: the digest depends on it. Limits are written as numbers
+ * Never change what this file generates: the digests from level 5 on depend on it. Limits are written as numbers
  * here, so that a changed constant changes a result and not a request.
  */
 import { deepStrictEqual } from "node:assert";
@@ -50,7 +50,7 @@ import {
   usd,
 } from "./lockstep-books.ts";
 
-type Case = readonly [Status, Item];
+export type Case = readonly [Status, Item];
 /** Places in the logs at which the test looks at the storage. */
 export type Stage = "built" | "busy" | "idle";
 
@@ -58,10 +58,10 @@ const [pastLimits, pastFreeze] = [1, 2];
 const whole = { rows: rowsMax };
 const sale = [line("bank", "capital", 7n)];
 
-const ask = (fields: Partial<Ask>): Ask => ({ ...plainAsk, ...fields });
+export const ask = (fields: Partial<Ask>): Ask => ({ ...plainAsk, ...fields });
 const force = (name: string, past: number) => ({ forces: [{ name, past }] });
 
-function act(
+export function act(
   key: string,
   action: Entry["action"],
   link: string,
@@ -102,7 +102,7 @@ export class Level5Requests extends BookRequests {
     yield* this.opening();
     for (let round = 0; round < 8; round += 1) yield* this.round(round);
     yield* this.beforeRaise();
-    yield* this.raise();
+    yield* this.raise(5);
     yield* this.buildTotals();
     for (let round = 8; this.plain.length > 0; round += 1) {
       yield* this.totals();
@@ -129,7 +129,7 @@ export class Level5Requests extends BookRequests {
   /** For a cut every 4,096 rows. */
   *fresh(): Steps {
     this.nowNs = this.plain[0]!.nowNs;
-    yield* this.raise();
+    yield* this.raise(5);
     // A checkpoint records that the copy is unfinished, and a later one that it has ended.
     const account = accountCodec.encode(makeAccount(1n, { timestamp: this.nowNs - second }));
     yield* this.request(
@@ -159,12 +159,12 @@ export class Level5Requests extends BookRequests {
     yield* this.manyGroups();
   }
 
-  private *raise(): Steps {
+  protected *raise(level: number): Steps {
     this.isRaised = true;
     this.nowNs += second;
     const operation = Operation.lookupAccounts;
     const body = encodeRequest(operation, [new Uint8Array(0)]);
-    yield { operation, body, nowNs: this.nowNs, upgrade: settingsOf(formatLevel(5)!, 8) };
+    yield { operation, body, nowNs: this.nowNs, upgrade: settingsOf(formatLevel(level)!, 8) };
   }
 
   /** Each works on the totals if they are behind, and is idle otherwise. */
@@ -174,11 +174,11 @@ export class Level5Requests extends BookRequests {
   }
 
   /** Passes 13 checkpoints without a change. */
-  private *awaitRestart(): Steps {
+  protected *awaitRestart(): Steps {
     for (let op = 0; op < 13 * 8; op += 1) yield* this.readEntries("sale");
   }
 
-  private entries(...cases: Case[]): Steps {
+  protected entries(...cases: Case[]): Steps {
     return this.cases(BookOperation.post, cases, whole);
   }
 
@@ -186,7 +186,7 @@ export class Level5Requests extends BookRequests {
     return this.cases(BookOperation.change, cases);
   }
 
-  private readEntries(...names: string[]): Steps {
+  protected readEntries(...names: string[]): Steps {
     const cases = names.map((name): Case => ["ok", queryItem(Kind.readEntry, { name })]);
     return this.cases(BookOperation.read, cases, whole);
   }
@@ -566,7 +566,7 @@ export class Level5Requests extends BookRequests {
     yield* super.list(kind, skips ? { ...fields, name, limit: 10_000 } : fields);
   }
 
-  private *totals(): Steps {
+  protected *totals(): Steps {
     const days = [this.day(), this.day()];
     const period = { from: Math.min(...days), through: Math.max(...days) };
     const knownAt = this.any(this.moments);

@@ -17,6 +17,7 @@ import {
 } from "../../src/ledger/state-machine.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
+import { BundleOperation } from "../reference/books/bundles.ts";
 import { BookOperation } from "../reference/books/wire.ts";
 import { bodySizeMax, Operation, timestampDelta } from "../reference/operations.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
@@ -130,7 +131,7 @@ class Run {
         : replyBytes.subarray(0, size);
     };
     // A page of books ends early after many reads from disk. Warm caches keep that out of the transcript.
-    if (operation === BookOperation.read) ask();
+    if (operation === BookOperation.read || operation === BundleOperation.read) ask();
     const answer = ask().slice();
     if (operation === BookOperation.read) this.options.maskRead?.(answer);
     this.endOp(`operation ${operation}, reply of ${answer.length} bytes ${digestOf(answer)}`);
