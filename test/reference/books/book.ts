@@ -142,6 +142,8 @@ export class Book {
   readonly settings = new Map<string, (Stored & { settings: Settings })[]>();
   readonly entries = new Map<string, Booked>();
   readonly accounts = new Map<AccountKey, BookAccount>();
+  /** The open accounts at and below each name, oldest first. */
+  readonly branches = new Map<string, AccountKey[]>();
   /** While a list is judged: the accounts as its entries so far would leave them. */
   readonly supposed = new Map<AccountKey, AccountState>();
   ledgers: number[] = [];

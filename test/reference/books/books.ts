@@ -12,6 +12,7 @@ import {
   anyWord,
   type Book,
   type Booked,
+  lineageOf,
   movedBy,
   namedBy,
   outcomes,
@@ -311,6 +312,8 @@ export class ReferenceBooks {
       lateDays: new Set(),
       freezes: 0,
     });
+    for (const above of lineageOf(key))
+      if (!book.branches.get(above)?.push(key)) book.branches.set(above, [key]);
     const flags = AccountFlag.history | AccountFlag.closed;
     this.ledger.addBookAccount(
       makeAccount(id, {

@@ -1,11 +1,12 @@
 /** The figures of a name with all below it, in one currency (docs/protocol/books.md §7). */
 import { type Book, isUnder, movedBy, type Resolved, sum, type Totals } from "./book.ts";
-import { type AccountKey, currencyOf, isOfBranch, lineBranchesOf, nameOf } from "./wire.ts";
+import { type AccountKey, isOfBranch, lineBranchesOf, nameOf } from "./wire.ts";
 
 export const branchAccountsMax = 48;
 const sumMax = 2n ** 126n;
 
 export class Branch {
+  /** Oldest first. */
   readonly accounts: AccountKey[];
   readonly growsByDebit: boolean;
 
@@ -16,13 +17,10 @@ export class Branch {
     readonly key: AccountKey,
   ) {
     const hasRule = (account: AccountKey) => book.rule(nameOf(account)) !== undefined;
-    const oldestFirst = [
-      ...book.accounts.keys(),
-      ...book.supposed.keys(),
-      ...movedBy(resolved),
-      ...resolved.accounts,
-    ].filter((one) => currencyOf(one) === currencyOf(key) && isUnder(nameOf(one), nameOf(key)));
-    this.accounts = [...new Set(oldestFirst)].filter(hasRule);
+    const unopened = [...book.supposed.keys(), ...movedBy(resolved), ...resolved.accounts].filter(
+      (one) => isUnder(one, key) && !book.accounts.has(one) && hasRule(one),
+    );
+    this.accounts = [...(book.branches.get(key) ?? []), ...new Set(unopened)];
     this.growsByDebit = book.growsByDebit(hasRule(key) ? key : (this.accounts[0] ?? key));
   }
 
