@@ -2,6 +2,8 @@
  * The requests of level 6 for lockstep-level-6.test.ts. They fill books at level 5 and raise the level. Random days with
  * lists, branches and bundles follow, and then scripted cases on both sides of each limit.
  *
+ * A log has only valid requests. test/books/bundles.test.ts fixes which bundles are valid.
+ *
  * Never change what this file generates once level 6 is pinned: the digest depends on it. Limits are written as numbers
  * here, so that a changed constant changes a result and not a request.
  */
@@ -17,6 +19,7 @@ import {
   amountMax,
   BookOperation,
   type BookRequest,
+  decodePage,
   decodeResults,
   type Entry,
   type Expectation,
@@ -49,6 +52,18 @@ type Outcomes = (Status[] | null)[];
 const [bounds, version, branch] = [3, 4, 8];
 const whole = { rows: rowsMax };
 const sale = { lines: [line("bank", "capital", 7n)] };
+
+/** In the first book, the accounts below these names share a term. */
+const collidingNames = ["2yj2k", "ldd6l"] as const;
+const lastChart = {
+  ...laterChart,
+  accounts: {
+    ...laterChart.accounts,
+    ...Object.fromEntries(collidingNames.map((name) => [`${name}:*`, { type: "asset" }])),
+    "mixed:own": { type: "asset" },
+    "mixed:owed": { type: "liability" },
+  },
+};
 
 /** Marks plain items of entries as one list. */
 function listOf(items: Item[]): Item[] {
@@ -104,6 +119,8 @@ export class Level6Requests extends Level5Requests {
     yield* this.largestLists();
     yield* this.sections();
     yield* this.largestBundles();
+    yield* this.bothSides();
+    yield* this.collisions();
     yield* this.everyRead();
   }
 
@@ -152,7 +169,8 @@ export class Level6Requests extends Level5Requests {
       ...listed(["ok", end("end")], ["ok", post("unspend", { reverses: true, link: "spend" })]),
       ...listed(["malformed", free], ["malformed", post("dry", sale, Kind.dryRun)]),
       ...listed(["malformed", free]),
-      ["malformed", post("free", { ...sale, size: 2 })],
+      ...listed(["malformed", free], ["malformed", fund]).reverse(),
+      ["malformed", post("free", { ...sale, position: 1, size: 3 })],
     );
     yield* this.cases(BookOperation.post, listed(["outdated", free], ["outdated", fund]), {
       chartVersion: 1,
@@ -170,9 +188,13 @@ export class Level6Requests extends Level5Requests {
     const first = this.nowNs + BigInt(spanOf([link(0)]));
     yield* this.awaitRestart();
     yield* this.entries(...chain(250, "exists"));
-    for (const knownAt of [first - 1n, first])
-      for (const kind of [Kind.listEntries, Kind.listTotals])
-        yield* this.list(kind, { name: name(250), knownAt });
+    for (const [count, knownAt] of [first - 1n, first].entries()) {
+      for (const kind of [Kind.listEntries, Kind.listTotals]) {
+        const query = queryItem(kind, { name: name(250), knownAt });
+        const [result] = yield* this.send(BookOperation.read, [query]);
+        deepStrictEqual(decodePage(result!.content)!.count, count);
+      }
+    }
   }
 
   private *guards(): Steps {
@@ -250,17 +272,19 @@ export class Level6Requests extends Level5Requests {
     yield* this.entries(["ok", guarded("cut", ...sums)]);
   }
 
-  /** These requests run out of work, so the number of their results shows what a branch costs. */
+  /** The request runs out of its 8,000 units of work, so the number of its results shows what the branch costs. */
+  private *costs(name: string, work: number): Steps {
+    const items = repeat(200, () => guarded("bad", guard(name, -1n)));
+    deepStrictEqual((yield* this.send(BookOperation.post, items)).length, Math.ceil(8000 / work));
+  }
+
   private *workOfBranches(): Steps {
-    for (const name of ["costs:full", "costs:over"]) {
-      const items = repeat(200, () => guarded("bad", guard(name, 0n)));
-      const results = yield* this.send(BookOperation.post, items);
-      deepStrictEqual(results.length < items.length, true);
-    }
+    yield* this.costs("costs:full", 49);
+    yield* this.costs("costs:over", 97);
     // Booking a list costs nothing more than judging it.
     const entry = (key: string) => guarded(key, guard("costs:full", 47n));
     const pairs = repeat(100, (at) => listOf([entry(`left-${at}`), entry(`right-${at}`)]));
-    yield* this.send(BookOperation.post, pairs.flat());
+    deepStrictEqual((yield* this.send(BookOperation.post, pairs.flat())).length, 164);
   }
 
   /** A list runs out of lines, cells, transfers, work, or words of its reply. The entries before that one fit. */
@@ -310,6 +334,11 @@ export class Level6Requests extends Level5Requests {
       yield* this.bundle(cases.map(([, section]) => section)),
       cases.map(([statuses]) => statuses),
     );
+    const conflict = chartItem(2, { ...laterChart, accounts: {} });
+    deepStrictEqual(
+      yield* this.bundle([this.section(BookOperation.change, [conflict]), entry("after-chart")]),
+      [["chart_conflict"], null],
+    );
   }
 
   /** One runs out of work, because settings cost a unit for each currency. The other fills its reply. */
@@ -327,6 +356,47 @@ export class Level6Requests extends Level5Requests {
       const outcomes = yield* this.bundle(sections);
       deepStrictEqual(new Set(outcomes.flat()), new Set(["ok", null]));
     }
+  }
+
+  /** The branch has no rule, so it has the side of its oldest account. */
+  private *bothSides(): Steps {
+    yield* this.cases(BookOperation.change, [["ok", chartItem(2, lastChart)]]);
+    const opening = post("mixed", {
+      lines: [line("bank", "mixed:owed", 100n), line("mixed:own", "bank", 30n)],
+    });
+    yield* this.entries(["ok", opening]);
+    const sum = guard("mixed", 70n);
+    const newest = {
+      ...sum,
+      flags: branch | version,
+      version: this.nowNs + BigInt(spanOf([opening])),
+    };
+    const take = (name: string, depth: number) =>
+      post("bad", {
+        lines: [line("bank", name, 0n)],
+        asks: [ask({ upTo: "credit", of: "all" })],
+        ...onBranches(depth),
+      });
+    yield* this.entries(
+      ["ok", guarded("mixed-sum", sum, newest)],
+      ["unknown_account", guarded("bad", sum, { ...sum, flags: bounds })],
+      ["ok", post("mixed-hold", { lines: [line("mixed:owed", "mixed:own", 5n)], hold: true })],
+      ["ok", guarded("mixed-held", guard("mixed", 65n))],
+      ["not_lowered", take("mixed:own", 1)],
+      ["accounts_below", take("costs:over:0", 1)],
+    );
+  }
+
+  private *collisions(): Steps {
+    const [own, other] = collidingNames;
+    yield* this.entries(["ok", post("collides-60", { lines: fan(other, 60) })]);
+    yield* this.costs(own, 61);
+    yield* this.entries(
+      ["ok", post("collides-96", { lines: fan(other, 96) })],
+      ["ok", guarded("found", guard(own, 0n))],
+      ["ok", post("collides-97", { lines: fan(other, 97) })],
+      ["accounts_below", guarded("bad", guard(own, 0n))],
+    );
   }
 
   // Random days.
