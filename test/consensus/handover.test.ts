@@ -98,6 +98,7 @@ test("a primary that has inherited a pulse hands over at once", () => {
   expect(next.replica.op).toBe(next.replica.commitMin + 1);
   cluster.lost.clear();
   wait(cluster, 0.6);
+  expect(next.replica.invariants()).toBeNull();
   expect(next.replica.handover.begin(last.index)).toBe(true);
   reach(cluster, () => cluster.primary === last, 0.02);
 });
