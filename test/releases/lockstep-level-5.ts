@@ -76,7 +76,7 @@ export function act(
   });
 }
 
-function by(poster: string, { content }: Item): Item {
+export function by(poster: string, { content }: Item): Item {
   const padding = text(poster);
   const first = ((1 + padding.length) << 8) | (content[0]! & 12);
   return { kind: Kind.entryBy, content: [first, ...padding, ...content] };

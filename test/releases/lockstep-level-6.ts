@@ -44,7 +44,7 @@ import {
   settingsItem,
   usd,
 } from "./lockstep-books.ts";
-import { act, ask, type Case, Level5Requests } from "./lockstep-level-5.ts";
+import { act, ask, by, type Case, Level5Requests } from "./lockstep-level-5.ts";
 
 /** The statuses of each section of a bundle, or null for one that was omitted. */
 type Outcomes = (Status[] | null)[];
@@ -111,6 +111,7 @@ export class Level6Requests extends Level5Requests {
       yield* this.totals();
     }
     yield* this.lists();
+    yield* this.paddedLists();
     yield* this.longestList();
     yield* this.guards();
     yield* this.floors();
@@ -175,6 +176,23 @@ export class Level6Requests extends Level5Requests {
     yield* this.cases(BookOperation.post, listed(["outdated", free], ["outdated", fund]), {
       chartVersion: 1,
     });
+  }
+
+  /** In these kinds of items, the marks follow the padding. */
+  private *paddedLists(): Steps {
+    const marked = (position: number, fields: Partial<Entry>) => ({ ...fields, position, size: 3 });
+    const fund = by("clerk", post("by-1", marked(0, { lines: [line("bank", "wallets:by", 5n)] })));
+    const padded = post("by-2", marked(1, sale), Kind.paddedEntry);
+    const spend = (amount: bigint) =>
+      by("a longer name", post("by-3", marked(2, { lines: [line("wallets:by", "bank", amount)] })));
+    yield* this.entries(
+      ["other_refused", fund],
+      ["other_refused", padded],
+      ["below_minimum", spend(6n)],
+    );
+    for (const status of ["ok", "exists"] as const)
+      yield* this.entries([status, fund], [status, padded], [status, spend(5n)]);
+    yield* this.readEntries("by-1", "by-2", "by-3");
   }
 
   /** It passes money along. Reads then ask for the moments around its first entry. */

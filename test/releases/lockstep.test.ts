@@ -100,6 +100,15 @@ test.each(pinned)("level %d has its pinned digest", (level, digest) => {
   expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
 });
 
+test.each(pinned)("level %d keeps the limits that no transcript reaches", (level) => {
+  const { transfersMax, accountsMax, gridBlocksMax, pulseEntriesMax } = formatLevel(level)!;
+  expect([transfersMax, accountsMax, gridBlocksMax, pulseEntriesMax]).toEqual(
+    level === 1
+      ? [2 ** 31 - 2, 2 ** 31 - 2, 2 ** 28 - 1, 0]
+      : [2 ** 40, 2 ** 36, 2 ** 32 - 1, 65_536],
+  );
+});
+
 test("level 3 has its pinned digest for rows that are packed", () => {
   let engine!: StorageEngine;
   const lines = transcript(narrowRequests(), {
