@@ -145,23 +145,19 @@ nightlyTest("requests that were executed in part keep their entries and times", 
     Array.from({ length: 9 }, (_, group) => books.post(`group-${group}`, opening(group))),
   );
   const entries = await all(books.entries());
+  const withUndone = (key: string) =>
+    entries.map((entry) =>
+      entry.key === key ? { ...entry, lines: [], reversible: undefined, state: "undone" } : entry,
+    );
 
   const roomier = await undo(ledger, "id,key\n666,\n,group-2");
   expect(roomier.changes).toEqual(["removed 666", "removed group-2"]);
-  expect(await all(roomier.books.entries())).toEqual(
-    entries.map((entry) =>
-      entry.key === "group-2" ? { ...entry, lines: [], state: "undone" } : entry,
-    ),
-  );
+  expect(await all(roomier.books.entries())).toEqual(withUndone("group-2"));
   const tighter = await undo(ledger, "key\nopens");
   expect(tighter.changes).toEqual(["removed opens"]);
   expect(tighter.stdout).toMatch(/^ {2}entry "opens" of book main: .{200}…$/m);
   expect(tighter.rows[0]!["content"]).toMatch(/wallets:1:499$/);
-  expect(await all(tighter.books.entries())).toEqual(
-    entries.map((entry) =>
-      entry.key === "opens" ? { ...entry, lines: [], state: "undone" } : entry,
-    ),
-  );
+  expect(await all(tighter.books.entries())).toEqual(withUndone("opens"));
 });
 
 test("an entry before the backup's first base cannot be removed", async () => {
