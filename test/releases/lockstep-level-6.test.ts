@@ -1,6 +1,8 @@
 /**
  * Lists, branches and bundles, compared as in lockstep.test.ts. The log itself checks the status of each scripted case.
  * These tests check what its random days reach, and that neither kernels nor restarts show in the transcript.
+ *
+ * If the digest differs, do not update it: put the change behind a property of a new level.
  */
 import { beforeAll, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
@@ -9,10 +11,12 @@ import { loadAddon } from "../../src/native/addon.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { transcript } from "./lockstep.ts";
+import { digestOf, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
 import { maskRead } from "./lockstep-level-5.ts";
 import { Level6Requests } from "./lockstep-level-6.ts";
+
+const pinned = "653f77aabe4c2182009fc25010690489";
 
 function run(how: "twins" | "kernels and restarts") {
   let engine!: StorageEngine;
@@ -42,6 +46,10 @@ let twins: ReturnType<typeof run>;
 
 beforeAll(() => {
   twins = run("twins");
+});
+
+test("the log has its pinned digest", () => {
+  expect(digestOf(twins.lines.join("\n"))).toBe(pinned);
 });
 
 test("random bundles book, repeat and refuse entries, and omit sections", () => {

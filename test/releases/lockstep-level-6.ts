@@ -4,7 +4,7 @@
  *
  * A log has only valid requests. test/books/bundles.test.ts fixes which bundles are valid.
  *
- * Never change what this file generates once level 6 is pinned: the digest depends on it. Limits are written as numbers
+ * Never change what this file generates: the pinned digest depends on it. Limits are written as numbers
  * here, so that a changed constant changes a result and not a request.
  */
 import { deepStrictEqual } from "node:assert";

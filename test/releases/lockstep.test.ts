@@ -31,6 +31,7 @@ const pinned: readonly (readonly [level: number, digest: string])[] = [
   [3, "cdd6de71f0f60f11f5a9f00114413464"],
   [4, "47d852f98a28aa8534ff65ffd113c09a"],
   [5, "d5cadddbd20ad7224110425b87ab70af"],
+  [6, "4b1779edbdd547292f4ec649fa372c87"],
 ];
 /** Of the requests that only level 4 knows. */
 const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";
