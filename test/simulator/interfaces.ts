@@ -122,6 +122,13 @@ export interface ReplicaView {
   query(operation: number, body: Uint8Array): Uint8Array;
 }
 
+/** The time for which a program has now had a call open and no answer. */
+export interface Pause {
+  readonly durationUs: number;
+  /** The member that it has sent a read to, if it reads from followers. Otherwise −1. */
+  readonly reader: number;
+}
+
 /** Clients, workload and checkers of one seed. All hooks are called in simulated time's order. */
 export interface Load {
   /** Called once, when the replicas have been formatted: clients may begin. */
@@ -161,8 +168,8 @@ export interface Load {
   readonly prompts?: Prompts;
   /** No request is waiting for an answer. */
   readonly idle: boolean;
-  /** The longest time for which a program has now had a call open and no answer. Microseconds. */
-  readonly pauseUs?: number;
+  /** One for each program. */
+  readonly pauses?: readonly Pause[];
   /** Describes each waiting client, its request and its start time, for the report. */
   readonly waitingText?: string;
   /**

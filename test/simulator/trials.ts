@@ -12,6 +12,9 @@
  *   all equally slow or starved       that, plus `delaysMax` delays  0, and 1 once the primary has crashed
  *   a handover, or a stopped primary  `plannedPauseUs`               1
  *
+ * A stopped primary starts again within its trial. A client that reads from followers may choose it before it has caught
+ * up, and by design waits a second before it asks the primary. Only such a read may take `sickPauseUs`.
+ *
  * Invariant: each trial draws from a stream of its own, so it is the same whichever trials a shrunk seed leaves out.
  */
 import { restTicks } from "../../src/consensus/fitness/fitness.ts";
@@ -70,6 +73,8 @@ export class Trials {
   private what = "no fault";
   private pauseUsMax = sickPauseUs;
   private changesMax = Number.POSITIVE_INFINITY;
+  /** The replica that has started again since the trial began. */
+  private restarted: number | null = null;
   /** The views that any replica has entered since the trial began. */
   private readonly views = new Set<number>();
 
@@ -89,6 +94,7 @@ export class Trials {
   }
 
   onComposed({ replica: { state } }: ReplicaParts): void {
+    this.restarted = state.replica;
     const enterView = state.enterView.bind(state);
     state.enterView = (view) => {
       enterView(view);
@@ -101,11 +107,11 @@ export class Trials {
   }
 
   private checkPause(): void {
-    const { pauseUs = 0 } = this.world.load;
-    if (pauseUs <= this.pauseUsMax) return;
-    this.world.fail(
-      `a client has had no answer for over ${this.pauseUsMax / 1000} ms with ${this.what}`,
-    );
+    for (const { durationUs, reader } of this.world.load.pauses ?? []) {
+      const limitUs = Math.max(this.pauseUsMax, reader === this.restarted ? sickPauseUs : 0);
+      if (durationUs <= limitUs) continue;
+      this.world.fail(`a client has had no answer for over ${limitUs / 1000} ms with ${this.what}`);
+    }
   }
 
   private *steps(): Steps {
@@ -143,6 +149,7 @@ export class Trials {
     this.what = what;
     this.pauseUsMax = pauseUsMax;
     this.changesMax = changesMax;
+    this.restarted = null;
     this.views.clear();
     this.world.note("-", "trial", what);
   }

@@ -9,12 +9,20 @@ import { readInteger } from "../../reference/codec.ts";
 import { hex } from "../checkers/prepare.ts";
 import type { World } from "../interfaces.ts";
 
-export function watchFirstCopies(links: readonly Link[], world: World): readonly Link[] {
+/** @param onRequest - Gets the member that has the first copy of a read, or −1 for a write. */
+export function watchFirstCopies(
+  links: readonly Link[],
+  world: World,
+  onRequest: (reader: number) => void,
+): readonly Link[] {
   let last = "";
   const check = (link: Link, request: Uint8Array): void => {
     const checksum = hex(request, frame.at.checksum);
-    if (checksum === last || isRead(request[requestHeader.at.operation]!)) return;
+    if (checksum === last) return;
     last = checksum;
+    const reads = isRead(request[requestHeader.at.operation]!);
+    onRequest(reads ? link.index : -1);
+    if (reads) return;
     const primary = links[Number(readInteger(request, frame.at.view, 4)) % world.replicaCount]!;
     if (link === primary || !primary.open) return;
     world.fail(`a client sends a write to r${link.index} before the primary r${primary.index}`);

@@ -6,7 +6,7 @@ import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { CopyOperation } from "../../reference/copies.ts";
 import { Checkers } from "../checkers/checkers.ts";
 import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
-import type { CreateLoad, Load, Prompts, World } from "../interfaces.ts";
+import type { CreateLoad, Load, Pause, Prompts, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
 import { BookWorkload } from "../workload/books.ts";
@@ -179,8 +179,8 @@ class SimulatedLoad implements Load {
     return this.checkers.liveness.idle;
   }
 
-  get pauseUs(): number {
-    return Math.max(0, ...this.programs.map((program) => program.pauseUs));
+  get pauses(): readonly Pause[] {
+    return this.programs.map((program) => program.pause);
   }
 
   get waitingText(): string {

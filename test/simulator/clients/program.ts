@@ -25,7 +25,7 @@ import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire
 import { readInteger } from "../../reference/codec.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { hex } from "../checkers/prepare.ts";
-import type { World } from "../interfaces.ts";
+import type { Pause, World } from "../interfaces.ts";
 import { hostOf, portOf } from "../sockets.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { operationName } from "../words.ts";
@@ -82,6 +82,8 @@ export class Program {
   private open = 0;
   /** When this round began, or had its last answer. */
   private heardAtUs = 0;
+  /** See `Pause`. */
+  private reader = -1;
   private hastyRounds = 0;
   /** Of calls that have limits. */
   private readonly hurry: number;
@@ -109,9 +111,9 @@ export class Program {
     return `c${this.endpoint}`;
   }
 
-  /** See `Load.pauseUs`. */
-  get pauseUs(): number {
-    return this.open === 0 ? 0 : this.house.world.nowUs - this.heardAtUs;
+  get pause(): Pause {
+    const durationUs = this.open === 0 ? 0 : this.house.world.nowUs - this.heardAtUs;
+    return { durationUs, reader: this.reader };
   }
 
   start(): void {
@@ -157,8 +159,11 @@ export class Program {
       : Number.POSITIVE_INFINITY;
     counts.clients += 1;
     world.note(this.name, "client", () => `number ${counts.clients}`);
+    const noteReader = (reader: number): void => {
+      this.reader = followerReads ? reader : -1;
+    };
     const queue = new Queue(
-      (owner, cluster) => watchFirstCopies(makeLinks(owner, cluster), world),
+      (owner, cluster) => watchFirstCopies(makeLinks(owner, cluster), world, noteReader),
       world.cluster,
       { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,
