@@ -81,7 +81,7 @@ test.each(firstInCi(3, everyNth(5, alone)))(
 
 const replicated = [
   ["count-old-vote", 1n, "voted to leave view"],
-  ["log-by-op", 4n, "has it in its newest log"],
+  ["log-by-op", 10n, "has it in its newest log"],
   ["head-from-backup", 5n, "may have lost acknowledged ops"],
   ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
   ["skip-executed-repair", 1n, "has asked for none"],
@@ -91,9 +91,9 @@ const replicated = [
   ["rebuilt-from-old-view", 19n, "ruled out a newer one"],
   ["older-log-nacks", 4n, "it may be committed"],
   ["pipeline-one-short", 1n, "and no primary does"],
-  ["stale-level-report", 2n, "is not ready for it"],
+  ["stale-level-report", 13n, "is not ready for it"],
   ["raise-before-durable", 4n, "in a file that an earlier release opens"],
-  ["head-from-old-message", 4n, "for its head, but has acknowledged"],
+  ["head-from-old-message", 21n, "for its head, but has acknowledged"],
   ["rebuilt-without-head", 5n, "regains its vote, but its disk lacks"],
 ] as const;
 
@@ -112,10 +112,10 @@ const promises = [
   ["header-beside-prepare", 1n, "at the same time"],
   ["nack-outranks-copy", 2n, "offers intact"],
   ["sync-skips-vote", 37n, "because it is syncing"],
-  ["truncated-is-head", 97n, "went bad now it is certain that its log ends"],
+  ["truncated-is-head", 2n, "went bad now it is certain that its log ends"],
   ["stop-records-nothing", 4n, "after this clean stop"],
-  ["sync-acks-ahead", 46n, "while it syncs"],
-  ["voteless-not-asked", 9n, "but has not asked"],
+  ["sync-acks-ahead", 20n, "while it syncs"],
+  ["voteless-not-asked", 16n, "but has not asked"],
   ["rebuilt-in-same-view", 5n, "its lost file had entered"],
   ["old-pong-counts", 5n, "a pong to an earlier start"],
 ] as const;
@@ -132,8 +132,8 @@ test.each(firstInCi(1, everyNth(6, promises, 3)))(
 test.each(
   firstInCi(1, [
     ["read-index-too-low", 28n],
-    ["read-unconfirmed-view", 178n],
-    ["read-before-execution", 83n],
+    ["read-unconfirmed-view", 28n],
+    ["read-before-execution", 5n],
   ]),
 )("%s is found as a stale read", async (canary, first) => {
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
