@@ -23,10 +23,10 @@ export function watchStoredReplies(
   /** By slot: the checksums of the replies that were written since the last checkpoint. */
   const written = new Map<number, Uint32Array>();
   const write = replies.write.bind(replies);
-  replies.write = (slot, buffer, at, onDone) => {
+  replies.write = (slot, buffer, at, ...rest) => {
     if (storage.checkpointSynced) hit(late);
     written.set(slot, buffer.words.slice(at / 4, at / 4 + 4));
-    write(slot, buffer, at, onDone);
+    write(slot, buffer, at, ...rest);
   };
   const updateCheckpoint = superblock.updateCheckpoint.bind(superblock);
   superblock.updateCheckpoint = (op, header, onDone) => {
