@@ -61,7 +61,7 @@ import { ViewQuestions } from "./view/view-questions.ts";
 
 export { Status } from "./replica-state.ts";
 
-/** An opening replica that waits this long for a block asks for a newer checkpoint: 1 s. */
+/** A replica that waits this long for a block may need a newer checkpoint: 1 s. */
 const blocksStuckTicks = 100;
 
 export class Replica extends ReplicaState implements ConsensusParts {
@@ -373,8 +373,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     return this.stateOpen || this.lacksBlocks ? 0 : this.storage.grid.begun;
   }
 
-  /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
-  private get blocksStuck(): boolean {
+  get blocksStuck(): boolean {
     const { blocks } = this;
     return blocks !== null && (blocks.isDenied || blocks.stuckTicks >= blocksStuckTicks);
   }

@@ -1,10 +1,13 @@
-/** A replica that has moved to a checkpoint, while the cluster goes on. */
-import { expect, test } from "vitest";
+/** When a replica moves to a peer's checkpoint, and how it gets there while the cluster goes on. */
+import { describe, expect, test } from "vitest";
+import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
-import { tinyFormat } from "../replica/harness.ts";
-import { Cluster } from "./cluster.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { tinyFormat, tinyRuns } from "../replica/harness.ts";
+import { Cluster, type Node } from "./cluster.ts";
+import { begin, isPrepare, reach, wait } from "./schedules.ts";
 
-const { checkpointInterval: interval, slotCount } = tinyFormat;
+const { checkpointInterval: interval, slotCount, blockSize } = tinyFormat;
 
 function moves(notes: readonly string[]): number {
   return notes.filter((note) => note.startsWith("moving to")).length;
@@ -92,3 +95,57 @@ test.each([
     expect(moves(away.notes)).toBe(1);
   },
 );
+
+describe("a stuck follower of an idle cluster has executed up to its peers' checkpoint", () => {
+  const checkpointOf = (node: Node) => node.parts!.superblock.checkpointOp;
+
+  /** Creates enough accounts per op for merges, which read blocks from the disk. */
+  function writeUntil(cluster: Cluster, op: number): void {
+    const { client } = cluster;
+    while (cluster.primary!.replica.commitMin < op) {
+      const words = new Uint32Array(40 * 32);
+      for (let at = 0; at < words.length; at += 32) {
+        // Id, ledger and code.
+        [words[at], words[at + 28], words[at + 29]] = [(client.number + 1) * 100 + at / 32, 1, 1];
+      }
+      const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
+      cluster.answer(client.request(Operation.createAccounts, body));
+    }
+    wait(cluster, 0.2);
+  }
+
+  test.each([
+    { where: "at that checkpoint", damagedAt: 39, stopsAt: 42, checkpoint: 42 },
+    { where: "beyond that checkpoint", damagedAt: 24, stopsAt: 26, checkpoint: 24 },
+  ])("it moves there if no peer sends a block that it needs $where", (ops) => {
+    const [cluster, primary, follower, other] = begin(3, { runs: tinyRuns });
+    writeUntil(cluster, ops.damagedAt);
+    const { gridAt } = new DataFileLayout(tinyFormat);
+    follower.io.poke(gridAt, new Uint8Array(200 * blockSize).fill(0xa5));
+    cluster.lost.add(Command.block);
+    writeUntil(cluster, ops.damagedAt + 7);
+    expect([follower.replica.commitMin, checkpointOf(follower), checkpointOf(primary)]).toEqual([
+      ops.stopsAt,
+      ops.checkpoint - interval,
+      ops.checkpoint,
+    ]);
+
+    reach(cluster, () => moves(follower.notes) === 1);
+    cluster.lost.clear();
+    reach(cluster, () => cluster.level([0, 1, 2]));
+    // Later prepares name its checkpoints, so it would stop if its state differed.
+    other.stop();
+    writeUntil(cluster, ops.checkpoint + 5 * interval);
+    reach(cluster, () => cluster.level([primary.index, follower.index]));
+    expect(moves(follower.notes)).toBe(1);
+  });
+
+  test("it keeps its own checkpoint if it lacks only a later op", () => {
+    const [cluster, primary, follower, other] = begin();
+    cluster.loses = (_from, to, bytes) => to === follower.index && isPrepare(bytes, 27);
+    writeUntil(cluster, 31);
+    wait(cluster, 20);
+    expect([follower, primary, other].map(checkpointOf)).toEqual([18, 24, 24]);
+    expect([follower.replica.commitMin, moves(follower.notes)]).toEqual([26, 0]);
+  });
+});

@@ -13,6 +13,7 @@ import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import type { LogCode } from "../../src/core/log.ts";
 import { composeReplica } from "../../src/server/compose.ts";
+import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
 import { checkFrame, HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
@@ -132,6 +133,7 @@ export class Node {
         relieve: () => {},
       }),
       memory: tinyMemory,
+      runs: this.cluster.options.runs,
       levels: this.levels,
       standbyCount: this.cluster.options.standbyCount ?? 0,
       grouping: this.cluster.options.grouping ?? false,
@@ -205,6 +207,8 @@ export interface ClusterOptions {
   readonly longPrepareSize?: number;
   /** Default: a server's, which these small requests never reach. */
   readonly replayBytesMax?: number;
+  /** Default: a server's, whose first merge takes far more rows than a test writes. */
+  readonly runs?: Partial<RunOptions>;
   readonly grouping?: boolean;
   readonly standbyCount?: number;
   /** What every node starts with. Default: the cluster rises to the latest level. */
@@ -355,7 +359,8 @@ export class Cluster {
     this.answer(this.client.request(Operation.lookupAccounts, body));
   }
 
-  private answer(request: Uint8Array): void {
+  /** The client sends this until it is answered. */
+  answer(request: Uint8Array): void {
     this.request = request;
     assert(
       this.until(() => this.request === null),

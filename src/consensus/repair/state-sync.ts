@@ -42,7 +42,7 @@ const askTicks = 100;
 /** Between warnings of a replica that may not move: a minute. */
 const warningTicks = 6000;
 
-type Parts = Pick<ConsensusParts, "lacksBlocks" | "questions" | "state">;
+type Parts = Pick<ConsensusParts, "blocksStuck" | "lacksBlocks" | "questions" | "state">;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce" | "warn">;
 
 export class StateSync {
@@ -100,7 +100,9 @@ export class StateSync {
     const op = u64ReadNumber(words, viewHeader.word.op);
     // The local journal has no room for that head, so the replica cannot adopt the log yet.
     if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
-    if (checkpointOp <= state.commitMin) return false;
+    // A checkpoint that it has executed brings no op. It helps only against blocks that peers have since freed, which
+    // the last merge before that checkpoint, or the writing of it, still has to read here.
+    if (checkpointOp <= state.commitMin && !this.parts.blocksStuck) return false;
     // The log got that far without this replica's acknowledgements, so a quorum of others has newer checkpoints.
     const overwritten = op - state.journal.slotCount >= state.commitMin;
     if (!overwritten && (this.ticksStuck < stuckTicks || this.mustKeepCheckpoint())) return false;
