@@ -90,8 +90,8 @@ export interface ConsensusParts {
   readonly stateSync: StateSync;
   /** A damaged block has not come from a peer yet. */
   readonly lacksBlocks: boolean;
-  /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
-  readonly blocksStuck: boolean;
+  /** Whether the checkpoint of this executed op waits here for a block that peers may have freed. */
+  cannotComplete(checkpointOp: number): boolean;
   /** Rises while the state is opening and gets on. Otherwise 0. */
   readonly openingReads: number;
 }

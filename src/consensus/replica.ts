@@ -373,9 +373,19 @@ export class Replica extends ReplicaState implements ConsensusParts {
     return this.stateOpen || this.lacksBlocks ? 0 : this.storage.grid.begun;
   }
 
-  get blocksStuck(): boolean {
+  /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
+  private get blocksStuck(): boolean {
     const { blocks } = this;
     return blocks !== null && (blocks.isDenied || blocks.stuckTicks >= blocksStuckTicks);
+  }
+
+  /**
+   * The merge before a freeze and the write-out after it read blocks that the checkpoint replaces, and that peers free
+   * one interval later. Any other block that is missing after the freeze would be missing after a state sync too.
+   */
+  cannotComplete(checkpointOp: number): boolean {
+    if (!this.blocksStuck) return false;
+    return checkpointOp > this.checkpointer.frozenOp || this.blocks?.wantsReleased === true;
   }
 
   private onPeerMessage(message: Message): void {

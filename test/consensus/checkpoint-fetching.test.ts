@@ -96,14 +96,13 @@ test.each([
   },
 );
 
-describe("a stuck follower of an idle cluster has executed up to its peers' checkpoint", () => {
+describe("a stuck follower of an idle cluster has executed the op of its peers' checkpoint", () => {
   const checkpointOf = (node: Node) => node.parts!.superblock.checkpointOp;
 
-  /** Creates enough accounts per op for merges, which read blocks from the disk. */
-  function writeUntil(cluster: Cluster, op: number): void {
+  function writeUntil(cluster: Cluster, op: number, accountsPerOp: number): void {
     const { client } = cluster;
     while (cluster.primary!.replica.commitMin < op) {
-      const words = new Uint32Array(40 * 32);
+      const words = new Uint32Array(accountsPerOp * 32);
       for (let at = 0; at < words.length; at += 32) {
         // Id, ledger and code.
         [words[at], words[at + 28], words[at + 29]] = [(client.number + 1) * 100 + at / 32, 1, 1];
@@ -114,36 +113,65 @@ describe("a stuck follower of an idle cluster has executed up to its peers' chec
     wait(cluster, 0.2);
   }
 
-  test.each([
-    { where: "at that checkpoint", damagedAt: 39, stopsAt: 42, checkpoint: 42 },
-    { where: "beyond that checkpoint", damagedAt: 24, stopsAt: 26, checkpoint: 24 },
-  ])("it moves there if no peer sends a block that it needs $where", (ops) => {
-    const [cluster, primary, follower, other] = begin(3, { runs: tinyRuns });
-    writeUntil(cluster, ops.damagedAt);
-    const { gridAt } = new DataFileLayout(tinyFormat);
-    follower.io.poke(gridAt, new Uint8Array(200 * blockSize).fill(0xa5));
-    cluster.lost.add(Command.block);
-    writeUntil(cluster, ops.damagedAt + 7);
-    expect([follower.replica.commitMin, checkpointOf(follower), checkpointOf(primary)]).toEqual([
-      ops.stopsAt,
-      ops.checkpoint - interval,
-      ops.checkpoint,
-    ]);
+  function damageBlocks({ io }: Node, address: number, count = 1): void {
+    const at = new DataFileLayout(tinyFormat).gridAt + (address - 1) * blockSize;
+    io.poke(at, new Uint8Array(count * blockSize).fill(0xa5));
+  }
 
+  /** Later prepares name the follower's checkpoints, so it would stop if its state differed. */
+  function expectSound(cluster: Cluster): void {
+    const all = cluster.nodes.map(({ index }) => index);
+    reach(cluster, () => cluster.level(all));
+    cluster.askTimes(4 * interval);
+    reach(cluster, () => cluster.level(all));
+  }
+
+  test("it moves there if the merge before its own freeze needs a block that no peer sends", () => {
+    const [cluster, primary, follower] = begin(3, { runs: tinyRuns });
+    writeUntil(cluster, 39, 40);
+    damageBlocks(follower, 1, 200);
+    cluster.lost.add(Command.block);
+    writeUntil(cluster, 46, 40);
+    expect([follower.replica.commitMin, checkpointOf(primary)]).toEqual([42, 42]);
     reach(cluster, () => moves(follower.notes) === 1);
     cluster.lost.clear();
-    reach(cluster, () => cluster.level([0, 1, 2]));
-    // Later prepares name its checkpoints, so it would stop if its state differed.
-    other.stop();
-    writeUntil(cluster, ops.checkpoint + 5 * interval);
-    reach(cluster, () => cluster.level([primary.index, follower.index]));
+    expectSound(cluster);
+  });
+
+  test("it moves there if its own freeze relocates pages from a block that peers have reused", () => {
+    const [cluster, primary, follower] = begin();
+    writeUntil(cluster, 119, 6);
+    damageBlocks(follower, 1);
+    cluster.lost.add(Command.getBlocks);
+    writeUntil(cluster, 129, 6);
+    expect(follower.replica.commitMin).toBeGreaterThan(120);
+    expect([follower, primary].map(checkpointOf)).toEqual([114, 120]);
+    cluster.lost.clear();
+    expectSound(cluster);
     expect(moves(follower.notes)).toBe(1);
+  });
+
+  test("it keeps its own checkpoint, from which alone a block of the newer one can be made again", () => {
+    const [cluster, primary, follower] = begin(2, { runs: tinyRuns });
+    // Op 21 writes this block of a run, and a merge reads it in op 26.
+    const address = 66;
+    writeUntil(cluster, 24, 40);
+    damageBlocks(follower, address);
+    cluster.lost.add(Command.block);
+    writeUntil(cluster, 29, 40);
+    damageBlocks(primary, address);
+    cluster.lost.clear();
+    wait(cluster, 20);
+    expect([follower.replica.commitMin, follower.replica.lacksBlocks]).toEqual([26, true]);
+    expect([follower, primary].map(checkpointOf)).toEqual([18, 24]);
+    follower.restart();
+    expectSound(cluster);
   });
 
   test("it keeps its own checkpoint if it lacks only a later op", () => {
     const [cluster, primary, follower, other] = begin();
     cluster.loses = (_from, to, bytes) => to === follower.index && isPrepare(bytes, 27);
-    writeUntil(cluster, 31);
+    writeUntil(cluster, 31, 1);
     wait(cluster, 20);
     expect([follower, primary, other].map(checkpointOf)).toEqual([18, 24, 24]);
     expect([follower.replica.commitMin, moves(follower.notes)]).toEqual([26, 0]);

@@ -158,6 +158,14 @@ export class BlockRepair implements BlockRepairer {
     return this.wanted.filter(({ state, damaged }) => state !== State.free && damaged).length;
   }
 
+  /** Some wanted block is no part of the checkpoint that was frozen last, nor of any later one. */
+  get wantsReleased(): boolean {
+    const { freeSet } = this.options.storage.grid;
+    return this.wanted.some(
+      ({ state, address }) => state !== State.free && freeSet.isReleased(address),
+    );
+  }
+
   /** Every reachable peer has denied some wanted block. */
   get isDenied(): boolean {
     return this.deniedCount > 0;

@@ -8,7 +8,8 @@
  * - A replica only moves forward, to a checkpoint above its own durable one. If it had executed beyond that checkpoint,
  *   it executes those ops again, as after a crash.
  * - The log that it adopts with the checkpoint fits its journal under that checkpoint.
- * - The fetched blocks overwrite the replica's own checkpoint. It gives that up only if the cluster can do without it.
+ * - The fetched blocks overwrite the replica's own checkpoint. It gives that up only if the cluster can do without it,
+ *   or if it waits for a damaged block, which may be part of that checkpoint.
  * - From the decision until it reopens, the replica does not acknowledge, vote or execute.
  */
 
@@ -42,7 +43,7 @@ const askTicks = 100;
 /** Between warnings of a replica that may not move: a minute. */
 const warningTicks = 6000;
 
-type Parts = Pick<ConsensusParts, "blocksStuck" | "lacksBlocks" | "questions" | "state">;
+type Parts = Pick<ConsensusParts, "cannotComplete" | "lacksBlocks" | "questions" | "state">;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce" | "warn">;
 
 export class StateSync {
@@ -100,9 +101,7 @@ export class StateSync {
     const op = u64ReadNumber(words, viewHeader.word.op);
     // The local journal has no room for that head, so the replica cannot adopt the log yet.
     if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
-    // A checkpoint that it has executed brings no op. It helps only against blocks that peers have since freed, which
-    // the last merge before that checkpoint, or the writing of it, still has to read here.
-    if (checkpointOp <= state.commitMin && !this.parts.blocksStuck) return false;
+    if (checkpointOp <= state.commitMin && !this.parts.cannotComplete(checkpointOp)) return false;
     // The log got that far without this replica's acknowledgements, so a quorum of others has newer checkpoints.
     const overwritten = op - state.journal.slotCount >= state.commitMin;
     if (!overwritten && (this.ticksStuck < stuckTicks || this.mustKeepCheckpoint())) return false;
