@@ -90,6 +90,8 @@ export interface ConsensusParts {
   readonly stateSync: StateSync;
   /** A damaged block has not come from a peer yet. */
   readonly lacksBlocks: boolean;
+  /** It waits in vain for a block that its last freeze has released, and that peers may have freed. */
+  readonly lacksReleasedBlock: boolean;
   /** Whether the checkpoint of this executed op waits here for a block that peers may have freed. */
   cannotComplete(checkpointOp: number): boolean;
   /** Rises while the state is opening and gets on. Otherwise 0. */

@@ -379,13 +379,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
     return blocks !== null && (blocks.isDenied || blocks.stuckTicks >= blocksStuckTicks);
   }
 
+  get lacksReleasedBlock(): boolean {
+    return this.blocksStuck && this.blocks?.wantsReleased === true;
+  }
+
   /**
    * The merge before a freeze and the write-out after it read blocks that the checkpoint replaces, and that peers free
    * one interval later. Any other block that is missing after the freeze would be missing after a state sync too.
    */
   cannotComplete(checkpointOp: number): boolean {
-    if (!this.blocksStuck) return false;
-    return checkpointOp > this.checkpointer.frozenOp || this.blocks?.wantsReleased === true;
+    return checkpointOp > this.checkpointer.frozenOp ? this.blocksStuck : this.lacksReleasedBlock;
   }
 
   private onPeerMessage(message: Message): void {

@@ -151,6 +151,37 @@ describe("a stuck follower of an idle cluster has executed the op of its peers' 
     expect(moves(follower.notes)).toBe(1);
   });
 
+  test.each(["follower", "primary"])(
+    "a cluster of two goes on if the %s waits for such a block after the last committed op",
+    (role) => {
+      const [cluster, primary, follower] = begin(2);
+      const node = role === "primary" ? primary : follower;
+      writeUntil(cluster, 119, 6);
+      damageBlocks(node, 1);
+      cluster.lost.add(Command.getBlocks);
+      writeUntil(cluster, 126, 6);
+      const { commitMin, commitMax } = node.replica;
+      expect([commitMin, commitMax, checkpointOf(node)]).toEqual([126, 126, 114]);
+      cluster.lost.clear();
+      // It cannot acknowledge this op before it has a newer checkpoint.
+      cluster.ask();
+      expectSound(cluster);
+      expect(moves(node.notes)).toBe(1);
+    },
+  );
+
+  test("it keeps its own checkpoint if it waits only for its disk", () => {
+    const [cluster, primary, follower] = begin();
+    writeUntil(cluster, 17, 1);
+    const { gridAt } = new DataFileLayout(tinyFormat);
+    for (let block = 0; block < 200; block += 1)
+      follower.io.stalled.add(gridAt + block * blockSize);
+    writeUntil(cluster, 29, 1);
+    wait(cluster, 20);
+    const { commitMin } = follower.replica;
+    expect([commitMin, checkpointOf(primary), moves(follower.notes)]).toEqual([24, 24, 0]);
+  });
+
   test("it keeps its own checkpoint, from which alone a block of the newer one can be made again", () => {
     const [cluster, primary, follower] = begin(2, { runs: tinyRuns });
     // Op 21 writes this block of a run, and a merge reads it in op 26.

@@ -15,8 +15,8 @@ const stuckTicksMin = 1000;
 export function waitsForOthers(quorum: readonly Place[]): boolean {
   const waits = quorum.some(({ parts, launch, standby }) => {
     if (parts === null || standby || launch.release !== thisRelease) return false;
-    const { stateSync, commitMin } = parts.replica;
-    if (stateSync.ticksStuck < stuckTicksMin) return false;
+    const { stateSync, commitMin, commitMax } = parts.replica;
+    if (stateSync.ticksStuck < stuckTicksMin || commitMin === commitMax) return false;
     return !quorum.some((peer) => !peer.standby && peer.parts?.journal.hasPrepare(commitMin + 1));
   });
   if (waits) hit(waited);

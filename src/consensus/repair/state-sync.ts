@@ -34,7 +34,7 @@ import { PeerCheckpoints } from "./peer-checkpoints.ts";
 const stateWord = headerWords;
 const rootWord = stateWord + checkpointLayout.word.storageRoot;
 
-/** Ticks without an executed op, while more are known to be committed: 5 s. */
+/** Ticks without an executed op, while work is left: 5 s. */
 const stuckTicks = 500;
 
 /** A stuck replica asks its peers for their checkpoints this often, beginning just before it would move: 1 s. */
@@ -43,12 +43,15 @@ const askTicks = 100;
 /** Between warnings of a replica that may not move: a minute. */
 const warningTicks = 6000;
 
-type Parts = Pick<ConsensusParts, "cannotComplete" | "lacksBlocks" | "questions" | "state">;
+type Parts = Pick<
+  ConsensusParts,
+  "cannotComplete" | "execution" | "lacksBlocks" | "lacksReleasedBlock" | "questions" | "state"
+>;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce" | "warn">;
 
 export class StateSync {
   private readonly state: ReplicaState;
-  /** Ticks in which this follower has executed nothing, while more ops are known to be committed. */
+  /** Ticks in which this follower has executed nothing, while it has work left. */
   ticksStuck = 0;
   private executedThen = 0;
   /** What peers have answered since this replica got stuck. */
@@ -70,7 +73,7 @@ export class StateSync {
   tick(): void {
     const { state } = this;
     // A replica without its state executes nothing, even if repair works.
-    const waiting = state.isNormalFollower && state.stateOpen && state.commitMax > state.commitMin;
+    const waiting = state.isNormalFollower && state.stateOpen && this.hasWorkLeft;
     if (!waiting || state.commitMin !== this.executedThen) {
       this.executedThen = state.commitMin;
       this.ticksStuck = 0;
@@ -86,6 +89,15 @@ export class StateSync {
       `sync: stuck at op ${state.commitMin} of ${state.commitMax}; asking for a checkpoint`,
     );
     this.parts.questions.askPrimary();
+  }
+
+  /**
+   * The last committed op counts while it waits for the write-out of a checkpoint. Until that ends, this replica may
+   * be unable to acknowledge the next op, so that no later commit would show that it is stuck.
+   */
+  private get hasWorkLeft(): boolean {
+    const { state, parts } = this;
+    return state.commitMax > state.commitMin || (!parts.execution.idle && parts.lacksReleasedBlock);
   }
 
   /** @returns true when the move to the checkpoint of this `view` has begun. */
@@ -221,7 +233,6 @@ export class StateSync {
     assert(this.executedThen <= state.commitMin, "execution never goes back");
     if (this.ticksStuck === 0) return;
     assert(state.stateOpen, "only a replica with its state counts as stuck");
-    assert(this.executedThen < state.commitMax, "a stuck replica waits for a committed op");
   }
 }
 
