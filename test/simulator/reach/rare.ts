@@ -21,6 +21,7 @@ export const rare: Readonly<Record<string, string>> = {
   "PeerWatch.strangerText": "test/consensus/odd-format.test.ts",
   "StateSync.canWait: yes": "test/consensus/view-change.test.ts",
   "StateSync.mustKeepCheckpoint": "test/consensus/without-vote.test.ts",
+  "StateSync.mustKeepCheckpoint: no": "test/consensus/checkpoint-fetching.test.ts",
   "StateSync.mustKeepCheckpoint: yes": "test/consensus/without-vote.test.ts",
   "StateSync.move: no": "test/consensus/view-change.test.ts",
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
@@ -42,8 +43,12 @@ export const rare: Readonly<Record<string, string>> = {
   "journal of one of several: cut": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond the end of the log is removed": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond what can be committed is removed": "test/wal/journal-recovery.test.ts",
+  // The warning of `BlockRepair.logStuck`.
+  "log: a block is long in coming": "test/replica/block-repair.test.ts",
   // Usually its followers miss its heartbeats first.
   "log: a primary gives way for its processor": "test/consensus/sick-primary.test.ts",
   "log: more blocks are damaged than are named": "test/replica/block-repair.test.ts",
+  // Only seeds with an aimed clock get there. They must still reach a crossing by any number of expiries.
+  "pulse: five or more expiries cross a multiple of 2^32 ns": "test/ledger/expiry-edge.test.ts",
   "queryAccounts: finds more than 100": "test/ledger/queries.test.ts",
 };
