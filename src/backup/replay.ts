@@ -55,6 +55,7 @@ export class Replay {
     superblock: Superblock,
     readonly steps: Steps,
   ) {
+    const { replica, replicaCount } = superblock.formatOptions;
     this.parts = composeReplica({
       ...draft.resources(),
       io: draft.quickIo,
@@ -62,6 +63,8 @@ export class Replay {
       superblock,
       createBus: () => noBus,
       offline: true,
+      // The file may be a standby's, whose index lies beyond those of the replicas.
+      standbyCount: Math.max(0, replica + 1 - replicaCount),
       grouping: false,
       checkpointPace: { earlyFinishOps: Number.POSITIVE_INFINITY },
       log: () => {},

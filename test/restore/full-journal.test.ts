@@ -2,6 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { Command, frame } from "../../src/wire/header.ts";
 import { Cluster, fromClient, fromReplica } from "../consensus/cluster.ts";
+import { newClient } from "../consensus/copies.ts";
 import {
   askUntilCheckpoint,
   begin,
@@ -21,8 +22,9 @@ import { load, save } from "./saved-files.ts";
 afterAll(cleanUp);
 
 /** Restores a follower that is slow to execute, with so many ops after its checkpoint. The new files are not started. */
-async function restoredLong(length: number): Promise<Cluster> {
-  const [cluster, primary, slow] = begin();
+async function restoredLong(length: number, role = "follower"): Promise<Cluster> {
+  const [cluster, primary, follower] = begin(3, { standbyCount: role === "standby" ? 1 : 0 });
+  const slow = cluster.nodes[3] ?? follower;
   askUntilCheckpoint(cluster, 0);
   wait(cluster, 0.5);
   const { checkpointOp } = slow.parts!.superblock;
@@ -84,6 +86,30 @@ test.each(firstInCi(1, [32, 31]))(
     expect(elected, cluster.nodes[0]!.notes.slice(-3).join("\n")).toBe(true);
   },
 );
+
+test("a standby's file is restored in the same way", async () => {
+  const cluster = await restoredLong(31, "standby");
+  for (const node of cluster.nodes) node.start();
+  // The replies to the old log go out first.
+  wait(cluster, 2);
+  newClient(cluster);
+  cluster.askTimes(3);
+  reach(cluster, () => cluster.level([0, 1, 2]));
+  expect(cluster.primary!.replica.commitMin).toBeGreaterThan(31);
+});
+
+test("a standby's file that is a whole journal behind is replayed, to compare it with a newer source", async () => {
+  const [cluster, primary] = begin(3, { standbyCount: 1 });
+  const standby = cluster.nodes[3]!;
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  standby.stop();
+  cluster.askTimes(2 * primary.format.slotCount);
+  const { op } = primary.replica;
+  stopAll(cluster);
+  const { stdout, stderr } = await restore([save(primary), save(standby)], 3);
+  expect(stdout, stderr).toContain(`up to op ${op}`);
+});
 
 test("the followers of a restored cluster do not both give up their checkpoint", async () => {
   const cluster = await restoredLong(31);

@@ -20,6 +20,8 @@ import { fail, Loop, second } from "../backup/loop.ts";
 import { Process } from "../backup/process.ts";
 import type { World } from "../backup/world.ts";
 
+type Change = (draft: Draft, host: Process) => Promise<void>;
+
 /** The seed's time stands still during each step, and the power fails after it. */
 export class Files {
   private readonly random: Prng;
@@ -63,18 +65,21 @@ export class Files {
     replicaCount: number,
     history: History,
   ): Promise<Image[]> {
-    const { execute } = Replay.prototype;
-    Replay.prototype.execute = function (prepare) {
-      history.commit(headerOp(prepare.words, 0), prepare.bytes.slice());
-      return execute.call(this, prepare);
-    };
     const op = source.checkpointOp + log.length;
     const options = { path: "resized", op, replica: 0, replicaCount, isForAll: true };
-    const first = await this.change(image, async (draft, host) => {
-      if (!source.hasAlone(log)) await joinDraft(host, draft, options.path, log);
-      await resizeDraft(host, draft, options);
-    }).finally(() => {
-      Replay.prototype.execute = execute;
+    // A pause that fails never settles, so only code inside it can undo the patch for the next seed.
+    const first = await this.world.loop.paused(() => {
+      const { execute } = Replay.prototype;
+      Replay.prototype.execute = function (prepare) {
+        history.commit(headerOp(prepare.words, 0), prepare.bytes.slice());
+        return execute.call(this, prepare);
+      };
+      return this.changePaused(image, async (draft, host) => {
+        if (!source.hasAlone(log)) await joinDraft(host, draft, options.path, log);
+        await resizeDraft(host, draft, options);
+      }).finally(() => {
+        Replay.prototype.execute = execute;
+      });
     });
     const ids = Array.from({ length: replicaCount }, () => this.drawId());
     const images: Image[] = [];
@@ -91,19 +96,18 @@ export class Files {
     return this.change(image, ({ io, file }) => new OfflineFile("copy", io, file).rewrite(change));
   }
 
-  private change(
-    image: Image,
-    use: (draft: Draft, host: Process) => Promise<void>,
-  ): Promise<Image> {
+  private change(image: Image, use: Change): Promise<Image> {
+    return this.world.loop.paused(() => this.changePaused(image, use));
+  }
+
+  private async changePaused(image: Image, use: Change): Promise<Image> {
     const { world, random } = this;
-    return world.loop.paused(async () => {
-      const loop = new Loop(world.loop.nowUs);
-      const changed = withDraft(loop, random, world.format, (draft) => {
-        for (const [sector, words] of image)
-          draft.write(new Uint8Array(words.buffer), sector * sectorSize);
-        return use(draft, new Process(loop, new FileSystem(), random));
-      });
-      return (await loop.run(changed)).image;
+    const loop = new Loop(world.loop.nowUs);
+    const changed = withDraft(loop, random, world.format, (draft) => {
+      for (const [sector, words] of image)
+        draft.write(new Uint8Array(words.buffer), sector * sectorSize);
+      return use(draft, new Process(loop, new FileSystem(), random));
     });
+    return (await loop.run(changed)).image;
   }
 }
