@@ -176,6 +176,10 @@ describe("a stuck follower of an idle cluster has executed the op of its peers' 
     const { gridAt } = new DataFileLayout(tinyFormat);
     for (let block = 0; block < 200; block += 1)
       follower.io.stalled.add(gridAt + block * blockSize);
+    writeUntil(cluster, 24, 1);
+    wait(cluster, 1);
+    const { execution, stateSync } = follower.replica;
+    expect([execution.idle, stateSync.ticksStuck]).toEqual([false, 0]);
     writeUntil(cluster, 29, 1);
     wait(cluster, 20);
     const { commitMin } = follower.replica;

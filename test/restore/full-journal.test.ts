@@ -92,10 +92,11 @@ test("a standby's file is restored in the same way", async () => {
   for (const node of cluster.nodes) node.start();
   // The replies to the old log go out first.
   wait(cluster, 2);
+  const restoredOp = cluster.primary!.replica.op;
   newClient(cluster);
   cluster.askTimes(3);
   reach(cluster, () => cluster.level([0, 1, 2]));
-  expect(cluster.primary!.replica.commitMin).toBeGreaterThan(31);
+  expect(cluster.primary!.replica.commitMin).toBeGreaterThan(restoredOp);
 });
 
 test("a standby's file that is a whole journal behind is replayed, to compare it with a newer source", async () => {
