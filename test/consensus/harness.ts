@@ -178,6 +178,8 @@ export class OneReplica {
     const ignore = (): void => {};
     const parts: { [Name in keyof ConsensusParts]?: Partial<ConsensusParts[Name]> } = {
       openingReads: 0,
+      lacksReleasedBlock: false,
+      cannotComplete: () => false,
       fitness: { lacksRoom: false },
       primary: { leave: ignore },
       execution: { drain: ignore },
