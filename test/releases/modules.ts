@@ -11,10 +11,22 @@ import { createRequire } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export type ReleaseName = "feb387d" | "29dae8f3" | "0514db22";
-
 /** The highest format level of each release. */
-export const releasedLevel = { feb387d: 1, c05a9a5: 3, "29dae8f3": 4, "0514db22": 5 } as const;
+export const releasedLevel = {
+  feb387d: 1,
+  c05a9a5: 3,
+  "29dae8f3": 4,
+  "0514db22": 5,
+  "6217dd75": 6,
+} as const;
+
+export type Release = keyof typeof releasedLevel;
+
+/** The releases whose modules tests load. */
+export type ReleaseName = Exclude<Release, "c05a9a5">;
+
+/** Upgrade tests, mixed seeds and the soaks start from it. Its level may be today's or a lower one. */
+export const lastRelease = "6217dd75" satisfies ReleaseName;
 
 const folders = new Map<ReleaseName, string>();
 

@@ -8,10 +8,9 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { temporaryFolder } from "../support/processes/server.ts";
+import type { Release } from "./modules.ts";
 
-export type Release = "feb387d" | "c05a9a5" | "29dae8f3" | "0514db22";
-
-export { releasedLevel } from "./modules.ts";
+export { lastRelease, type Release, releasedLevel } from "./modules.ts";
 
 const releases = join(projectRoot, "test", "releases");
 
