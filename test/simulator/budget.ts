@@ -1,7 +1,7 @@
 /**
  * The fault budget: decides whether a disk may suffer one more fault (docs/internals/simulator.md).
  *
- * The *wide* budget is the fault model of docs/safety.md. Seeds in which an old release can run have the *narrow* one,
+ * The *wide* budget is the fault model of docs/safety.md. Seeds with a release before 0.4.0 have the *narrow* one,
  * because those releases lose writes under the wide one.
  *
  * A voter is *absent* while it cannot be counted on in an election: its file is lost or about to be, or it is *blind*.
@@ -75,7 +75,7 @@ export class Budget {
 
   private narrowAllows(place: Place, zone: number, index: number, slots: number[]): boolean {
     if (!this.world.atlas.mayDamage(place.index, zone, index, this.absent)) return false;
-    // Old releases take damage to an unsettled slot for a torn write.
+    // Releases before 0.4.0 take damage to an unsettled slot for a torn write.
     if (!slots.every((slot) => this.copies.isSettled(place.disk, slot))) return false;
     return !this.isBlind(place) && !this.isLast(place, zone, index);
   }

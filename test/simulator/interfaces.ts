@@ -54,8 +54,8 @@ export interface World {
   /** Voting replicas; those from here to `replicaTotal` − 1 are standbys. */
   readonly replicaCount: number;
   readonly replicaTotal: number;
-  /** Some members may run an earlier release. */
-  readonly hasOldRelease?: boolean;
+  /** Some members may run a release before 0.4.0. */
+  readonly hasEarlyRelease?: boolean;
   /** Microseconds since the start; never goes back. */
   readonly nowUs: number;
   /**

@@ -23,6 +23,7 @@ import { Faults, type FaultsOwner } from "./faults.ts";
 import { type DiskImage, formattedImage, simulatedCluster } from "./formatted.ts";
 import type { CreateLoad, Load, LoadOptions, ReplicaView, World } from "./interfaces.ts";
 import { crowdFilters } from "./kernels.ts";
+import { isEarlyRelease } from "./levels/release.ts";
 import { Rollout } from "./levels/rollout.ts";
 import { Listeners } from "./listeners.ts";
 import { PlaceMemory, SharedMemory } from "./memory.ts";
@@ -92,7 +93,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   readonly cluster: Uint32Array;
   readonly replicaCount: number;
   readonly replicaTotal: number;
-  readonly hasOldRelease: boolean;
+  readonly hasEarlyRelease: boolean;
   readonly clientCount: number;
   readonly queue = new EventQueue();
   readonly callbacks = new Callbacks(this.queue);
@@ -130,7 +131,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     this.options = swarm.load;
     this.replicaCount = swarm.replicaCount;
     this.replicaTotal = swarm.replicaCount + swarm.standbys;
-    this.hasOldRelease = swarm.rollout.oldRelease !== null;
+    this.hasEarlyRelease = isEarlyRelease(swarm.rollout.oldRelease);
     this.clientCount = swarm.load.clients;
     this.cluster = simulatedCluster;
     this.trace = new Trace(this.queue);

@@ -3,7 +3,7 @@
  * quorum has any more, so it can only go on by a state sync. That costs it its own checkpoint, which it gives up only
  * when enough others have shown one (src/consensus/repair/peer-checkpoints.ts).
  */
-import { thisRelease } from "./levels/release.ts";
+import { isEarlyRelease } from "./levels/release.ts";
 import type { Place } from "./place.ts";
 import { hit, situation } from "./reach/hits.ts";
 
@@ -14,7 +14,7 @@ const stuckTicksMin = 1000;
 
 export function waitsForOthers(quorum: readonly Place[]): boolean {
   const waits = quorum.some(({ parts, launch, standby }) => {
-    if (parts === null || standby || launch.release !== thisRelease) return false;
+    if (parts === null || standby || isEarlyRelease(launch.release.name)) return false;
     const { stateSync, commitMin, commitMax } = parts.replica;
     if (stateSync.ticksStuck < stuckTicksMin || commitMin === commitMax) return false;
     return !quorum.some((peer) => !peer.standby && peer.parts?.journal.hasPrepare(commitMin + 1));

@@ -1,4 +1,5 @@
 /** The faults that only seeds with the wide budget have (budget.ts), and how often they strike. */
+import { isEarlyRelease } from "./levels/release.ts";
 import type { RolloutPlan } from "./levels/rollout.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 
@@ -35,9 +36,9 @@ export const noWideFaults: WideFaults = {
   slowSyncShare: 0,
 };
 
-/** Old releases lose writes under the wide budget. */
+/** Releases before 0.4.0 lose writes under the wide budget. */
 export function hasWideBudget({ oldRelease }: RolloutPlan): boolean {
-  return oldRelease === null;
+  return !isEarlyRelease(oldRelease);
 }
 
 export function drawWideFaults(seed: bigint, replicaCount: number): WideFaults {

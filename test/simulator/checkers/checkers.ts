@@ -29,7 +29,7 @@ export interface CheckersOptions {
   /** Default: that of format level 2. */
   readonly pulseEntriesMax?: number | undefined;
   /** A primary may run a release before 0.4.0, which lets requests meet overdue holds. */
-  readonly hasOldRelease?: boolean | undefined;
+  readonly hasEarlyRelease?: boolean | undefined;
   readonly fail: Fail;
   /** The range of clock readings at this time of the simulation, or null if it is unknown. */
   readonly clocks: ((nowUs: number) => ClockRange) | null;
@@ -64,7 +64,7 @@ export class Checkers {
     this.fail = fail;
     this.history = new History(fail);
     this.replay = new Replay(fail, options.pulseEntriesMax);
-    this.deadlines = options.hasOldRelease ? null : new Deadlines(this.ledger.books, fail);
+    this.deadlines = options.hasEarlyRelease ? null : new Deadlines(this.ledger.books, fail);
     this.replies = new Replies(this.replay, fail, this.deadlines);
     this.sessions = new Sessions(options.clientsMax, fail);
     this.money = new Money(fail);

@@ -44,7 +44,7 @@ class SimulatedLoad implements Load {
       clientsMax,
       waitMaxUs,
       pulseEntriesMax: world.options.pulseEntriesMax,
-      hasOldRelease: world.hasOldRelease,
+      hasEarlyRelease: world.hasEarlyRelease,
       fail: (reason) => world.fail(reason),
       clocks: createClockRange(wallClocks),
     });

@@ -1,4 +1,9 @@
-/** What the adapters of all old releases share: a replica's code from the package in test/releases/. */
+/**
+ * The real code of a release as a simulated replica. It comes from the package in test/releases/, with its own addon,
+ * kernels, bus and header rules, so it shares no code with today's replicas.
+ *
+ * The checkers know today's names. If one of those changes, add it to the old objects here, as feb387d.ts does.
+ */
 import { portableRunKernels } from "../../../src/native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../../src/native/sorted-runs/run-kernels.ts";
 import { type ReleaseName, releasedLevel, releasedModule } from "../../releases/modules.ts";
@@ -10,7 +15,28 @@ interface OldKernels {
   runKernels(): RunKernels;
 }
 
-/** @param busPath - Of the release's `MessageBus`, below `dist/`. */
+type RowKernelsModule = typeof import("../../../src/native/row-kernels.ts");
+
+/** A release from 0.3.0 on. It is loaded on first use, because many seeds do without it. */
+export function frozenRelease(name: ReleaseName): () => Release {
+  let loaded: Release | null = null;
+  return () => (loaded ??= loadWithRowKernels(name));
+}
+
+function loadWithRowKernels(name: ReleaseName): Release {
+  const release = loadFrozen(name, "bus/message-bus.js");
+  const own = releasedModule<RowKernelsModule>(name, "native/row-kernels.js");
+  return {
+    ...release,
+    composeReplica: (options) => {
+      // A place either names the portable kernels or leaves the choice to the release.
+      const rowKernels = options.rowKernels === undefined ? undefined : own.portableRowKernels;
+      return release.composeReplica({ ...options, rowKernels });
+    },
+  };
+}
+
+/** What all releases share. @param busPath - Of the release's `MessageBus`, below `dist/`. */
 export function loadFrozen(name: ReleaseName, busPath: string): Release {
   const module = <T = Release>(path: string): T => releasedModule<T>(name, path);
   const { composeReplica } = module("server/compose.js");

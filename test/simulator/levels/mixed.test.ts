@@ -1,5 +1,7 @@
-/** Seeds with mixed releases run the real feb387d or 0514db22, and find what only those can. */
+/** Seeds with mixed releases run the real code of a release, and find what only that can. */
 import { expect, test } from "vitest";
+import { levelLatest } from "../../../src/core/format-level.ts";
+import { lastRelease, releasedLevel } from "../../releases/modules.ts";
 import { nightlyTest } from "../../support/sweeps.ts";
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { SwarmOverrides } from "../swarm.ts";
@@ -45,6 +47,16 @@ test("a cluster follows primaries of 0514db22 and this release at level 5, and g
   expectMixing(report);
 });
 
+test("a cluster follows primaries of the last release and this one, and goes back", () => {
+  const report = run(23n, { mixed: true, without });
+  expect(report.failure).toBe(null);
+  const { replicas } = report.result!;
+  expect(replicas[`starts of ${lastRelease}`]).toBeGreaterThan(0);
+  for (const level of [releasedLevel[lastRelease], levelLatest.number])
+    expect(replicas[`ops at level ${level}`]).toBeGreaterThan(10);
+  expectMixing(report);
+});
+
 nightlyTest(
   "a layout that changes without a new level is found, and only with the old release",
   () => {
@@ -54,7 +66,7 @@ nightlyTest(
       /has checkpoint \w+ at op \d+, others have/.test(
         run(seed, { mixed: true }, canary).failure?.message ?? "",
       );
-    expect([3n, 4n, 6n, 8n, 11n].some(differs)).toBe(true);
+    expect([4n, 6n, 8n, 11n, 13n].some(differs)).toBe(true);
 
     // This seed stays at level 1 for a while, held by `--level-max` alone.
     const alone = run(21n, { without: ["night"] }, canary);

@@ -1,4 +1,4 @@
-/** The code that a simulated replica runs: today's, or that of an earlier release (feb387d.ts, 0514db22.ts). */
+/** The code that a simulated replica runs: today's, or that of an earlier release (frozen.ts). */
 import { MessageBus } from "../../../src/bus/message-bus.ts";
 import { openReplica } from "../../../src/consensus/open-replica.ts";
 import { levelLatest } from "../../../src/core/format-level.ts";
@@ -31,6 +31,14 @@ export const thisRelease: Release = {
   checkFrame,
   headerRule,
 };
+
+/**
+ * Whether the release of this name is from before 0.4.0. Those lose writes under the wide fault budget, give up a
+ * checkpoint without waiting for their peers, and let requests meet overdue holds.
+ */
+export function isEarlyRelease(name: string | null): boolean {
+  return name === "feb387d" || name === "0514db22";
+}
 
 /** A release and the flags of its `start`. */
 export interface Launch {

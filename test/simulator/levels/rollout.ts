@@ -8,20 +8,25 @@
  *   healed     Every member runs this release without a limit, unless the seed stays in its trial.
  *
  * A seed has at most one old release. A trial holds the cluster at that release's highest level, or at level 1 if there
- * is none. With 0514db22, books and copies thus begin at level 5, before the rollout.
+ * is none. With 0514db22, books and copies thus begin at level 5, before the rollout. If the old release has today's
+ * level, the rollout only replaces the members.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
  */
 import { formatLevel, levelFirst, levelLatest } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
-import { releasedLevel } from "../../releases/modules.ts";
+import { lastRelease, releasedLevel } from "../../releases/modules.ts";
 import { type Place, PlaceState } from "../place.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
-import { release0514db22 } from "./0514db22.ts";
 import { feb387d } from "./feb387d.ts";
+import { frozenRelease } from "./frozen.ts";
 import { type Launch, type Release, thisRelease } from "./release.ts";
 
-const oldReleases = { feb387d, "0514db22": release0514db22 };
+const oldReleases = {
+  feb387d,
+  "0514db22": frozenRelease("0514db22"),
+  [lastRelease]: frozenRelease(lastRelease),
+};
 
 /** `held` is this release, but not allowed to raise the level beyond that of the trial. */
 type Stance = "old" | "held" | "willing";
@@ -71,8 +76,9 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
     halfwayOps: random.chance(0.4) ? logarithmicRange(random, 1, 60) : 0,
     halfwayLevel: 2,
   };
-  // It is beyond every halfway level.
+  // The later releases are beyond every halfway level.
   if (old && random.chance(0.5)) plan = { ...plan, oldRelease: "0514db22", halfwayOps: 0 };
+  if (old && random.chance(1 / 3)) plan = { ...plan, oldRelease: lastRelease, halfwayOps: 0 };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 
