@@ -21,14 +21,37 @@ function simulate(
   return new Simulation(options).run().digest;
 }
 
-const seeds = [4n, 29n, 60n, 15n, 5n, 26n, 181n];
+type Kind = keyof FaultOptions;
+
+const kinds = Object.keys(drawSwarm(1n, {}).faults) as Kind[];
+const candidates = Array.from({ length: 200 }, (_, index) => BigInt(index + 1));
+
+function lacking(wanted: readonly Kind[], seed: bigint, replicas: number): Kind[] {
+  const { faults } = drawSwarm(seed, { replicas });
+  return wanted.filter((kind) => faults[kind] === 0);
+}
+
+/** The first seed that has the most of these faults. Drawing a seed's faults does not run it. */
+function seedWith(wanted: readonly Kind[], replicas: number, among = candidates): bigint {
+  const counts = among.map((seed) => lacking(wanted, seed, replicas).length);
+  return among[counts.indexOf(Math.min(...counts))]!;
+}
+
+const crashingSeed = seedWith(["crashUs", "powerShare", "ambushUs", "slowDiskUs"], 3);
 /** Only a single server is damaged after a clean stop. */
-const stoppingSeed = 10n;
+const stoppingSeed = seedWith(["stopUs", "stopRotShare"], 1);
+
+// Each further seed adds the most faults that those before it lack.
+const seeds = [crashingSeed];
+while (seeds.length < 7) {
+  const missing = seeds.reduce((rest, seed) => lacking(rest, seed, 3), kinds);
+  const unused = candidates.filter((seed) => !seeds.includes(seed));
+  seeds.push(seedWith(missing, 3, unused));
+}
 
 test("these seeds have every kind of fault between them", () => {
   const swarms = seeds.map((seed) => drawSwarm(seed, { replicas: 3 }));
   swarms.push(drawSwarm(stoppingSeed, { replicas: 1 }));
-  const kinds = Object.keys(swarms[0]!.faults) as (keyof FaultOptions)[];
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
 
@@ -61,7 +84,7 @@ nightlyTest("faults that are left stay what they were, and nothing else strikes"
     const onLog = ({ timeUs, who, event, detail }: LogEvent): void => {
       if (/^fault [0-9]/.test(detail)) lines.push(`${timeUs} ${who} ${event} ${detail}`);
     };
-    simulate(14n, cuts, { onLog });
+    simulate(crashingSeed, cuts, { onLog });
     return lines;
   };
   const whole = struck(undefined);
