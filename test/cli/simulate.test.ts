@@ -11,6 +11,10 @@ test.each([
     "--seed=1 --canaries --save-disks=disks",
     "--save-disks records a single run; use it without --canaries.",
   ],
+  ["--record", "--record applies to canaries; give --canaries as well."],
+  ["--canaries --ci", "--ci chooses seeds to record; give --record as well."],
+  ["--canaries --record --replicas=5", "--replicas does not apply to --record"],
+  ["--canaries --record --ci --canary=forget-view", "--canary does not apply to --ci"],
 ])("%s is refused", async (options, reason) => {
   let said = "";
   const terminal = {

@@ -15,14 +15,15 @@ import {
 } from "../../src/native/checksum.ts";
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
-import { canarySeedsMax, find } from "./canaries/finding.ts";
-import { knownSeeds } from "./canaries/known-seeds.ts";
+import { canaryGoal } from "./canaries/finding.ts";
 import { type Cuts, cutOptions } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
-import { createJobs, type Job } from "./jobs.ts";
+import { createJobs, type Job, rememberingControls } from "./jobs.ts";
 import { writeOutput } from "./output-file.ts";
 import { folderProblem, saveDisks } from "./save-disks.ts";
 import { runAnySeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
+import { find, type Goal, searchSeedsMax } from "./seeds/search.ts";
+import { goals, goalsInCi, readSeeds, recordSeed } from "./seeds/table.ts";
 import { shrink } from "./shrink/shrink.ts";
 import type { Repetition } from "./shrink/trial.ts";
 import type { Simulation } from "./simulation.ts";
@@ -65,6 +66,10 @@ export interface DriverOptions {
   readonly shrink?: boolean;
   readonly canary: string | undefined;
   readonly canaries: boolean;
+  /** With `canaries`: renews the table of seeds, for all its goals or for `canary`. */
+  readonly record?: boolean;
+  /** With `record`: only the seeds that CI checks. */
+  readonly ci?: boolean;
   /** Of all replicas; undefined lets seeds draw. */
   readonly checksum: ChecksumImplementation | undefined;
   /** The summary as JSON. */
@@ -98,6 +103,7 @@ export { parseFaults } from "./cuts.ts";
 export const faultKinds: readonly string[] = Object.keys(faultNames);
 export const canaryNames: readonly string[] = canaries.map((canary) => canary.name);
 export const backupCanaryNames: readonly string[] = backupCanaries.map((canary) => canary.name);
+export const goalNames: readonly string[] = goals.map((goal) => goal.name);
 
 /** @returns The exit code. */
 export async function drive(options: DriverOptions, terminal: Terminal): Promise<number> {
@@ -370,13 +376,20 @@ class Driver {
 
   // ── Canaries ─────────────────────────────────────────────────────────────────────────────────
 
+  private chosenGoals(): readonly Goal[] {
+    const { canary, backup, record, ci } = this.options;
+    if (ci) return goals.filter(({ name }) => goalsInCi.includes(name));
+    if (record) return goals.filter(({ name }) => canary === undefined || name === canary);
+    return (backup ? backupCanaries : canaries)
+      .filter((each) => (canary === undefined ? !("hasOwnTest" in each) : each.name === canary))
+      .map((each) => canaryGoal(each, this.overrides()));
+  }
+
   async runCanaries(): Promise<number> {
     const { terminal, options } = this;
     const progress = new Progress(terminal);
-    const all = options.backup ? backupCanaries : canaries;
-    const chosen = all.filter((canary) =>
-      options.canary === undefined ? !("hasOwnTest" in canary) : canary.name === options.canary,
-    );
+    const chosen = this.chosenGoals();
+    const recorded = readSeeds();
     const rows: string[][] = [];
     let missed = 0;
     let started = 0;
@@ -385,27 +398,29 @@ class Driver {
       while (started < chosen.length) {
         const number = started;
         started += 1;
-        const { name, what, replicasMin } = chosen[number]!;
-        const replicas = Math.max(replicasMin, options.replicas ?? replicasMin);
+        const goal = chosen[number]!;
+        const { name, what } = goal;
         progress.show("canaries", done, chosen.length, 0);
-        const found = await find(job, {
-          canary: name,
-          overrides: { ...this.overrides(), replicas },
-          firstSeed: options.firstSeed ?? 1n,
-          seeds: canarySeedsMax,
-          likelySeed: knownSeeds[name],
+        const found = await find(job, goal, {
+          firstSeed: options.firstSeed,
+          likelySeed: recorded.get(name),
+          onStale(why) {
+            progress.clear();
+            if (options.record) terminal.error(`${name}: ${why}\n`);
+          },
         });
         progress.clear();
         done += 1;
         if (found === null) missed += 1;
-        rows[number] = [name, found === null ? "never" : String(found.seeds), found?.reason ?? ""];
-        const verdict = found === null ? "NOT FOUND" : `found in seed ${found.seeds}`;
+        else if (options.record) recordSeed(name, found.seed);
+        rows[number] = [name, found === null ? "never" : String(found.position), found?.text ?? ""];
+        const verdict = found === null ? "NOT FOUND" : `found in seed ${found.position}`;
         terminal.error(`${name}: ${what}: ${verdict}\n`);
       }
       job.close();
     };
-    const jobs = createJobs(Math.min(options.jobs, chosen.length), canarySeedsMax);
-    await Promise.all(jobs.map(searchAll));
+    const jobs = createJobs(Math.min(options.jobs, chosen.length), searchSeedsMax);
+    await Promise.all(jobs.map(rememberingControls).map(searchAll));
     if (options.json) {
       const found = rows.map(([name, seeds, reason]) => ({ name, seeds, reason }));
       terminal.out(formatJson(found));

@@ -7,9 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { inspectFile } from "../../src/tools/inspect/inspect.ts";
+import { runRecordedSeed } from "../support/recorded-seed.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
+import { loseRepeatedReply } from "./canaries/sessions.ts";
 import { type DriverOptions, drive } from "./driver.ts";
-import { runSeed } from "./seed-run.ts";
+import { wrongRow } from "./seeds/situations.ts";
 import type { Summary } from "./totals.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-failures-"));
@@ -57,22 +59,12 @@ async function simulate(seed: bigint, options: Partial<DriverOptions>): Promise<
   return { code, ...printed };
 }
 
-/** The next seed, from `first` on, that the mistake shows itself in, for a reason of this kind. */
-function seedThatFinds(canary: string, replicas: number, reason: RegExp, first = 1n): bigint {
-  for (let seed = first; seed < first + 60n; seed += 1n) {
-    const options = { overrides: { replicas }, canary, twice: false };
-    if (reason.test(runSeed(seed, options).failure?.message ?? "")) return seed;
-  }
-  throw new Error(`no seed finds ${canary}`);
-}
-
 test("a wrong answer: which row and field, what became of its op, and what had been done", async () => {
   const canary = "wall-clock-expiry";
-  const reason = /op \d+: the answer is not the reference's: .*row \d+ .*: \w+ is .+, not /;
-  const seed = seedThatFinds(canary, 1, reason, 7n);
+  const { seed } = await runRecordedSeed("wrong-row-from-primary");
   const { code, out, error } = await simulate(seed, { canary });
   expect(code).toBe(1);
-  expect(error).toMatch(reason);
+  expect(error).toMatch(wrongRow);
   const [, op] = /op (\d+): the answer/.exec(error)!;
   expect(error).toMatch(new RegExp(`^What became of .*\\bop ${op}\\b.*:$`, "m"));
   expect(error).toMatch(new RegExp(`execute +op ${op} [a-z_]+ `));
@@ -86,8 +78,8 @@ test("a wrong answer: which row and field, what became of its op, and what had b
 
 nightlyTest("a request without an answer: whose it is and what it asks for", async () => {
   const canary = "lose-repeated-reply";
-  const reason = /client \d+ for [0-9a-f]{8}\/\d+ \w+|[0-9a-f]{8}\/\d+ \w+.* of client \d+ has/;
-  const seed = seedThatFinds(canary, 1, reason, 5n);
+  const reason = loseRepeatedReply.objection!;
+  const { seed } = await runRecordedSeed(canary);
   const { error, out } = await simulate(seed, { canary, json: true });
   expect(error).toMatch(reason);
   const [request] = /[0-9a-f]{8}\/\d+/.exec(reason.exec(error)![0])!;
@@ -108,7 +100,7 @@ nightlyTest(
   "checkpoints that differ: the first block, and what is in it on both replicas",
   async () => {
     const canary = "other-filters";
-    const seed = seedThatFinds(canary, 2, /has checkpoint \w+ at op \d+, others have/);
+    const { seed } = await runRecordedSeed(canary);
     const { error } = await simulate(seed, { canary, replicas: 2 });
     expect(error).toMatch(
       /^The checkpoints: grid block \d+ \(.* run filters .*\): byte \d+ is \d+ on [rs]\d, \d+ on [rs]\d$/m,
@@ -118,7 +110,7 @@ nightlyTest(
 
 nightlyTest("an assertion of the code: in which replica, and where", async () => {
   const canary = "merge-past-border";
-  const seed = seedThatFinds(canary, 1, /^r0: [a-z ]+$/, 3n);
+  const { seed } = await runRecordedSeed(canary);
   const { error } = await simulate(seed, { canary });
   expect(error).toMatch(
     /^seed \d+ failed: r0: [a-z ]+ \(after [\d.]+ simulated seconds\)\n.*\n +at /m,
@@ -128,8 +120,7 @@ nightlyTest("an assertion of the code: in which replica, and where", async () =>
 
 test("the disks of a seed that failed are data files, each at its replica's checkpoint", async () => {
   const canary = "wall-clock-expiry";
-  // Not while it starts: then it has no role yet.
-  const seed = seedThatFinds(canary, 1, /not the reference's/, 2n);
+  const { seed } = await runRecordedSeed("wrong-row-from-primary");
   const saveDisks = join(folder, "disks");
   const { error } = await simulate(seed, { canary, saveDisks });
   const path = join(saveDisks, "r0.pacioli");
@@ -164,7 +155,7 @@ test.each(firstInCi(1, ["html", "trace"]))(
 
 nightlyTest("a message that a checker stops is in the report", async () => {
   const canary = "ack-in-flight";
-  const seed = seedThatFinds(canary, 3, /acknowledges op \d+ in view/);
+  const { seed } = await runRecordedSeed(canary);
   const { error } = await simulate(seed, { canary, replicas: 3 });
   expect(error).toMatch(/ r\d +wrongly sends +prepare_ok op \d+, view \d+/);
 });

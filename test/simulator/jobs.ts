@@ -35,6 +35,20 @@ export function createJobs(count: number, seeds = 1): Job[] {
   return Array.from({ length: count }, () => new OtherProcess());
 }
 
+/** Runs each seed only once without a canary. Most canaries are found by the same few seeds. */
+export function rememberingControls(job: Job): Job {
+  const controls = new Map<string, Promise<SeedReport>>();
+  return {
+    run(seed, options) {
+      if (options.canary !== undefined) return job.run(seed, options);
+      const key = `${seed} ${JSON.stringify(options)}`;
+      if (!controls.has(key)) controls.set(key, job.run(seed, options));
+      return controls.get(key)!;
+    },
+    close: () => job.close(),
+  };
+}
+
 class OwnProcess implements Job {
   async run(seed: bigint, options: SeedOptions): Promise<SeedReport> {
     // Let signal handlers run.

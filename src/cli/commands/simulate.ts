@@ -21,6 +21,7 @@ interface Simulator {
   readonly canaryNames: readonly string[];
   readonly backupFaultKinds: readonly string[];
   readonly backupCanaryNames: readonly string[];
+  readonly goalNames: readonly string[];
   /** The value of `--faults`, or what of it is neither a number nor a kind. */
   parseFaults(text: string): object | string;
   drive(options: Readonly<Record<string, unknown>>, terminal: Terminal): Promise<number>;
@@ -91,6 +92,8 @@ const options = {
     valueName: "NAME",
   }),
   canaries: flag("Check that every deliberate bug, or the one given by --canary, is found"),
+  record: flag("With --canaries: replace the stale seeds in the table that the tests use"),
+  ci: flag("With --record: only the seeds that CI checks"),
   twice: flag("Run every seed twice and compare the digests"),
   jobs: integer({
     help: "Processes that share the seeds",
@@ -145,6 +148,9 @@ const notForBackups = [
 
 const notForResizes = [...notForBackups, "backup", "canary", "canaries", "without"];
 
+/** Other options change what a seed does, so a test could not repeat what was recorded. */
+const forRecording = ["canaries", "record", "ci", "canary", "jobs", "json"];
+
 export const simulateCommand = defineCommand({
   name: "simulate",
   summary: "Test clusters on simulated machines",
@@ -162,6 +168,7 @@ export const simulateCommand = defineCommand({
     "pacioli simulate --minutes=60",
     "pacioli simulate --seeds=100 --first-seed=1 --replicas=3 --without=rot,latent",
     "pacioli simulate --canaries",
+    "pacioli simulate --canaries --record --ci",
     "pacioli simulate --backup --seeds=100",
   ],
   async run(values, _positionals, terminal, parsed) {
@@ -175,6 +182,7 @@ export const simulateCommand = defineCommand({
         throw new CommandError(`--${name} must be below 2^64, not '${value}'.`);
       }
     }
+    checkRecording(values, parsed.given);
     const unfit = (resize ? notForResizes : notForBackups).find(
       (name) => (backup || resize) && parsed.given.has(name),
     );
@@ -201,7 +209,8 @@ export const simulateCommand = defineCommand({
     const canaries = backup ? simulator.backupCanaryNames : simulator.canaryNames;
     const without = values.without === undefined ? [] : values.without.split(",");
     for (const kind of without) check("fault kind", kind, kinds);
-    if (values.canary !== undefined) check("canary", values.canary, canaries);
+    if (values.canary !== undefined)
+      check("canary", values.canary, values.record ? simulator.goalNames : canaries);
     const faults = values.faults === undefined ? undefined : simulator.parseFaults(values.faults);
     if (typeof faults === "string") {
       throw new CommandError(
@@ -231,6 +240,8 @@ export const simulateCommand = defineCommand({
         shrink: values.shrink,
         canary: values.canary,
         canaries: values.canaries,
+        record: values.record,
+        ci: values.ci,
         twice: values.twice,
         jobs: values.jobs ?? availableParallelism(),
         checksum: values.checksum === undefined ? undefined : checksums[values.checksum],
@@ -256,6 +267,24 @@ async function load(): Promise<Simulator> {
   // It is compiled together with a copy of the sources, from which the addon is elsewhere.
   process.env["PACIOLI_ADDON_PATH"] ??= join(projectRoot, "build", "pacioli.node");
   return (await import(pathToFileURL(driver).href)) as Simulator;
+}
+
+function checkRecording(
+  { canaries, record, ci }: Readonly<Record<"canaries" | "record" | "ci", boolean>>,
+  given: ReadonlySet<string>,
+): void {
+  if (ci && !record) throw new CommandError("--ci chooses seeds to record; give --record as well.");
+  if (!record) return;
+  if (!canaries) throw new CommandError("--record applies to canaries; give --canaries as well.");
+  const unfit = Object.keys(options).find(
+    (name) => given.has(name) && !forRecording.includes(name),
+  );
+  if (unfit !== undefined) {
+    throw new CommandError(`--${unfit} does not apply to --record; leave one of them out.`);
+  }
+  if (ci && given.has("canary")) {
+    throw new CommandError("--canary does not apply to --ci; leave one of them out.");
+  }
 }
 
 function check(what: string, given: string, names: readonly string[]): void {

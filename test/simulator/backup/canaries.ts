@@ -6,7 +6,7 @@ import { Replicas } from "../../../src/backup/replicas.ts";
 import { Upkeep } from "../../../src/backup/upkeep.ts";
 import type { Canary } from "../canaries/canary.ts";
 
-interface BackupCanary extends Pick<Canary, "name" | "what" | "replicasMin"> {
+interface BackupCanary extends Pick<Canary, "name" | "what" | "objection" | "replicasMin"> {
   /** @returns A function that removes the bug. */
   install(): () => void;
 }
@@ -27,6 +27,7 @@ export const backupCanaries: readonly BackupCanary[] = [
   {
     name: "sync-before-last-bytes",
     what: "a file is synced before its last bytes are written",
+    objection: /a lost moment/,
     replicasMin: 1,
     install: () =>
       patch(
@@ -43,6 +44,7 @@ export const backupCanaries: readonly BackupCanary[] = [
   {
     name: "claim-while-lagging",
     what: "a lagging backup claims the primary's present time",
+    objection: /wrong books/,
     replicasMin: 1,
     install: () =>
       patch(

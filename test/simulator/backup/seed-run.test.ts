@@ -1,8 +1,7 @@
 /** The simulation of backups is repeatable, and its checker finds planted bugs. `.ci/simulate` runs more seeds. */
 import { expect, test } from "vitest";
+import { runRecordedSeed } from "../../support/recorded-seed.ts";
 import { firstInCi, sweep } from "../../support/sweeps.ts";
-import { find } from "../canaries/finding.ts";
-import { createJobs } from "../jobs.ts";
 import { runBackupSeed } from "./seed-run.ts";
 
 const overrides = { backup: true, replicas: 1 };
@@ -14,12 +13,10 @@ test("a seed restores the right books, and does the same twice", sweep, async ()
   expect(report.secondDigest).toBe(report.result!.digest);
 });
 
-test.each(
-  firstInCi(1, [
-    ["sync-before-last-bytes", "a lost moment"],
-    ["claim-while-lagging", "wrong books"],
-  ]),
-)("%s is found", sweep, async (canary, reason) => {
-  const found = await find(createJobs(1)[0]!, { canary, overrides, firstSeed: 2n, seeds: 30 });
-  expect(found?.reason).toContain(reason);
-});
+test.each(firstInCi(1, ["sync-before-last-bytes", "claim-while-lagging"]))(
+  "%s is found",
+  sweep,
+  async (canary) => {
+    await runRecordedSeed(canary);
+  },
+);

@@ -16,6 +16,7 @@ const trustHiddenHead: Canary = {
 const headFromOldMessage: Canary = {
   name: "head-from-old-message",
   what: "a replica with an uncertain head accepts a log of its own view that it has not asked for",
+  objection: /for its head, but has acknowledged/,
   replicasMin: 3,
   install({ replica: { questions }, superblock }) {
     const mayTellHead = questions.mayTellHead.bind(questions);
@@ -64,5 +65,12 @@ export const amnesiaCanaries: readonly Canary[] = [
   sameNonce,
   rebuiltFromOldMessage,
   overlooking("rebuilt-without-first", "its first op", ({ journal }) => journal.checkpointed + 1),
-  overlooking("rebuilt-without-head", "its head", ({ replica }) => replica.viewChange["recoverTo"]),
+  {
+    ...overlooking(
+      "rebuilt-without-head",
+      "its head",
+      ({ replica }) => replica.viewChange["recoverTo"],
+    ),
+    objection: /regains its vote, but its disk lacks/,
+  },
 ];

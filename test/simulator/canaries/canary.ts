@@ -20,6 +20,8 @@ export interface Canary {
   readonly name: string;
   /** The mistake, in one clause. */
   readonly what: string;
+  /** The message of the checker that must find it. Without one, any checker or assertion may. */
+  readonly objection?: RegExp;
   /** Fewest replicas with which it can show. */
   readonly replicasMin: number;
   /** Ordinary seeds rarely reach its situation, so the search uses seeds of this kind. */

@@ -6,6 +6,7 @@ import type { Canary } from "./canary.ts";
 const oneReplica: Canary = {
   name: "one-replica",
   what: "a client never sends a request to another replica than the first",
+  objection: /before the primary/,
   replicasMin: 3,
   install: () => {},
   installClient(client) {

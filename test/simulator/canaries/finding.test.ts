@@ -1,154 +1,123 @@
 /**
- * The checkers are connected: planted bugs fail seeds. Each search starts at a seed that is known to find its bug, and
- * continues from there if a change has altered what that seed does. `simulate --canaries` tries every canary.
+ * The checkers are connected: planted bugs fail seeds. Each test runs the recorded seed of its canary, which must
+ * fail with the canary's `objection`. `simulate --canaries` tries every canary.
  */
 import { expect, onTestFinished, test } from "vitest";
+import { runRecordedSeed } from "../../support/recorded-seed.ts";
 import { everyNth, firstInCi, sweep } from "../../support/sweeps.ts";
 import { createJobs } from "../jobs.ts";
 import type { SeedReport } from "../seed-run.ts";
+import { find } from "../seeds/search.ts";
 import { canaries } from "./all.ts";
-import { find } from "./finding.ts";
+import { canaryGoal } from "./finding.ts";
 
-async function search(canary: string, replicas: number, firstSeed: bigint, seeds: number) {
-  const found = await find(createJobs(1)[0]!, {
-    canary,
-    overrides: { replicas },
-    firstSeed,
-    seeds,
-  });
-  return found?.reason ?? "not found";
+async function isFound(canary: string): Promise<void> {
+  await runRecordedSeed(canary);
 }
 
 const alone = [
-  ["ack-before-durable", 1n],
-  ["skip-checkpoint-sync", 4n],
-  ["skip-kept-replies", 2n],
-  ["stop-skips-replies", 2n],
-  ["forget-sessions", 1n],
-  ["lose-repeated-reply", 10n],
-  ["wall-clock-expiry", 1n],
-  ["short-rollback", 6n],
-  ["merge-youngest-first", 2n],
-  ["late-page", 2n],
-  ["filter-misses-id", 6n],
-  ["probe-block-before", 3n],
-  ["lose-run", 1n],
-  ["take-burnt", 2n],
-  ["keep-merged", 2n],
-  ["rebuild-late", 1n],
-  ["limit-per-chunk", 3n],
-  ["pulse-skips-equal", 11n],
-  ["queue-skips-equal", 50n],
-  ["unsynced-replies", 2n],
-  ["expiry-time-no-borrow", 43n],
-  ["pack-by-first-sheet", 11n],
-  ["lone-user-data-64", 16n],
-  ["retry-by-length", 2n],
-  ["reversal-starts-afresh", 2n],
-  ["backdated-day-short", 2n],
-  ["start-forgets-lock", 2n],
-  ["write-ends-by-cache", 2n],
-  ["pulse-during-copy", 1n],
-  ["copied-expiry-keeps-hold", 1n],
-  ["feed-ties-by-last-kind", 2n],
-  ["copy-before-expiry", 3n],
-  ["start-finishes-copy", 3n],
-  ["floor-ignores-holds", 2n],
-  ["retry-compares-booked", 2n],
-  ["part-starts-afresh", 2n],
-  ["force-spreads", 2n],
-  ["start-forgets-freezes", 15n],
-  ["extends-before-raise", 4n],
-  ["rollup-ignores-dates", 2n],
-  ["list-books-its-beginning", 2n],
-  ["list-judged-apart", 2n],
-  ["moment-splits-list", 2n],
-  ["branch-misses-opened", 2n],
-  ["list-shares-room", 70n],
-  ["branch-ignores-holds", 4n],
-  ["marks-before-raise", 37n],
-  ["section-overtakes", 2n],
-  ["bundle-ends-by-cache", 2n],
-] as const;
+  "ack-before-durable",
+  "skip-checkpoint-sync",
+  "skip-kept-replies",
+  "stop-skips-replies",
+  "forget-sessions",
+  "lose-repeated-reply",
+  "wall-clock-expiry",
+  "short-rollback",
+  "merge-youngest-first",
+  "late-page",
+  "filter-misses-id",
+  "probe-block-before",
+  "lose-run",
+  "take-burnt",
+  "keep-merged",
+  "rebuild-late",
+  "limit-per-chunk",
+  "pulse-skips-equal",
+  "queue-skips-equal",
+  "unsynced-replies",
+  "expiry-time-no-borrow",
+  "pack-by-first-sheet",
+  "lone-user-data-64",
+  "retry-by-length",
+  "reversal-starts-afresh",
+  "backdated-day-short",
+  "start-forgets-lock",
+  "write-ends-by-cache",
+  "pulse-during-copy",
+  "copied-expiry-keeps-hold",
+  "feed-ties-by-last-kind",
+  "copy-before-expiry",
+  "start-finishes-copy",
+  "floor-ignores-holds",
+  "retry-compares-booked",
+  "part-starts-afresh",
+  "force-spreads",
+  "start-forgets-freezes",
+  "extends-before-raise",
+  "rollup-ignores-dates",
+  "list-books-its-beginning",
+  "list-judged-apart",
+  "moment-splits-list",
+  "branch-misses-opened",
+  "list-shares-room",
+  "branch-ignores-holds",
+  "marks-before-raise",
+  "section-overtakes",
+  "bundle-ends-by-cache",
+];
 
-test.each(firstInCi(3, everyNth(5, alone)))(
-  "%s is found in a single replica",
-  sweep,
-  async (canary, first) => {
-    expect(await search(canary, 1, first, 60)).not.toBe("not found");
-  },
-);
+test.each(firstInCi(3, everyNth(5, alone)))("%s is found in a single replica", sweep, isFound);
 
 const replicated = [
-  ["count-old-vote", 1n, "voted to leave view"],
-  ["log-by-op", 10n, "has it in its newest log"],
-  ["head-from-backup", 5n, "may have lost acknowledged ops"],
-  ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
-  ["skip-executed-repair", 1n, "has asked for none"],
-  ["damaged-stays-clean", 7n, "has just found its prepare damaged"],
-  ["sync-keeps-old-headers", 15n, "but that view began with head"],
-  ["one-replica", 6n, "before the primary"],
-  ["rebuilt-from-old-view", 19n, "ruled out a newer one"],
-  ["older-log-nacks", 4n, "it may be committed"],
-  ["pipeline-one-short", 1n, "and no primary does"],
-  ["stale-level-report", 13n, "is not ready for it"],
-  ["raise-before-durable", 4n, "in a file that an earlier release opens"],
-  ["head-from-old-message", 21n, "for its head, but has acknowledged"],
-  ["rebuilt-without-head", 5n, "regains its vote, but its disk lacks"],
-] as const;
+  "count-old-vote",
+  "log-by-op",
+  "head-from-backup",
+  "rebuilt-by-headers",
+  "skip-executed-repair",
+  "damaged-stays-clean",
+  "sync-keeps-old-headers",
+  "one-replica",
+  "rebuilt-from-old-view",
+  "older-log-nacks",
+  "pipeline-one-short",
+  "stale-level-report",
+  "raise-before-durable",
+  "head-from-old-message",
+  "rebuilt-without-head",
+];
 
-test.each(firstInCi(1, everyNth(7, replicated, 5)))(
-  "%s is found by its checker",
-  sweep,
-  async (canary, first, reason) => {
-    const { replicasMin } = canaries.find(({ name }) => name === canary)!;
-    expect(await search(canary, replicasMin, first, 200)).toContain(reason);
-  },
-);
+test.each(firstInCi(1, everyNth(7, replicated, 5)))("%s is found by its checker", sweep, isFound);
 
 const promises = [
-  ["bad-slot-is-torn", 1n, "went bad now it nacks the op"],
-  ["ack-before-header", 2n, "before its redundant header is durable"],
-  ["header-beside-prepare", 1n, "at the same time"],
-  ["nack-outranks-copy", 2n, "offers intact"],
-  ["sync-skips-vote", 37n, "because it is syncing"],
-  ["truncated-is-head", 2n, "went bad now it is certain that its log ends"],
-  ["stop-records-nothing", 4n, "after this clean stop"],
-  ["sync-acks-ahead", 20n, "while it syncs"],
-  ["voteless-not-asked", 16n, "but has not asked"],
-  ["rebuilt-in-same-view", 5n, "its lost file had entered"],
-  ["old-pong-counts", 5n, "a pong to an earlier start"],
-] as const;
+  "bad-slot-is-torn",
+  "ack-before-header",
+  "header-beside-prepare",
+  "nack-outranks-copy",
+  "sync-skips-vote",
+  "truncated-is-head",
+  "stop-records-nothing",
+  "sync-acks-ahead",
+  "voteless-not-asked",
+  "rebuilt-in-same-view",
+  "old-pong-counts",
+];
 
-test.each(firstInCi(1, everyNth(6, promises, 3)))(
-  "%s is found as a bad state",
-  sweep,
-  async (canary, first, reason) => {
-    const { replicasMin } = canaries.find(({ name }) => name === canary)!;
-    expect(await search(canary, replicasMin, first, 200)).toContain(reason);
-  },
+test.each(firstInCi(1, everyNth(6, promises, 3)))("%s is found as a bad state", sweep, isFound);
+
+test.each(firstInCi(1, ["read-index-too-low", "read-unconfirmed-view", "read-before-execution"]))(
+  "%s is found as a stale read",
+  isFound,
 );
 
 test.each(
   firstInCi(1, [
-    ["read-index-too-low", 28n],
-    ["read-unconfirmed-view", 28n],
-    ["read-before-execution", 5n],
+    "deaf-primary-speaks",
+    "never-gives-way",
+    "gives-way-to-equals",
+    "fixed-election-timeout",
   ]),
-)("%s is found as a stale read", async (canary, first) => {
-  expect(await search(canary, 3, first, 200)).toContain("is a stale read");
-});
-
-test.each(
-  firstInCi(1, [
-    ["deaf-primary-speaks", 1n, "no answer for over 2000 ms"],
-    ["never-gives-way", 3n, "with a sick primary"],
-    ["gives-way-to-equals", 2n, "the view changes too often with all machines alike"],
-    ["fixed-election-timeout", 3n, "with a crashed primary"],
-  ] as const),
-)("%s is found by a trial", sweep, async (canary, first, reason) => {
-  expect(await search(canary, 3, first, 200)).toContain(reason);
-});
+)("%s is found by a trial", sweep, isFound);
 
 test("a canary whose patch is broken is not found", async () => {
   const canary = canaries[0]!;
@@ -159,7 +128,16 @@ test("a canary whose patch is broken is not found", async () => {
   canary.install = () => {
     throw new TypeError("the patched method was renamed");
   };
-  expect(await search(canary.name, 1, 1n, 1)).toBe("not found");
+  expect(await find(createJobs(1)[0]!, canaryGoal(canary), { seeds: 1 })).toBeNull();
+});
+
+test.each([
+  ["another checker objects", "lost", "it fails for another reason: lost"],
+  ["its seed fails anyway", "stale read", "it fails without the canary too: stale read"],
+])("a canary is not found if %s", async (_, message, text) => {
+  const run = async () => ({ failure: { name: "SimulationFailure", message } }) as SeedReport;
+  const goal = canaryGoal({ ...canaries[0]!, objection: /stale read/ });
+  expect(await goal.attempt(1n, { run, close() {} })).toEqual({ found: false, text });
 });
 
 test.each([
@@ -171,7 +149,7 @@ test.each([
     tried.push(seed);
     return { failure: null } as SeedReport;
   };
-  const options = { canary: "forget-view", overrides: {}, firstSeed: 1n, seeds: 4, likelySeed };
-  expect(await find({ run, close() {} }, options)).toBeNull();
+  const goal = canaryGoal(canaries[0]!);
+  expect(await find({ run, close() {} }, goal, { seeds: 4, likelySeed })).toBeNull();
   expect(tried).toEqual(order);
 });

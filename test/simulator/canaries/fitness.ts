@@ -5,6 +5,7 @@ export const fitnessCanaries: readonly Canary[] = [
   {
     name: "never-gives-way",
     what: "a primary stays, however slow its disk is",
+    objection: /with a sick primary/,
     replicasMin: 3,
     overrides: { trials: [["primary", "slow disk"]] },
     install({ replica }) {
@@ -14,6 +15,7 @@ export const fitnessCanaries: readonly Canary[] = [
   {
     name: "gives-way-to-equals",
     what: "a slow primary gives way without comparing its disk with those of its followers",
+    objection: /the view changes too often with all machines alike/,
     replicasMin: 3,
     overrides: { trials: [["all", "slow disk"]] },
     install({ replica: { followers } }) {
@@ -24,6 +26,7 @@ export const fitnessCanaries: readonly Canary[] = [
   {
     name: "fixed-election-timeout",
     what: "an election gets the same time, however slow the disks are",
+    objection: /with a crashed primary/,
     replicasMin: 3,
     overrides: { trials: [["all", "slow disk"]] },
     install({ replica: { viewChange } }) {
@@ -38,6 +41,7 @@ export const fitnessCanaries: readonly Canary[] = [
   {
     name: "deaf-primary-speaks",
     what: "a primary that hears nobody keeps sending heartbeats",
+    objection: /no answer for over 2000 ms/,
     replicasMin: 3,
     overrides: { trials: [["primary", "deaf"]] },
     install({ replica }) {

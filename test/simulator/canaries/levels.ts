@@ -50,6 +50,7 @@ const raiseWithoutStandbys: Canary = {
 const staleLevelReport: Canary = {
   name: "stale-level-report",
   what: "a member that has once allowed a level is not waited for again",
+  objection: /is not ready for it/,
   replicasMin: 3,
   install({ replica }) {
     const poll = replica.levels["poll"];
@@ -67,6 +68,7 @@ const staleLevelReport: Canary = {
 const raiseBeforeDurable: Canary = {
   name: "raise-before-durable",
   what: "the raise is journaled while the file's new version is still being written",
+  objection: /in a file that an earlier release opens/,
   replicasMin: 1,
   install({ superblock }, context) {
     const { updateFileVersion } = superblock;

@@ -98,6 +98,7 @@ const skipRecordedHeaders: Canary = {
 const logByOp: Canary = {
   name: "log-by-op",
   what: "the longest log wins, whatever its log view",
+  objection: /has it in its newest log/,
   replicasMin: 3,
   install({ replica }) {
     const log = replica.viewChange["newLog"];
@@ -117,6 +118,7 @@ const logByOp: Canary = {
 const countOldVote: Canary = {
   name: "count-old-vote",
   what: "a vote to leave an older view counts in the current view",
+  objection: /voted to leave view/,
   replicasMin: 3,
   install({ replica }) {
     const { viewChange } = replica;
@@ -140,6 +142,7 @@ const keepOldJoins: Canary = {
 const headFromFollower: Canary = {
   name: "head-from-backup",
   what: "a replica with an uncertain head accepts a follower's log",
+  objection: /may have lost acknowledged ops/,
   replicasMin: 3,
   install({ replica }) {
     const { questions } = replica;
@@ -150,6 +153,7 @@ const headFromFollower: Canary = {
 const rebuiltByHeaders: Canary = {
   name: "rebuilt-by-headers",
   what: "a replacement votes once it has the headers, without the prepares",
+  objection: /regains its vote, but its disk lacks/,
   replicasMin: 3,
   install({ replica, journal }) {
     const { viewChange } = replica;

@@ -55,6 +55,7 @@ const forgetDamagedHeader = inJournal(
 const damagedStaysClean: Canary = {
   name: "damaged-stays-clean",
   what: "a prepare that a read finds damaged stays marked as present",
+  objection: /has just found its prepare damaged/,
   replicasMin: 3,
   install({ journal }) {
     const lose = journal["lose"].bind(journal);
@@ -97,6 +98,7 @@ const lateWriteCleans: Canary = {
 const syncKeepsOldHeaders: Canary = {
   name: "sync-keeps-old-headers",
   what: "a state sync records the new log view with the headers of the old log",
+  objection: /but that view began with head/,
   replicasMin: 3,
   install({ superblock }) {
     const updateSync = superblock.updateSync.bind(superblock);
@@ -150,6 +152,7 @@ const rebuiltOneShort: Canary = {
 const rebuiltFromOldView: Canary = {
   name: "rebuilt-from-old-view",
   what: "a replacement follows the first primary that answers, without ruling out newer views",
+  objection: /ruled out a newer one/,
   replicasMin: 3,
   install({ replica }) {
     replica.watch.nothingAfter = () => true;
@@ -195,6 +198,7 @@ const pipelineOneShort: Canary = {
     },
   ),
   // Reads take no place in the pipeline, so only busy clients fill it.
+  objection: /and no primary does/,
   overrides: { outages: 6 },
 };
 
@@ -202,18 +206,21 @@ const pipelineOneShort: Canary = {
  * Replicas 0 and 2 commit an op and replica 0 fails. Replica 1 adopts the op's header, but its view ends before it has
  * the prepare, so in the next view its true nack and the false one of replica 2 drop the op.
  */
-const olderLogNacks = misreading(
-  "older-log-nacks",
-  "a log from an older view counts as a nack even where it holds the same prepare",
-  (end, canonical) => {
-    if (canonical) return;
-    for (let index = 0; index < end.headerCount; index += 1) {
-      if (end.headerAt(end.op - index) !== -1) end.nack |= 1 << index;
-    }
-    // A copy that counted would outrank the nack.
-    end.present = 0;
-  },
-);
+const olderLogNacks: Canary = {
+  ...misreading(
+    "older-log-nacks",
+    "a log from an older view counts as a nack even where it holds the same prepare",
+    (end, canonical) => {
+      if (canonical) return;
+      for (let index = 0; index < end.headerCount; index += 1) {
+        if (end.headerAt(end.op - index) !== -1) end.nack |= 1 << index;
+      }
+      // A copy that counted would outrank the nack.
+      end.present = 0;
+    },
+  ),
+  objection: /it may be committed/,
+};
 
 /**
  * A `view` message is delayed, or comes from a lagging follower, and ends before an op that the receiver has

@@ -21,6 +21,7 @@ const noOp = -1;
 const ackBeforeHeader: Canary = {
   name: "ack-before-header",
   what: "a cluster member acknowledges a prepare before its redundant header is durable",
+  objection: /before its redundant header is durable/,
   replicasMin: 2,
   install({ journal }) {
     const writes = journal["writes"];
@@ -45,6 +46,7 @@ const ackBeforeHeader: Canary = {
 const headerBesidePrepare: Canary = {
   name: "header-beside-prepare",
   what: "a prepare is written while its header sector is being written",
+  objection: /at the same time/,
   replicasMin: 2,
   install({ journal }) {
     const writes = journal["writes"];
@@ -89,29 +91,35 @@ function hidesOpAbove({ decisions, faultyOps }: Recovery, head: number): boolean
   return faultyOps.some((op, slot) => decisions[slot] === Decision.unknown && op > head);
 }
 
-const badSlotIsTorn = concluding(
-  "bad-slot-is-torn",
-  "near the head, a bad prepare under a wholly bad header sector counts as a torn write",
-  (recovery) => {
-    const { decisions, faultyOps, opHead, commitKnown, ring } = recovery;
-    const { ringFaults } = scans!.get(ring)!;
-    for (const [slot, op] of faultyOps.entries()) {
-      const first = slot - (slot % headersPerSector);
-      const sector = ringFaults.subarray(first, first + headersPerSector);
-      if (decisions[slot] !== Decision.unknown || sector.includes(Fault.none)) continue;
-      if (op > commitKnown && Math.abs(op - opHead) <= pipelinePrepareMax) faultyOps[slot] = noOp;
-    }
-    recovery.headUncertain = hidesOpAbove(recovery, opHead);
-  },
-);
+const badSlotIsTorn: Canary = {
+  ...concluding(
+    "bad-slot-is-torn",
+    "near the head, a bad prepare under a wholly bad header sector counts as a torn write",
+    (recovery) => {
+      const { decisions, faultyOps, opHead, commitKnown, ring } = recovery;
+      const { ringFaults } = scans!.get(ring)!;
+      for (const [slot, op] of faultyOps.entries()) {
+        const first = slot - (slot % headersPerSector);
+        const sector = ringFaults.subarray(first, first + headersPerSector);
+        if (decisions[slot] !== Decision.unknown || sector.includes(Fault.none)) continue;
+        if (op > commitKnown && Math.abs(op - opHead) <= pipelinePrepareMax) faultyOps[slot] = noOp;
+      }
+      recovery.headUncertain = hidesOpAbove(recovery, opHead);
+    },
+  ),
+  objection: /went bad now it nacks the op/,
+};
 
-const truncatedIsHead = concluding(
-  "truncated-is-head",
-  "damage beneath a truncated prepare does not make the head uncertain",
-  (recovery) => {
-    recovery.headUncertain = hidesOpAbove(recovery, Math.max(recovery.opHead, ...recovery.ops));
-  },
-);
+const truncatedIsHead: Canary = {
+  ...concluding(
+    "truncated-is-head",
+    "damage beneath a truncated prepare does not make the head uncertain",
+    (recovery) => {
+      recovery.headUncertain = hidesOpAbove(recovery, Math.max(recovery.opHead, ...recovery.ops));
+    },
+  ),
+  objection: /went bad now it is certain that its log ends/,
+};
 
 const higherViewWins = concluding(
   "higher-view-wins",
@@ -130,24 +138,28 @@ const higherViewWins = concluding(
   },
 );
 
-const nackOutranksCopy = inChoice(
-  "nack-outranks-copy",
-  "a nack quorum drops an op although a replica offers an intact copy",
-  (log) => {
-    const decide = log.decide.bind(log);
-    const isHeld = log["isHeld"].bind(log);
-    log.decide = (ends, nackQuorum) => {
-      const logView = Math.max(...ends.map((end) => (end.known ? end.logView : 0)));
-      log["isHeld"] = (_, op) =>
-        log["countNacks"](ends, logView, op) < nackQuorum && isHeld(ends, op);
-      return decide(ends, nackQuorum);
-    };
-  },
-);
+const nackOutranksCopy: Canary = {
+  ...inChoice(
+    "nack-outranks-copy",
+    "a nack quorum drops an op although a replica offers an intact copy",
+    (log) => {
+      const decide = log.decide.bind(log);
+      const isHeld = log["isHeld"].bind(log);
+      log.decide = (ends, nackQuorum) => {
+        const logView = Math.max(...ends.map((end) => (end.known ? end.logView : 0)));
+        log["isHeld"] = (_, op) =>
+          log["countNacks"](ends, logView, op) < nackQuorum && isHeld(ends, op);
+        return decide(ends, nackQuorum);
+      };
+    },
+  ),
+  objection: /offers intact/,
+};
 
 const stopRecordsNothing: Canary = {
   name: "stop-records-nothing",
   what: "a single server does not record its head at a clean stop",
+  objection: /after this clean stop/,
   replicasMin: 1,
   overrides: { replicas: 1 },
   install({ replica, superblock }, context) {
@@ -179,6 +191,7 @@ const reportStaleHeader: Canary = {
 const syncSkipsVote: Canary = {
   name: "sync-skips-vote",
   what: "a syncing replica stays out of the cluster until it has all blocks",
+  objection: /because it is syncing/,
   replicasMin: 3,
   install({ replica }) {
     const joinEarly = replica["joinEarly"].bind(replica);
@@ -191,6 +204,7 @@ const syncSkipsVote: Canary = {
 const syncAcksAhead: Canary = {
   name: "sync-acks-ahead",
   what: "a syncing replica acknowledges as far as if its checkpoint were complete",
+  objection: /while it syncs/,
   replicasMin: 3,
   install({ replica, superblock }) {
     const get = (): number =>
@@ -212,6 +226,7 @@ const syncUnguarded: Canary = {
 const votelessNotAsked: Canary = {
   name: "voteless-not-asked",
   what: "a new primary waits for an op without asking the peers that have reported no log",
+  objection: /but has not asked/,
   replicasMin: 3,
   install({ replica }) {
     replica.viewChange["askForMissing"] = () => {};
@@ -223,6 +238,7 @@ const votelessNotAsked: Canary = {
 const rebuiltInSameView: Canary = {
   name: "rebuilt-in-same-view",
   what: "a replacement that all peers have answered votes without a new view",
+  objection: /its lost file had entered/,
   replicasMin: 3,
   install({ replica: { watch, replicaCount } }) {
     const nothingAfter = watch.nothingAfter.bind(watch);
@@ -237,6 +253,7 @@ const rebuiltInSameView: Canary = {
 const oldPongCounts: Canary = {
   name: "old-pong-counts",
   what: "only the monotonic clock, which restarts at boot, tells a pong of an earlier start",
+  objection: /a pong to an earlier start/,
   replicasMin: 3,
   install({ replica }) {
     const stamps = replica.watch["stamps"];

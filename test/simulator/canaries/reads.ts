@@ -5,6 +5,7 @@ export const readCanaries: readonly Canary[] = [
   {
     name: "read-unconfirmed-view",
     what: "a primary answers reads without asking whether its view still stands",
+    objection: /is a stale read/,
     replicasMin: 3,
     install({ replica }) {
       Object.defineProperty(replica.readIndex, "hasQuorum", { value: true });
@@ -13,6 +14,7 @@ export const readCanaries: readonly Canary[] = [
   {
     name: "read-index-too-low",
     what: "a new primary answers reads before it has committed the log that its view began with",
+    objection: /is a stale read/,
     replicasMin: 3,
     install({ replica }) {
       const { primary } = replica;
@@ -26,6 +28,7 @@ export const readCanaries: readonly Canary[] = [
   {
     name: "read-before-execution",
     what: "a follower answers a read before it has executed the op of its index",
+    objection: /is a stale read/,
     replicasMin: 3,
     install({ replica }) {
       const { reads } = replica;

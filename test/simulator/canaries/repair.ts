@@ -72,6 +72,7 @@ const askOnce: Canary = {
 const skipExecutedRepair: Canary = {
   name: "skip-executed-repair",
   what: "lost prepares of executed ops are not repaired",
+  objection: /has asked for none/,
   replicasMin: 3,
   install({ replica }) {
     const { repair } = replica;

@@ -99,6 +99,7 @@ const youngestFirst: Canary = {
 const pastBorder: Canary = {
   name: "merge-past-border",
   what: "a merge goes on with other runs when a block of one is used up",
+  objection: /^r0: [a-z ]+$/,
   replicasMin: 1,
   install({ storage }) {
     onMerge(storage.indexes.group, (merge) => {
@@ -431,6 +432,7 @@ const nextOp: Canary = {
 const otherFilters: Canary = {
   name: "other-filters",
   what: "the kernels in TypeScript make other filters than those of the addon",
+  objection: /has checkpoint \w+ at op \d+, others have/,
   replicasMin: 2,
   install({ storage }, context) {
     if (!portable(context)) return;

@@ -17,6 +17,7 @@ export const forgetSessions: Canary = {
 export const loseRepeatedReply: Canary = {
   name: "lose-repeated-reply",
   what: "a request that comes again is not answered",
+  objection: /client \d+ for [0-9a-f]{8}\/\d+ \w+|[0-9a-f]{8}\/\d+ \w+.* of client \d+ has/,
   replicasMin: 1,
   install(parts) {
     const { port } = parts.replica as unknown as { port: { repeatReply(slot: number): void } };

@@ -85,6 +85,7 @@ export const journalEarly: Canary = {
 export const ackInFlight: Canary = {
   name: "ack-in-flight",
   what: "a prepare that comes again is acknowledged while it is still being written",
+  objection: /acknowledges op \d+ in view/,
   replicasMin: 3,
   install({ replica, journal }) {
     const follower = replica.follower;

@@ -1,0 +1,48 @@
+/** Searches for a seed that finds a canary, or that reaches a situation which a test needs. */
+import type { Job } from "../jobs.ts";
+
+/** Every goal must be found within this many seeds. */
+export const searchSeedsMax = 200;
+
+export interface Goal {
+  /** Its key in the table of seeds. */
+  readonly name: string;
+  readonly what: string;
+  attempt(seed: bigint, job: Job): Attempt | Promise<Attempt>;
+}
+
+export interface Attempt {
+  readonly found: boolean;
+  /** What the seed has shown, or why it does not serve. */
+  readonly text: string;
+}
+
+export interface Finding {
+  readonly seed: bigint;
+  /** Of the seed in its search. `firstSeed` has position 1. */
+  readonly position: number;
+  readonly text: string;
+}
+
+export interface Search {
+  readonly firstSeed?: bigint | undefined;
+  readonly seeds?: number;
+  /** Tried before the others, if it is one of them. */
+  readonly likelySeed?: bigint | undefined;
+  /** Called if the likely seed does not serve, before any other seed runs. */
+  onStale?(why: string): void;
+}
+
+/** @returns Null if none of the seeds finds the goal. */
+export async function find(job: Job, goal: Goal, search: Search): Promise<Finding | null> {
+  const { firstSeed = 1n, likelySeed } = search;
+  const seeds = Array.from({ length: search.seeds ?? searchSeedsMax }, (_, index) =>
+    BigInt.asUintN(64, firstSeed + BigInt(index)),
+  );
+  for (const seed of new Set([...seeds.filter((each) => each === likelySeed), ...seeds])) {
+    const { found, text } = await goal.attempt(seed, job);
+    if (found) return { seed, position: seeds.indexOf(seed) + 1, text };
+    if (seed === likelySeed) search.onStale?.(`seed ${seed} is stale: ${text}`);
+  }
+  return null;
+}
