@@ -3,7 +3,7 @@
  * and replaces nothing.
  */
 
-import { existsSync, writeSync } from "node:fs";
+import { existsSync, fstatSync, writeSync } from "node:fs";
 import { levelLatest } from "../core/format-level.ts";
 import { closeDataFile, type DataFile } from "../io/files.ts";
 import { discard } from "../io/give-name.ts";
@@ -71,7 +71,8 @@ function draftOn({ path, format }: DraftRequest, io: Io, file: DataFile): Draft 
     resources() {
       const growth = new GridGrowth({
         io: quickIo,
-        file: { ...file, isDevice: false },
+        // An earlier replay may have enlarged the file.
+        file: { ...file, sizeBytes: fstatSync(file.fd).size, isDevice: false },
         gridAt: new DataFileLayout(format).gridAt,
         defer: (run) => io.timers.timeout(new Completion(() => run()), 0),
         onGrown: () => {},
