@@ -96,16 +96,18 @@ export function withReplay<T>(
   });
 }
 
+/** The file that holds the plan's base. The replay may enlarge it. */
+export function baseFileOf({ catalog, base }: Plan): { layout: DataFileLayout; sizeBytes: number } {
+  const layout = new DataFileLayout({ ...formatOf(catalog.identity), levelMax: base.levelMax });
+  return { layout, sizeBytes: layout.gridAt + base.addressMax * blockSize };
+}
+
 async function onDraft<T>(
   options: RebuildOptions,
   use: (rebuilding: Rebuilding) => Promise<T>,
 ): Promise<T> {
   const { plan, path, replica } = options;
-  const layout = new DataFileLayout({
-    ...formatOf(plan.catalog.identity),
-    levelMax: plan.base.levelMax,
-  });
-  const sizeBytes = layout.gridAt + plan.base.addressMax * blockSize;
+  const { layout, sizeBytes } = baseFileOf(plan);
   const request = { path, format: layout.options, sizeBytes, keeps: replica !== null };
   return plan.catalog.folder.host.withDraft(request, (draft) =>
     use(new Rebuilding(options, layout, draft)),

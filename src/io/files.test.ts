@@ -118,10 +118,12 @@ describe.each([
     },
   );
 
-  test("a creation that fails leaves nothing", () => {
+  test("a creation that fails leaves nothing", async () => {
     const path = join(folder, "file");
     const create = { sizeBytes: 2 ** 52, zeroed: [] };
-    // Without the addon every sector is written; the size itself is refused first.
+    // The free space counts as exact, because a file system that compresses would take zeros without end.
+    const space = { availableBytes: sizeBytes, bytesMax: sizeBytes, isExact: true };
+    vi.spyOn(await import("../native/free-space.ts"), "freeSpaceOf").mockReturnValue(space);
     const codes = ["ERR_NO_SPACE", has.limits ? "ERR_FILE_SIZE" : "ERR_FILE_IO"];
     expect(codes).toContain(refusal(path, { directIo: false, create }));
     expect(readdirSync(folder)).toEqual([]);

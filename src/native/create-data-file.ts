@@ -1,23 +1,37 @@
 /**
  * Gives a new data file its size and its blocks, so that later writes neither run out of space nor wait for the
- * file system's bookkeeping. It ends with fsync of the file and of its folder.
+ * file system's bookkeeping. It ends with fsync of the file and of its folder. A file that cannot fit is refused
+ * before it fills the disk.
  */
 
 import { spawnSync } from "node:child_process";
-import { closeSync, constants, ftruncateSync, openSync, statfsSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  statfsSync,
+  writeSync,
+} from "node:fs";
 import { dirname, resolve } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "./addon.ts";
-import { codeOf, fileError } from "./file-errors.ts";
+import { codeOf, fileError, isNoSpace, noSpace } from "./file-errors.ts";
 import { flushSync } from "./flush.ts";
+import { freeSpaceOf } from "./free-space.ts";
 import { allocatePages } from "./memory.ts";
 import { platform } from "./platform.ts";
 
 /** From <linux/magic.h>. */
 const btrfs = 0x9123_683e;
+
+/** Zeros that show whether a file system stores them in full. Other writers may spoil a sample, so there are several. */
+const sampleBytes = 4 * 1024 * 1024;
+const samplesMax = 4;
 
 /** A range of the file. Bytes; multiples of the sector size. */
 interface FileRange {
@@ -50,6 +64,7 @@ export function createDataFile(
     assert(range.at % sectorSize === 0 && range.length % sectorSize === 0, "zones are sectors");
     assert(range.at + range.length <= sizeBytes, "zones lie inside the file");
   }
+  const space = deviceBytes === null ? freeSpaceOf(path) : null;
   try {
     if (deviceBytes !== null) {
       if (deviceBytes < sizeBytes) {
@@ -59,34 +74,71 @@ export function createDataFile(
         );
       }
       for (const range of zeroed) writeZeros(fd, range);
-    } else if (preallocate(path, fd, sizeBytes)) {
-      for (const range of zeroed) writeZeros(fd, range);
     } else {
-      // No other way to reserve the space: every sector is written.
-      ftruncateSync(fd, sizeBytes);
-      writeZeros(fd, { at: 0, length: sizeBytes });
+      writeInPlace(path, fd);
+      if (cannotFit(path, fd, sizeBytes)) {
+        // Freeing space would not help a file beyond the maximum size, so that error comes first.
+        if (space?.isExact) ftruncateSync(fd, sizeBytes);
+        throw noSpace([path], sizeBytes, space);
+      }
+      allocate(fd, sizeBytes, zeroed);
     }
     flushSync(fd);
     if (deviceBytes === null) syncDirectory(dirname(path));
   } catch (error) {
-    throw error instanceof DataFileError ? error : fileError(path, codeOf(error));
+    if (error instanceof DataFileError) throw error;
+    const code = codeOf(error);
+    throw isNoSpace(code) ? noSpace([path], sizeBytes, space) : fileError(path, code);
   }
 }
 
-/** True when the file has its size and its blocks; false when this system cannot preallocate. */
-function preallocate(path: string, fd: number, sizeBytes: number): boolean {
-  const addon = loadAddon();
-  // Disable copy-on-write: on btrfs, a full disk would otherwise refuse writes to blocks that the file already has.
-  if (addon === null) {
-    writeInPlaceByCommand(path);
-    return false;
+/**
+ * Whether writing `sizeBytes` to a new file is bound to fail. Unless the free space is exact, it counts only if it
+ * shrinks by as much as is written. To find that out, this may write zeros to the start of the file.
+ * @throws a node:fs error.
+ */
+export function cannotFit(path: string, fd: number, sizeBytes: number): boolean {
+  let before = { free: Number.NaN, taken: Number.NaN };
+  for (let at = 0; ; at += sampleBytes) {
+    const space = freeSpaceOf(path);
+    const taken = fstatSync(fd).blocks * 512;
+    if (space === null || sizeBytes <= taken + space.bytesMax) return false;
+    if (space.isExact) return true;
+    const shrank = Math.abs(before.free - space.bytesMax - sampleBytes) <= sampleBytes / 8;
+    if (shrank && taken - before.taken >= sampleBytes / 2) return true;
+    if (at + sampleBytes > Math.min(sizeBytes, samplesMax * sampleBytes)) return false;
+    if (space.availableBytes < 2 * sampleBytes) return false;
+    before = { free: space.bytesMax, taken };
+    // XFS allocates ahead of a write that extends the file.
+    ftruncateSync(fd, at + sampleBytes);
+    writeZeros(fd, { at, length: sampleBytes });
+    flushSync(fd);
   }
-  addon.fileWriteInPlace(fd);
-  const result = addon.filePreallocate(fd, sizeBytes);
-  if (result === 0) return true;
-  const code = getSystemErrorName(result);
-  if (code === "EOPNOTSUPP" || code === "ENOTSUP" || code === "ENOSYS") return false;
-  throw fileError(path, code);
+}
+
+function allocate(fd: number, sizeBytes: number, zeroed: readonly FileRange[]): void {
+  const result = loadAddon()?.filePreallocate(fd, sizeBytes);
+  if (result === 0) {
+    for (const range of zeroed) writeZeros(fd, range);
+  } else if (result === undefined || lacksPreallocation(result)) {
+    // No other way to reserve the space: every sector is written.
+    ftruncateSync(fd, sizeBytes);
+    writeZeros(fd, { at: 0, length: sizeBytes });
+  } else {
+    throw Object.assign(new Error("cannot preallocate"), { code: getSystemErrorName(result) });
+  }
+}
+
+/** Whether this error of `filePreallocate` calls for writing zeros instead. APFS may answer a valid call with EINVAL. */
+export function lacksPreallocation(error: number): boolean {
+  return ["EOPNOTSUPP", "ENOTSUP", "ENOSYS", "EINVAL"].includes(getSystemErrorName(error));
+}
+
+/** Disables copy-on-write: on btrfs, a full disk would otherwise refuse writes to blocks that the file already has. */
+function writeInPlace(path: string, fd: number): void {
+  const addon = loadAddon();
+  if (addon === null) writeInPlaceByCommand(path);
+  else addon.fileWriteInPlace(fd);
 }
 
 /** Like `fileWriteInPlace`, using the `chattr` command if it exists. The file also works without this. */

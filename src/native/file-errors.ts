@@ -3,7 +3,9 @@
  * Every errno documented for the calls is handled here.
  */
 
+import { formatCount } from "../core/count-text.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import type { FreeSpace } from "./free-space.ts";
 import { savedCopyText } from "./saved-copy.ts";
 
 /** The `code` of a system error. */
@@ -47,15 +49,41 @@ export function fileInUse(path: string, pid: number | null): DataFileError {
 
 /** The error for writes of an earlier process that never reached the disk. */
 export function unsyncedWrites(path: string, code: string): DataFileError {
-  const remedy =
-    code === "ENOSPC" || code === "EDQUOT"
-      ? "free some space on the underlying disk"
-      : "check the disk and the system log";
+  const remedy = isNoSpace(code)
+    ? "free some space on the underlying disk"
+    : "check the disk and the system log";
   return new DataFileError(
     DataFileErrorCode.io,
     `Earlier writes to '${path}' have not reached the disk (${code}); ${remedy}, then ` +
       "restart the replica to recover from the data on disk.",
   );
+}
+
+/**
+ * The error for new files of known size on one disk.
+ * @param sizeBytes - Of all files together.
+ * @param space - Before they were written.
+ */
+export function noSpace(
+  paths: readonly string[],
+  sizeBytes: number,
+  space: FreeSpace | null,
+): DataFileError {
+  const needed = `${formatCount(Math.ceil(sizeBytes / 2 ** 20))} MiB`;
+  const free =
+    space === null
+      ? ""
+      : ` and the disk has ${formatCount(Math.floor(space.availableBytes / 2 ** 20))} MiB free`;
+  const quota = space === null || space.availableBytes >= sizeBytes ? "check the quota, " : "";
+  return new DataFileError(
+    DataFileErrorCode.noSpace,
+    `There is not enough space for '${paths.join("', '")}'; ${paths.length === 1 ? "it needs" : "they need"} ` +
+      `${needed}${free}, so ${quota}free some space or choose another disk.`,
+  );
+}
+
+export function isNoSpace(code: string): boolean {
+  return code === "ENOSPC" || code === "EDQUOT";
 }
 
 function missingText(path: string): string {

@@ -19,6 +19,8 @@ export interface PlatformRules {
   readonly hidesFlushErrors: boolean;
   /** Another program that has a file open can keep it from being renamed or removed. */
   readonly openFilesKeepNames: boolean;
+  /** The system's copy of a file fails before it writes if the file cannot fit. */
+  readonly copyChecksSpace: boolean;
   /** Memory that was never touched counts against no limit. */
   readonly overcommits: boolean;
   /** Discarded pages read as zeros. */
@@ -40,6 +42,7 @@ export function platformRules(name: string, directFlag: number | undefined): Pla
     syncsFolders: !windows,
     hidesFlushErrors: name === "darwin",
     openFilesKeepNames: windows,
+    copyChecksSpace: windows,
     overcommits: !windows,
     discardZeroes: name === "linux",
     posixShell: !windows,

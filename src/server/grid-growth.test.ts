@@ -80,6 +80,7 @@ const extend = (file: GridGrowth, gridBytes: number): Promise<number> =>
 
 test.each([
   ["a file system without fallocate", () => addonError("ENOTSUP")],
+  ["a file system that answers EINVAL", () => addonError("EINVAL")],
   ["no addon", null],
 ])("%s: zeros are written behind what is in use", async (_, preallocate) => {
   const file = growth(preallocate);

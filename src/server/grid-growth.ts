@@ -11,13 +11,15 @@
  *   start on the full disk.
  * - One step runs at a time, because a failed step truncates the file to the size that it started with.
  */
-import { ftruncateSync, statfsSync } from "node:fs";
+import { ftruncateSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { sectorSize } from "../core/limits.ts";
 import { Completion, Errno, type FileIo, type IoBuffer } from "../io/io.ts";
 import { isFull } from "../io/write-failure.ts";
 import { loadAddon } from "../native/addon.ts";
+import { lacksPreallocation } from "../native/create-data-file.ts";
+import { freeSpaceOf } from "../native/free-space.ts";
 
 /** Maximum growth beyond the requested size. Bytes. */
 const stepMax = 256 * 1024 * 1024;
@@ -159,13 +161,8 @@ export class GridGrowth {
   }
 
   private freeBytes(): number {
-    try {
-      const { blocks, bavail, bsize } = statfsSync(this.options.file.path);
-      // A FUSE file system that does not know its size reports 0 blocks.
-      return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
-    } catch {
-      return Number.POSITIVE_INFINITY; // The attempt to grow will show.
-    }
+    // If the file system does not say, the attempt to grow will show.
+    return freeSpaceOf(this.options.file.path)?.availableBytes ?? Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -183,7 +180,7 @@ export class GridGrowth {
         this.sizeBytes = whole;
         return Errno.noSpace;
       }
-      if (addon === null || isUnsupported(result)) {
+      if (addon === null || lacksPreallocation(result)) {
         this.writes = true;
         return null;
       }
@@ -206,7 +203,10 @@ export class GridGrowth {
 
   private writeZeros(sizes: readonly number[], end: (error: number) => void): void {
     const { io, file } = this.options;
-    const [size, ...smaller] = sizes;
+    const space = freeSpaceOf(file.path);
+    const [size, ...smaller] = sizes.filter(
+      (each) => !space?.isExact || each - this.sizeBytes <= space.bytesMax,
+    );
     if (size === undefined || size <= this.sizeBytes) {
       this.options.defer(() => end(Errno.noSpace));
       return;
@@ -246,9 +246,4 @@ export class GridGrowth {
     };
     next();
   }
-}
-
-function isUnsupported(error: number): boolean {
-  const name = getSystemErrorName(error);
-  return name === "EOPNOTSUPP" || name === "ENOTSUP" || name === "ENOSYS";
 }

@@ -25,7 +25,7 @@ import { dirname } from "node:path";
 import type { LastRows } from "../../backup/last-rows.ts";
 import { OfflineFile } from "../../backup/offline-file.ts";
 import type { OnProgress } from "../../backup/plan.ts";
-import { type ReplayPlan, rebuild } from "../../backup/rebuild.ts";
+import { baseFileOf, type ReplayPlan, rebuild } from "../../backup/rebuild.ts";
 import { resizeDraft } from "../../backup/resize-draft.ts";
 import { systemHost } from "../../backup/system-host.ts";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
@@ -42,7 +42,11 @@ import {
 import { isUnsupported, removeFile } from "../../io/give-name.ts";
 import type { FileIo } from "../../io/io.ts";
 import { openIo } from "../../io/open-io.ts";
+import { cannotFit } from "../../native/create-data-file.ts";
+import { isNoSpace, noSpace } from "../../native/file-errors.ts";
 import { flushSync } from "../../native/flush.ts";
+import { freeSpaceOf } from "../../native/free-space.ts";
+import { platform } from "../../native/platform.ts";
 import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
 import { ReadBack } from "../../server/at-rest/read-back.ts";
 import {
@@ -78,7 +82,8 @@ const progressMs = 200;
 /** @returns The ledger's last transfer and account. @throws {UserError | DataFileError | BackupError} */
 export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<LastRows> {
   const { paths, replica, replicaCount, onProgress } = targets;
-  return new NewFiles(targets, restoredCheck(null, onProgress)).create(async (files) => {
+  const { sizeBytes } = baseFileOf(plan);
+  return new NewFiles(targets, restoredCheck(null, onProgress)).create(sizeBytes, async (files) => {
     const path = files.name(paths[0]!);
     const rows = await rebuild({
       plan,
@@ -113,7 +118,8 @@ export function restoreFromFile(
   };
   const isLong = replicaCount > 1 && needsReplay(log.length, source.content.format.slotCount);
   const joins = isLong || !source.hasAlone(log);
-  return new NewFiles(targets, restoredCheck(source.file, onProgress)).create(async (files) => {
+  const check = restoredCheck(source.file, onProgress);
+  return new NewFiles(targets, check).create(source.file.sizeBytes, async (files) => {
     if (!joins && !resizes) {
       const { fd } = await files.copy(source.path, paths[0]!, (to) =>
         source.copyTo((bytes, at) => writeAll(to, bytes, at), onProgress),
@@ -143,7 +149,7 @@ export function copyChanged(
   warn: Targets["warn"],
 ): Promise<void> {
   const targets = { paths: [path], onProgress: () => {}, warn };
-  return new NewFiles(targets, copiedCheck(source)).create(async (files) => {
+  return new NewFiles(targets, copiedCheck(source)).create(source.sizeBytes, async (files) => {
     const { fd } = await files.copy(from, path);
     await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
   });
@@ -182,11 +188,15 @@ class NewFiles {
     private readonly check: DraftCheck,
   ) {}
 
-  /** @param createFirst - Adds the first draft, as a durable data file. */
-  async create<T>(createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
+  /**
+   * @param sizeBytesMin - Of each file.
+   * @param createFirst - Adds the first draft, as a durable data file.
+   */
+  async create<T>(sizeBytesMin: number, createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
     const { drafts, names } = this;
     const { paths, warn } = this.targets;
     for (const path of paths) preparePlace(path);
+    checkSpace(paths, sizeBytesMin);
     try {
       const result = await createFirst(this);
       for (const path of paths.slice(1)) await this.copy(drafts[0]!.path, path);
@@ -224,7 +234,8 @@ class NewFiles {
     copyByHand = (fd: number) => copyBytes(from, fd),
     bySystem = true,
   ): Promise<DataFile> {
-    const { size } = statSync(from);
+    const { size, blocks } = statSync(from);
+    const space = freeSpaceOf(dirname(path));
     // Locked while still empty, so that no other process mistakes it for a draft left by a crash.
     const draft = createDraft(path, this.name(path), false, sectorSize);
     this.drafts.push(draft);
@@ -232,7 +243,15 @@ class NewFiles {
     const timer = setInterval(show, progressMs);
     try {
       if (bySystem) {
-        await copyFile(from, draft.path, constants.COPYFILE_FICLONE);
+        // The copy may keep the holes of its source.
+        const bytesMin = space?.isExact ? size : Math.min(size, blocks * 512);
+        if (!platform.copyChecksSpace && cannotFit(draft.path, draft.fd, bytesMin)) {
+          await copyFile(from, draft.path, constants.COPYFILE_FICLONE_FORCE).catch(() => {
+            throw noSpace([path], size, space);
+          });
+        } else {
+          await copyFile(from, draft.path, constants.COPYFILE_FICLONE);
+        }
         // The copy has the permissions of its source.
         fchmodSync(draft.fd, 0o600);
       } else {
@@ -243,6 +262,7 @@ class NewFiles {
     } catch (error) {
       if (error instanceof DataFileError) throw error;
       const code = codeOf(error);
+      if (isNoSpace(code)) throw noSpace([path], size, space);
       if (!bySystem || !(code === "EIO" || isUnsupported(code))) throw fileError(path, code);
     } finally {
       clearInterval(timer);
@@ -297,6 +317,17 @@ function preparePlace(path: string): void {
   const probe = createDraft(path, draftOf(path), false, sectorSize);
   closeDataFile(probe);
   removeFile(probe.path);
+}
+
+/** Refuses files that cannot fit into their folder together. Where copies may share blocks, each is checked in its turn. */
+function checkSpace(paths: readonly string[], sizeBytes: number): void {
+  for (const path of paths) {
+    const space = freeSpaceOf(dirname(path));
+    // Another folder of the same disk may have a quota of its own.
+    const together = paths.filter((other) => dirname(other) === dirname(path));
+    const needed = together.length * sizeBytes;
+    if (space?.isExact && needed > space.bytesMax) throw noSpace(together, needed, space);
+  }
 }
 
 async function copyBytes(from: string, fd: number): Promise<void> {
