@@ -2,8 +2,9 @@
 // node-gyp: the headers come from npm packages, so neither Python nor a download is needed (see
 // docs/decisions/001-addon-build.md). A system without a compiler gets one warning and the
 // portable backend. The addon is for the system that the compiler targets, so $CXX may name a cross-compiler.
-// Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE] [--zig-target TRIPLE]
+// Usage: node scripts/build-addon.mjs [--quiet] [--progress] [--sanitize] [--objects LIST] [--out FILE] [--zig-target TRIPLE]
 //        node scripts/build-addon.mjs --digest, which only prints a digest of the sources
+//   --progress    show the progress despite --quiet, which then hides only what the compiler says
 //   --objects     the sources that need no Node, compiled already, separated by commas
 //   --zig-target  compile for this system with the clang of Zig, whose program $CXX names (scripts/prebuild.mjs)
 import { execFile, spawnSync } from "node:child_process";
@@ -29,6 +30,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 process.chdir(root);
 
 const quiet = process.argv.includes("--quiet");
+const showsProgress = !quiet || process.argv.includes("--progress");
 const sanitize = process.argv.includes("--sanitize");
 const option = (name) => process.argv.find((_, at) => process.argv[at - 1] === name);
 const out = option("--out") ?? join("build", "pacioli.node");
@@ -180,7 +182,7 @@ const digest = `${sourcesDigest} ${createHash("sha256").update(settings).digest(
 const stamp = `${out}.stamp`;
 if (existsSync(out) && existsSync(stamp) && readFileSync(stamp, "utf8") === digest) process.exit(0);
 
-if (!quiet) console.log(`compiling ${sources.length} files with ${compiler.version}`);
+if (showsProgress) console.error(`compiling the addon with ${compiler.version}`);
 try {
   mkdirSync(dirname(out), { recursive: true });
   accessSync(dirname(out), constants.W_OK);
@@ -212,8 +214,15 @@ const units = [[...included, empty], ...alone.map((file) => [file])];
 const objects = units.map((_, index) => join(scratch, `${index}.o`));
 const waiting = units.map((unit, index) => [...flags, "-c", "-o", objects[index], ...unit]);
 
+let compiled = 0;
+
 async function compileWaiting() {
-  while (waiting.length > 0 && !failed) await run(compiler.name, waiting.shift());
+  while (waiting.length > 0 && !failed) {
+    await run(compiler.name, waiting.shift());
+    compiled += 1;
+    const isDue = compiled % 10 === 0 || compiled === units.length;
+    if (showsProgress && isDue && !failed) console.error(`  ${compiled} of ${units.length} parts`);
+  }
 }
 
 /** A library for Windows must name the program that has each function. */

@@ -1,11 +1,24 @@
 // Makes the working copy runnable: installs dependencies, compiles TypeScript and builds the addon. The compilers
 // redo only what has changed. Needs Node and npm, and the registry only if dependencies are missing.
-// Usage: node scripts/build.mjs [--quiet | --prepare]
-//   --quiet    says nothing when there is nothing to install, compile errors and warnings apart
-//   --prepare  for npm, which has installed the dependencies and runs this before it takes the package out of a clone,
-//              as it does for one that is installed from git: compiles what the package needs, and nothing else
+// Usage: node scripts/build.mjs [--quiet] [--product | --simulator]
+//        node scripts/build.mjs --prepare
+//   --quiet      names only the steps that have work to do, and starts no compiler whose sources are unchanged
+//   --product    leaves out the simulator, which `pacioli simulate` then compiles on first use
+//   --simulator  compiles only that
+//   --prepare    for npm, which has installed the dependencies and runs this before it takes the package out of a clone,
+//                as it does for one that is installed from git: compiles what the package needs, and nothing else
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { createHash } from "node:crypto";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -79,33 +92,76 @@ function removeStale(outputFolder, sourceFolder) {
 }
 
 /** A failed compilation must not replace working output. */
-function compile(project, whatToDo, show) {
+function compile(project, whatToDo) {
   const compiler = join("node_modules", "typescript", "bin", "tsc");
-  run(process.execPath, [compiler, "-p", project, "--noEmitOnError"], { show, whatToDo });
+  run(process.execPath, [compiler, "-p", project, "--noEmitOnError"], { show: false, whatToDo });
 }
 
-/** Builds the contents of the package. */
-function compileProduct({ show, addonOptions }) {
-  mkdirSync(join(root, "dist"), { recursive: true });
-  compile("tsconfig.build.json", "the TypeScript sources do not compile, see above.", show);
-  removeStale("dist", "src");
-  run(process.execPath, [join("scripts", "package-entries.mjs")], {
-    show,
-    whatToDo: "the library could not be bundled, see above.",
-  });
-  run(process.execPath, [join("scripts", "bundle-command.mjs")], {
-    show,
-    whatToDo: "the compiled command could not be bundled, see above.",
-  });
-  run(process.execPath, [join("scripts", "bundle-console.mjs")], {
-    show,
-    whatToDo: "the console could not be bundled, see above.",
-  });
-  run(process.execPath, [join("scripts", "build-addon.mjs"), ...addonOptions], {
-    show: true,
-    whatToDo: "the addon could not be built, see above.",
-  });
+function runScript(name, args, whatFailed) {
+  const whatToDo = `${whatFailed}, see above.`;
+  run(process.execPath, [join("scripts", name), ...args], { show: true, whatToDo });
 }
+
+const say = (text) => process.stderr.write(`${text}\n`);
+
+/**
+ * A part's stamp holds the digest of the sources that it was built from. It exists only while the part is whole, and no
+ * build leaves an outdated one behind.
+ */
+const product = {
+  stamp: join(root, "dist", ".stamp"),
+  folders: ["src", "console", "scripts"],
+  build() {
+    say("compiling the TypeScript sources");
+    compile("tsconfig.build.json", "the TypeScript sources do not compile, see above.");
+    removeStale("dist", "src");
+    say("bundling the library, the command and the console");
+    runScript("package-entries.mjs", [], "the library could not be bundled");
+    runScript("bundle-command.mjs", [], "the compiled command could not be bundled");
+    runScript("bundle-console.mjs", [], "the console could not be bundled");
+  },
+};
+
+const simulator = {
+  stamp: join(root, "build", "simulator", ".stamp"),
+  folders: ["src", "test", "scripts"],
+  build() {
+    say("compiling the simulator");
+    compile("tsconfig.simulator.json", "the simulator does not compile, see above.");
+    removeStale(join("build", "simulator"), ".");
+    runScript("bundle-simulator.mjs", [], "the simulator could not be bundled");
+  },
+};
+
+function digestOf({ folders }) {
+  const settings = readdirSync(root).filter((name) => /^(package|tsconfig).*\.json$/.test(name));
+  const sources = folders.flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)),
+  );
+  const hash = createHash("sha256");
+  for (const path of [...settings, ...sources].sort()) {
+    // Editors leave links that lead nowhere.
+    const isFile = statSync(join(root, path), { throwIfNoEntry: false })?.isFile();
+    if (isFile && !path.endsWith(".test.ts"))
+      hash.update(path).update(readFileSync(join(root, path)));
+  }
+  return hash.digest("hex");
+}
+
+function isCurrent(part) {
+  return existsSync(part.stamp) && readFileSync(part.stamp, "utf8") === digestOf(part);
+}
+
+function buildPart(part) {
+  // Taken first, so that an edit during the build leaves the part outdated.
+  const digest = digestOf(part);
+  rmSync(part.stamp, { force: true });
+  mkdirSync(dirname(part.stamp), { recursive: true });
+  part.build();
+  writeFileSync(part.stamp, digest);
+}
+
+const buildAddon = (...args) => runScript("build-addon.mjs", args, "the addon could not be built");
 
 /** Set while this script installs dependencies. Otherwise npm would run `prepare`, and the build would run twice. */
 const building = "PACIOLI_BUILDING";
@@ -122,18 +178,12 @@ function prepare() {
     return;
   }
   checkNode();
-  compileProduct({ show: false, addonOptions: ["--quiet"] });
-  run(process.execPath, [join("scripts", "prebuild.mjs")], {
-    show: true,
-    whatToDo: "the addon could not be put into the package, see above.",
-  });
+  buildPart(product);
+  buildAddon("--quiet");
+  runScript("prebuild.mjs", [], "the addon could not be put into the package");
 }
 
-function build({ quiet }) {
-  const first = !existsSync(join(root, "node_modules")) || !existsSync(join(root, "dist"));
-  const say = (text) => {
-    if (!quiet || first) process.stderr.write(`${text}\n`);
-  };
+function build({ quiet, parts = [product, simulator] }) {
   checkNode();
   if (!installed()) {
     say("installing dependencies");
@@ -145,16 +195,11 @@ function build({ quiet }) {
         "('npm config get registry' says which one is used).",
     });
   }
-  say("compiling");
-  compileProduct({ show: !quiet, addonOptions: quiet && !first ? ["--quiet"] : [] });
-  // Last, because only `simulate` needs it.
-  mkdirSync(join(root, "build", "simulator"), { recursive: true });
-  compile("tsconfig.simulator.json", "the simulator does not compile, see above.", !quiet);
-  removeStale(join("build", "simulator"), ".");
-  run(process.execPath, [join("scripts", "bundle-simulator.mjs")], {
-    show: !quiet,
-    whatToDo: "the simulator could not be bundled, see above.",
-  });
+  for (const part of parts) {
+    if (!quiet || !isCurrent(part)) buildPart(part);
+    if (part === product) buildAddon(...(quiet ? ["--quiet", "--progress"] : []));
+  }
+  if (!parts.includes(simulator) && !isCurrent(simulator)) rmSync(simulator.stamp, { force: true });
 }
 
 /** Runs `work`. On a build error, prints the message and exits. */
@@ -173,6 +218,8 @@ export function buildOrExit(options) {
 }
 
 if (fileURLToPath(import.meta.url) === realpathSync(process.argv[1])) {
-  if (process.argv.includes("--prepare")) orExit(prepare);
-  else buildOrExit({ quiet: process.argv.includes("--quiet") });
+  const given = (option) => process.argv.includes(option);
+  const parts = given("--product") ? [product] : given("--simulator") ? [simulator] : undefined;
+  if (given("--prepare")) orExit(prepare);
+  else buildOrExit({ quiet: given("--quiet"), parts });
 }

@@ -2,6 +2,8 @@
  * `pacioli simulate`: whole clusters on simulated time, networks and disks, from seeds. The simulator
  * is a test: it is compiled beside the command and loaded when it is asked for.
  */
+
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
@@ -27,7 +29,8 @@ interface Simulator {
   drive(options: Readonly<Record<string, unknown>>, terminal: Terminal): Promise<number>;
 }
 
-const driver = join(projectRoot, "build", "simulator", "test", "simulator", "driver.js");
+const compiled = join(projectRoot, "build", "simulator");
+const driver = join(compiled, "test", "simulator", "driver.js");
 
 const seedMax = 2n ** 64n - 1n;
 
@@ -258,12 +261,25 @@ export const simulateCommand = defineCommand({
   },
 });
 
-async function load(): Promise<Simulator> {
-  if (!existsSync(driver)) {
+/** `npm start` leaves the simulator out of its build. */
+function compile(): void {
+  const script = join(projectRoot, "scripts", "build.mjs");
+  if (!existsSync(script)) {
     throw new CommandError(
       "the simulator is not available: it comes with a clone of the project; run 'npm run build' there.",
     );
   }
+  const args = [script, "--quiet", "--simulator"];
+  // Standard output is for the results alone.
+  if (spawnSync(process.execPath, args, { stdio: ["ignore", 2, 2] }).status !== 0) {
+    throw new CommandError(
+      "the simulator could not be compiled; see above, and run 'npm run build'.",
+    );
+  }
+}
+
+async function load(): Promise<Simulator> {
+  if (!existsSync(join(compiled, ".stamp"))) compile();
   // It is compiled together with a copy of the sources, from which the addon is elsewhere.
   process.env["PACIOLI_ADDON_PATH"] ??= join(projectRoot, "build", "pacioli.node");
   return (await import(pathToFileURL(driver).href)) as Simulator;
