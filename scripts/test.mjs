@@ -2,7 +2,7 @@
 // names. Other arguments go to vitest. Paths before any option select files of any tier: `npm test -- test/cli`.
 // Without such arguments, a nightly or release run goes through its stages, or through those that --stage=NAME names.
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runStages } from "./stages.mjs";
@@ -27,6 +27,7 @@ function run(what, args, environment = {}, program = process.execPath) {
 }
 
 function check() {
+  console.log("checking types and lint");
   const tsc = join("node_modules", "typescript", "bin", "tsc");
   const biome = join("node_modules", "@biomejs", "biome", "bin", "biome");
   return (
@@ -36,25 +37,52 @@ function check() {
   );
 }
 
+/**
+ * The line that says which tests were skipped, and why. Where every feature is demanded (test/support/systems.ts), a
+ * test may be skipped only for a feature that is excused.
+ * @returns Whether that holds.
+ */
+function reportSkipped(resultsPath) {
+  const skipped = JSON.parse(readFileSync(resultsPath, "utf8"))
+    .testResults.flatMap((file) => file.assertionResults)
+    .filter(({ status }) => status !== "passed" && status !== "failed");
+  const counts = new Map();
+  for (const { meta } of skipped) {
+    const why = meta.lack ?? "of a filter, a failure or a missing program";
+    counts.set(why, (counts.get(why) ?? 0) + 1);
+  }
+  const reasons = [...counts].map(
+    ([why, count]) => `${count} ${count === 1 ? "test" : "tests"} because ${why}`,
+  );
+  console.log(
+    skipped.length === 0
+      ? "Left out: nothing."
+      : `Left out: ${reasons.join("; ")}. Other tests leave out their cases that need the same.`,
+  );
+  if (process.env.PACIOLI_MAY_LACK === undefined) return true;
+  const unexcused = skipped.filter(({ meta }) => meta.lack === undefined);
+  for (const { fullName } of unexcused) console.error(`pacioli: must not be skipped: ${fullName}`);
+  return unexcused.length === 0;
+}
+
 /** @param filesOf - A tier, or "" for the files of all tiers. */
 function vitest(filesOf, args) {
-  return run("a test", [join("node_modules", "vitest", "vitest.mjs"), "run", ...args], {
+  const option = "--outputFile.json=";
+  const chosen = args.find((word) => word.startsWith(option))?.slice(option.length);
+  const resultsPath = chosen ?? join("build", `${tier}-results.json`);
+  const reporting = [
+    ...(args.some((word) => word.startsWith("--reporter")) ? [] : ["--reporter=default"]),
+    "--reporter=json",
+    ...(chosen === undefined ? [option + resultsPath] : []),
+  ];
+  rmSync(resultsPath, { force: true });
+  const program = join("node_modules", "vitest", "vitest.mjs");
+  const passed = run("a test", [program, "run", ...args, ...reporting], {
     PACIOLI_TIER: filesOf,
     ...(tier === "nightly" && { PACIOLI_NIGHTLY: "1" }),
     ...(tier === "release" && { PACIOLI_WHOLE_SWEEPS: "1" }),
   });
-}
-
-/** No later tier would run a test that is skipped here, so it fails the stage. */
-function everyTest(...args) {
-  const path = join("build", `${tier}-results.json`);
-  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
-  if (!vitest("", [...args, ...reporters])) return false;
-  const skipped = JSON.parse(readFileSync(path, "utf8"))
-    .testResults.flatMap((file) => file.assertionResults)
-    .filter(({ status }) => status !== "passed");
-  for (const { fullName } of skipped) process.stderr.write(`pacioli: skipped: ${fullName}\n`);
-  return skipped.length === 0;
+  return existsSync(resultsPath) && reportSkipped(resultsPath) && passed;
 }
 
 function script(name, ...args) {
@@ -74,13 +102,13 @@ const searches = {
 
 const shards = Array.from({ length: 6 }, (_, index) => index + 1);
 const stages = {
-  nightly: { tests: () => everyTest(), ...searches },
+  nightly: { tests: () => vitest("", []), ...searches },
   release: {
     checks: check,
     ...Object.fromEntries(
       shards.map((shard) => [
         `tests-${shard}`,
-        () => everyTest(`--shard=${shard}/${shards.length}`),
+        () => vitest("", [`--shard=${shard}/${shards.length}`]),
       ]),
     ),
     ...searches,
@@ -99,6 +127,8 @@ function main() {
     return (tier === "long" || check()) && vitest(selectsFiles ? "" : tier, given);
   }
   if (!given.every((word) => word.startsWith("--stage="))) return vitest("", given);
+  // No later tier would run a test that is skipped here.
+  process.env.PACIOLI_MAY_LACK ??= "";
   return runStages(stages, {
     only: given.map((word) => word.slice("--stage=".length)),
     record: tier === "release" ? join("build", "release-stages.json") : undefined,

@@ -3,6 +3,7 @@ import { constants, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { needs } from "../../test/support/systems.ts";
 
 /** What the file system does with Direct I/O. The real flag is left out, so that any temporary folder will do. */
 const direct = vi.hoisted(() => ({ open: "", write: "", shortAt: 0, writes: 0 }));
@@ -108,8 +109,9 @@ test("files that are open at once do not share a buffer", async () => {
   expect(files.map(({ path }) => readFileSync(path, "utf8"))).toEqual(["a", "b"]);
 });
 
-test.runIf(hasDirectIo).each(["EIO", "ENOSPC"])(
+test.each(["EIO", "ENOSPC"])(
   "a write that fails with %s is not retried",
+  needs("directIo"),
   async (code) => {
     direct.write = code;
     // Only the length, because reporting an unexpected buffer of this size takes minutes.

@@ -13,6 +13,7 @@ import {
 import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { nextOutput } from "../../test/support/children.ts";
 import { casesWith, has, needs } from "../../test/support/systems.ts";
 import type { DataFileError } from "../core/data-file-error.ts";
 import type { NativeAddon } from "../native/addon.ts";
@@ -72,7 +73,7 @@ describe.each([
     const created = files.openDataFile(path, { directIo, create: { sizeBytes, zeroed } });
     expect(created.sizeBytes).toBe(sizeBytes);
     expect(created.directIo).toBe(directIo);
-    expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(sizeBytes);
+    if (has.storedZeros) expect(statSync(path).blocks * 512).toBeGreaterThanOrEqual(sizeBytes);
     expect(readFileSync(path).every((byte) => byte === 0)).toBe(true);
     expect(existsSync(`${path}.lock`)).toBe(true);
     files.closeDataFile(created);
@@ -222,8 +223,7 @@ async function lockInChild(path: string, more = ""): Promise<ChildProcess> {
     process.stdin.resume();
   `;
   const child = spawn(process.execPath, ["-e", script], { stdio: "pipe" });
-  const [output] = (await once(child.stdout, "data")) as [Buffer];
-  expect(output.toString()).toBe("0");
+  expect(await nextOutput(child)).toBe("0");
   return child;
 }
 
@@ -267,23 +267,21 @@ test("a lock that a running process holds is not waited for", needs("addon"), as
   }
 });
 
-if (process.platform === "linux" && process.env["PACIOLI_EXPECT_URING"] !== "0") {
-  test("a file that the ring of a killed process holds on to is awaited", async () => {
-    const files = await load(true);
-    const path = join(folder, "file");
-    writeFileSync(path, new Uint8Array(4096));
-    for (let round = 0; round < 5; round += 1) {
-      const child = await lockInChild(
-        path,
-        "result += addon.ringRegisterFile(addon.ringOpen(8, 16, 8, 0, 0).id, 0, fd);",
-      );
-      writeFileSync(`${path}.lock`, lockOf(child.pid as number));
-      child.kill("SIGKILL");
-      await once(child, "exit");
-      files.closeDataFile(files.openDataFile(path, { directIo: false }));
-    }
-  });
-}
+test("a file that the ring of a killed process holds on to is awaited", needs("ring"), async () => {
+  const files = await load(true);
+  const path = join(folder, "file");
+  writeFileSync(path, new Uint8Array(4096));
+  for (let round = 0; round < 5; round += 1) {
+    const child = await lockInChild(
+      path,
+      "result += addon.ringRegisterFile(addon.ringOpen(8, 16, 8, 0, 0).id, 0, fd);",
+    );
+    writeFileSync(`${path}.lock`, lockOf(child.pid as number));
+    child.kill("SIGKILL");
+    await once(child, "exit");
+    files.closeDataFile(files.openDataFile(path, { directIo: false }));
+  }
+});
 
 test("a folder may lie where the lock file would", async () => {
   const files = await load(has.addon);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { needs } from "../../test/support/systems.ts";
+import { has, needs } from "../../test/support/systems.ts";
 import { hasRing, type RingAddon } from "./addon.ts";
 import { layoutDifference, nativeLayout } from "./layout.ts";
 
@@ -43,7 +43,8 @@ test("the addon that was built has the layouts of this source", needs("addon"), 
   const { addon, absence, ring } = await load({ PACIOLI_NO_ADDON: "0" });
   expect(absence).toBeNull();
   expect(addon?.layout).toEqual(nativeLayout);
-  expect(ring).toBe(process.platform === "linux");
+  // The addon has the ring wherever the kernel is Linux, even if it forbids io_uring.
+  expect(ring).toBe(has.linuxAbi);
 });
 
 test(

@@ -1,13 +1,4 @@
-import {
-  closeSync,
-  constants,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -100,7 +91,7 @@ test("pages are committed in another thread, and keep what is in them", async ()
     done = true;
   });
   let written = 0;
-  while (!done && written < 2000) {
+  while (switchedOff ? written < 100 : !done) {
     for (let page = 0; page < memory.words.length; page += 1024) memory.words[page] += 1;
     written += 1;
     await new Promise((resolve) => setImmediate(resolve));
@@ -118,36 +109,36 @@ test("committing pages outside of the memory is a bug", () => {
   expect(() => commitPages(memory, 4096, 8192, () => {})).toThrow("lie in the memory");
 });
 
-/** Bytes of memory that this process has in use. */
-function usedBytes(): number {
-  if (!has.proc) return process.memoryUsage.rss();
-  const pages = Number(readFileSync("/proc/self/statm", "utf8").split(" ")[1]);
-  return pages * 4096;
-}
+const usedBytes = process.memoryUsage.rss;
 
-test("discarded pages go back to the system, and can be used again", () => {
-  expect(canDiscard()).toBe(!switchedOff);
-  if (switchedOff) return;
-  const size = 256 * 1024 * 1024;
-  const memory = allocateSparse(size);
-  const before = usedBytes();
-  for (let page = 0; page < memory.words.length; page += 1024) memory.words[page] = page + 1;
-  expect(usedBytes() - before).toBeGreaterThan(size * 0.9);
-  // Every second page, one by one.
-  for (let page = 0; page < memory.words.length; page += 2048) {
-    discardPages(memory.words.subarray(page, page + 1024));
-  }
-  expect(usedBytes() - before).toBeLessThan(size * 0.6);
-  let kept = 0;
-  for (let page = 1024; page < memory.words.length; page += 2048) {
-    if (memory.words[page] === page + 1) kept += 1;
-  }
-  expect(kept).toBe(memory.words.length / 2048);
-  memory.words[0] = 7;
-  expect(memory.words[0]).toBe(7);
-});
+test(
+  "discarded pages go back to the system, and can be used again",
+  needs("addon", "freedPages"),
+  () => {
+    expect(canDiscard()).toBe(!switchedOff);
+    if (switchedOff) return;
+    const size = 256 * 1024 * 1024;
+    const memory = allocateSparse(size);
+    const before = usedBytes();
+    for (let page = 0; page < memory.words.length; page += 1024) memory.words[page] = page + 1;
+    expect(usedBytes() - before).toBeGreaterThan(size * 0.9);
+    // Every second piece, one by one. A piece has 64 KiB, so it consists of whole pages on every system.
+    const pieceWords = 16_384;
+    for (let at = 0; at < memory.words.length; at += 2 * pieceWords) {
+      discardPages(memory.words.subarray(at, at + pieceWords));
+    }
+    expect(usedBytes() - before).toBeLessThan(size * 0.6);
+    let kept = 0;
+    for (let page = 0; page < memory.words.length; page += 1024) {
+      if (page % (2 * pieceWords) >= pieceWords && memory.words[page] === page + 1) kept += 1;
+    }
+    expect(kept).toBe(memory.words.length / 2048);
+    memory.words[0] = 7;
+    expect(memory.words[0]).toBe(7);
+  },
+);
 
-test("of sparse memory a page is committed where one is used", ({ skip }) => {
+test("of sparse memory a page is committed where one is used", needs("addon"), ({ skip }) => {
   skip(switchedOff, "the addon is switched off");
   const memory = allocateSparse(256 * 1024 * 1024);
   const before = usedBytes();

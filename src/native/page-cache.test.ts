@@ -10,10 +10,13 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { casesWith, needs } from "../../test/support/systems.ts";
+import { addonError } from "../../test/support/error-numbers.ts";
+import { casesWith, has, needs } from "../../test/support/systems.ts";
 import type { NativeAddon } from "./addon.ts";
 
 const sizeBytes = 256 * 1024;
+/** From <linux/magic.h>. */
+const [ext4, tmpfs] = [0xef53, 0x0102_1994];
 let folder = "";
 let path = "";
 
@@ -51,7 +54,7 @@ function systemError(code: string): Error {
 
 test.each([true, false])(
   "no page of an opened file is in memory (Direct I/O %s)",
-  needs("directIo"),
+  needs("addon", "uncachedReads"),
   async (direct) => {
     const { files, addon } = await load(true);
     const fd = openSync(path, "r");
@@ -64,31 +67,35 @@ test.each([true, false])(
   },
 );
 
-test("what stays in memory must be what the disk holds", needs("directIo"), async () => {
-  const { files, addon } = await load(true);
-  vi.spyOn(addon, "fileCached").mockReturnValue(8192);
-  const differs = vi.spyOn(addon, "fileCacheDiffers").mockReturnValue(0);
-  const file = files.openDataFile(path, { directIo: false });
-  expect(file.note).toBeNull();
-  files.closeDataFile(file);
+test(
+  "what stays in memory must be what the disk holds",
+  needs("addon", "uncachedReads"),
+  async () => {
+    const { files, addon } = await load(true);
+    vi.spyOn(addon, "fileCached").mockReturnValue(8192);
+    const differs = vi.spyOn(addon, "fileCacheDiffers").mockReturnValue(0);
+    const file = files.openDataFile(path, { directIo: false });
+    expect(file.note).toBeNull();
+    files.closeDataFile(file);
 
-  differs.mockReturnValue(4096);
-  expect(() => files.openDataFile(path, { directIo: false })).toThrow(
-    /^The page cache holds 4 KiB of '.*' that the disk does not have.*then restart the replica\.$/,
-  );
-  // Direct reads do not see it.
-  files.closeDataFile(files.openDataFile(path, { directIo: true }));
-
-  differs.mockReturnValue(-95);
-  for (const directIo of [true, false]) {
-    const unsure = files.openDataFile(path, { directIo });
-    expect(unsure.bypassesCache).toBe(false);
-    expect(unsure.note?.text).toMatch(
-      /cannot be checked against the disk: 8 KiB of it stay in memory.*\.$/,
+    differs.mockReturnValue(4096);
+    expect(() => files.openDataFile(path, { directIo: false })).toThrow(
+      /^The page cache holds 4 KiB of '.*' that the disk does not have.*then restart the replica\.$/,
     );
-    files.closeDataFile(unsure);
-  }
-});
+    // Direct reads do not see it.
+    files.closeDataFile(files.openDataFile(path, { directIo: true }));
+
+    differs.mockReturnValue(-95);
+    for (const directIo of [true, false]) {
+      const unsure = files.openDataFile(path, { directIo });
+      expect(unsure.bypassesCache).toBe(false);
+      expect(unsure.note?.text).toMatch(
+        /cannot be checked against the disk: 8 KiB of it stay in memory.*\.$/,
+      );
+      files.closeDataFile(unsure);
+    }
+  },
+);
 
 test("writes of an earlier process that cannot be synced keep the file closed", async () => {
   failing({
@@ -97,7 +104,9 @@ test("writes of an earlier process that cannot be synced keep the file closed", 
     },
   });
   for (const withAddon of [...casesWith("addon", true), false]) {
-    const { files } = await load(withAddon);
+    const { files, addon } = await load(withAddon);
+    // On macOS, the addon makes the call.
+    if (withAddon) vi.spyOn(addon, "fileFlush").mockReturnValue(addonError("EIO"));
     for (const directIo of [...casesWith("directIo", true), false]) {
       expect(() => files.openDataFile(path, { directIo })).toThrow(
         /^Earlier writes to '.*' have not reached the disk \(EIO\); check the disk.*\.$/,
@@ -106,24 +115,30 @@ test("writes of an earlier process that cannot be synced keep the file closed", 
   }
 });
 
-test("without the addon, reads bypass the memory", needs("directIo"), async () => {
-  const { files } = await load(false);
-  const { loadAddon } = await import("./addon.ts");
-  expect(loadAddon()).toBeNull();
-  const file = files.openDataFile(path, { directIo: false });
-  expect(file.readFd).not.toBe(file.fd);
-  expect(file.note).toBeNull();
-  // Of a direct read the buffer must lie on a sector, which this one does not.
-  expect(() => readSync(file.readFd, new Uint8Array(4097), 1, 4096, 0)).toThrow(/EINVAL/);
-  files.closeDataFile(file);
-  expect(() => closeSync(file.readFd)).toThrow(/EBADF/);
-});
+test(
+  "without the addon, reads bypass the memory",
+  needs("uncachedReads", "alignedReads"),
+  async () => {
+    const { files } = await load(false);
+    const { loadAddon } = await import("./addon.ts");
+    expect(loadAddon()).toBeNull();
+    const file = files.openDataFile(path, { directIo: false });
+    expect(file.readFd).not.toBe(file.fd);
+    expect(file.note).toBeNull();
+    // Of a direct read the buffer must lie on a sector, which this one does not.
+    expect(() => readSync(file.readFd, new Uint8Array(4097), 1, 4096, 0)).toThrow(/EINVAL/);
+    files.closeDataFile(file);
+    expect(() => closeSync(file.readFd)).toThrow(/EBADF/);
+  },
+);
 
 test("where neither can be done, the log says so", async () => {
   const original = openSync;
   failing({
+    statfsSync: () => ({ type: ext4 }),
     openSync: (name: string, flags: number, mode?: number) => {
-      if (typeof flags === "number" && (flags & 0o40000) !== 0) throw systemError("EINVAL");
+      if (typeof flags === "number" && (flags & constants.O_DIRECT) !== 0)
+        throw systemError("EINVAL");
       return original(name, flags, mode);
     },
   });
@@ -138,7 +153,7 @@ test("where neither can be done, the log says so", async () => {
 
 test.each([true, false])(
   "without the addon, O_DIRECT is trusted only if reads reach the disk (Direct I/O %s)",
-  needs("directIo"),
+  needs("uncachedReads"),
   async (directIo) => {
     const real = (await load(false)).files;
     const direct = real.openDataFile(path, { directIo });
@@ -159,9 +174,10 @@ test.each([true, false])(
   },
 );
 
-test("a file on a memory file system is reported", needs("diskKinds"), async () => {
-  failing({ statfsSync: () => ({ type: 0x0102_1994 }) });
-  const { files } = await load(true);
+test("a file on a memory file system is reported", needs("proc"), async () => {
+  failing({ statfsSync: () => ({ type: tmpfs }) });
+  vi.spyOn(process, "platform", "get").mockReturnValue("linux");
+  const { files } = await load(has.addon);
   const file = files.openDataFile(path, { directIo: false });
   expect(file.note).toMatchObject({ level: "warn" });
   expect(file.note?.text).toMatch(/is stored in memory \(tmpfs\)/);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { has } from "../../test/support/systems.ts";
 import { limitIn, processLimit } from "./process-limits.ts";
 
 const table = `Limit                     Soft Limit           Hard Limit           Units     
@@ -11,6 +12,6 @@ test("limits are read from the system's table", () => {
   expect(limitIn(table, "address space")).toBeNull();
   expect(limitIn("", "open files")).toBeNull();
   const files = processLimit("open files");
-  if (process.platform === "linux") expect(files).toBeGreaterThan(0);
+  if (has.proc) expect(files).toBeGreaterThan(0);
   else expect(files).toBeNull();
 });

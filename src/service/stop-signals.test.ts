@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { nextOutput } from "../../test/support/children.ts";
 import { needs } from "../../test/support/systems.ts";
 
 beforeEach(() => {
@@ -109,8 +110,7 @@ test("a second signal ends a process whose disk hangs", needs("signals"), async 
   const child = spawn(process.execPath, ["--input-type=module", "--eval", program]);
   try {
     for (const expected of ["running", "stopping"]) {
-      const [said] = await once(child.stdout, "data");
-      expect(String(said).trim()).toBe(expected);
+      expect((await nextOutput(child)).trim()).toBe(expected);
       child.kill("SIGTERM");
     }
     expect(await once(child, "exit")).toEqual([null, "SIGTERM"]);

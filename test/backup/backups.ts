@@ -38,15 +38,8 @@ export class Follower {
     this.ended = new Promise((resolve) => this.child.on("close", resolve));
   }
 
-  async until(holds: () => boolean | Promise<boolean>): Promise<void> {
-    await until(
-      async () => {
-        if (await holds()) return true;
-        expect(this.child.exitCode, this.log).toBe(null);
-        return false;
-      },
-      () => this.log,
-    );
+  until(holds: () => boolean | Promise<boolean>): Promise<void> {
+    return until(holds, () => this.log, this.child);
   }
 
   untilRestorable(time: bigint): Promise<void> {

@@ -6,6 +6,7 @@ import { spawn } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../../src/service/project-root.ts";
+import { endOf } from "../support/children.ts";
 import { freePorts } from "../support/ports.ts";
 import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 
@@ -60,7 +61,7 @@ export async function startStore() {
       AWS_EC2_METADATA_DISABLED: "true",
     },
     checkRuns(): void {
-      if (child.exitCode !== null) throw new Error(`SeaweedFS has ended: ${log}`);
+      if (endOf(child) !== null) throw new Error(`SeaweedFS has ended: ${log}`);
     },
   };
 }

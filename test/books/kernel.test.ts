@@ -29,6 +29,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
+import { needs } from "../support/systems.ts";
 import { chartItem, entryItem, guarded, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
@@ -260,7 +261,7 @@ test.each(firstInCi(1, [6, 5, 4]))(
   },
 );
 
-test.runIf(process.platform === "linux")("SHA instructions are used where they exist", () => {
+test("SHA instructions are used where they exist", needs("proc"), () => {
   const exist = /\b(sha_ni|sha2)\b/.test(readFileSync("/proc/cpuinfo", "utf8"));
   expect(["sha-ni", "armv8-sha2"].includes(addon.shaVariant)).toBe(exist);
 });

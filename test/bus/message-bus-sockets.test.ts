@@ -3,11 +3,11 @@
  * for is what there is.
  */
 import { connect, type Socket } from "node:net";
-import { describe, expect, type TestContext, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { MessageBus } from "../../src/bus/message-bus.ts";
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import type { Io } from "../../src/io/io.ts";
-import { IoBackendError, openIo } from "../../src/io/open-io.ts";
+import { openIo } from "../../src/io/open-io.ts";
 import { requestHeader } from "../../src/wire/header.ts";
 import { casesWith } from "../support/systems.ts";
 import { hex } from "../wire/bytes.ts";
@@ -77,18 +77,10 @@ function read(socket: Socket, length: number): Promise<Buffer> {
 }
 
 describe.each(["portable", ...casesWith("ring", "uring")] as const)("%s", (backend) => {
-  const open = ({ skip }: TestContext): Io => {
-    try {
-      return openIo({ backend, drive: "guest" }).io;
-    } catch (error) {
-      // A machine without io_uring runs the portable backend alone; test/io says which it is.
-      if (error instanceof IoBackendError) skip(error.message);
-      throw error;
-    }
-  };
+  const open = (): Io => openIo({ backend, drive: "guest" }).io;
 
-  test("frames of all sizes come back, bad ones close their connection alone", async (context) => {
-    const io = open(context);
+  test("frames of all sizes come back, bad ones close their connection alone", async () => {
+    const io = open();
     const server = new Server(io);
     const good = await dial(server.port);
     good.setNoDelay(true);
@@ -117,8 +109,8 @@ describe.each(["portable", ...casesWith("ring", "uring")] as const)("%s", (backe
     expect(server.pool.free(true)).toBe(4);
   });
 
-  test("many clients at once, each with many frames in flight", async (context) => {
-    const io = open(context);
+  test("many clients at once, each with many frames in flight", async () => {
+    const io = open();
     const server = new Server(io);
     const clients = Array.from({ length: 8 }, async (_, index) => {
       const client = BigInt(index + 1);

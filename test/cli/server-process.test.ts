@@ -32,6 +32,7 @@ import {
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { nightlyTest } from "../support/sweeps.ts";
+import { has } from "../support/systems.ts";
 
 let folder = "";
 beforeAll(() => {
@@ -196,7 +197,7 @@ describe("benchmark", () => {
     const report = JSON.parse(result.stdout) as Record<string, unknown>;
     expect(report["ok"]).toBe(true);
     expect(report["transfers"]).toBe(5000);
-    if (process.platform === "linux") {
+    if (has.proc) {
       expect(report["server"]).toMatchObject({ residentBytesMax: expect.any(Number) });
     }
     expect(readdirSync(directory)).toEqual([]);

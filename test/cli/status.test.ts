@@ -241,11 +241,13 @@ test("a cluster with a replica of the first release tells its state, until too f
   await until(
     () => lines.includes('"reaches":[1,2]'),
     () => lines,
+    watcher,
   );
   await cluster.kill(1);
   await until(
     () => lines.includes("no connection (ECONNREFUSED)"),
     () => lines,
+    watcher,
   );
   expect(JSON.parse(lines.split("\n")[0]!)).toMatchObject({ time: expect.any(String) });
   watcher.stdout.destroy();

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, expect, test } from "vitest";
 import { translate } from "../../src/cli/tigerbeetle/arguments.ts";
+import { nextOutput } from "../support/children.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import {
   cleanUp,
@@ -55,7 +56,7 @@ test("a link named tigerbeetle prints the port, answers their shell, and stops w
   const server = spawn(process.execPath, [link, "start", ...options.split(" "), freshDataFile()]);
   killAtCleanUp(server);
   const log = text(server.stderr);
-  const port = String(await once(server.stdout, "data"));
+  const port = await nextOutput(server);
   expect(port).toMatch(/^\d+\n$/);
   const repl = (command: string) =>
     pacioliHere([

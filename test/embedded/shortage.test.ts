@@ -8,7 +8,7 @@ afterAll(cleanUp);
 
 test(
   "without memory for the engine a ledger is refused, and the program goes on",
-  needs("limits"),
+  needs("memoryLimit"),
   () => {
     const program = `
     const { openLedger } = require(${JSON.stringify(resolve("dist/entry/embedded.cjs"))});

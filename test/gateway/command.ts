@@ -22,12 +22,11 @@ export async function serveHttp(args: readonly string[], main = mainScript, cwd 
   }
   async function untilSaid(name: keyof typeof output, pattern: RegExp): Promise<string> {
     await until(
-      () => pattern.test(output[name]) || child.exitCode !== null,
-      () => output.stderr,
+      () => pattern.test(output[name]),
+      () => `no ${pattern}\n${output.stderr}`,
+      child,
     );
-    const match = pattern.exec(output[name]);
-    if (match === null) throw new Error(`it ended without ${pattern}:\n${output.stderr}`);
-    return match[0];
+    return pattern.exec(output[name])![0];
   }
   return {
     url: await untilSaid("stdout", /https?:\/\/\S+/),

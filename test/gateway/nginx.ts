@@ -85,6 +85,7 @@ export async function startNginx(gatewayPort: number, edit = (config: string) =>
   await until(
     () => existsSync(join(folder, "nginx.pid")),
     () => log,
+    child,
   );
   const url = `http://127.0.0.1:${plain}`;
   return {

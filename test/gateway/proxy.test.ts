@@ -64,6 +64,7 @@ test("the example reader begins now, survives a 502, and misses nothing", async 
     until(
       () => output.includes(text),
       () => output,
+      reader,
     );
   await said('"position"');
   await gateway.stop(0);

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { fstatSync, readSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Errno } from "../../src/io/io.ts";
+import { casesWith, has } from "../support/systems.ts";
 import { type Drive, fillPattern, type MakeIo, matches, pattern, withDrive } from "./drive.ts";
 
 const KiB = 1024;
@@ -11,7 +12,7 @@ const badHandle = -9;
 const fileTooBig = -27;
 
 /** Open files with Direct I/O, where the system has it, and without. */
-const directModes = process.platform === "linux" ? [true, false] : [false];
+const directModes = [...casesWith("directIo", true), false];
 
 export function fileConformance(make: MakeIo): void {
   for (const direct of directModes) {
@@ -97,7 +98,7 @@ export function fileConformance(make: MakeIo): void {
     test(`5,000 reads at once, each where it belongs (${how})`, () =>
       withDrive(make, (drive) => manyReads(drive, direct)));
 
-    if (process.platform === "linux") {
+    if (has.linuxAbi) {
       test(`a write cut short is resumed, and then says why (${how})`, () =>
         withDrive(make, (drive) => shortWrite(drive, direct)));
     }
@@ -138,7 +139,7 @@ export function fileConformance(make: MakeIo): void {
       }
     }));
 
-  if (process.platform === "linux") {
+  if (has.alignedReads) {
     test("misaligned Direct I/O is refused with −EINVAL", () =>
       withDrive(make, async (drive) => {
         const file = drive.openFile(64 * KiB, true);

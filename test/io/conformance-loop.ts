@@ -8,6 +8,7 @@ import { runKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
 import { freePorts } from "../support/ports.ts";
 import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
+import { has } from "../support/systems.ts";
 import { Drive, type MakeIo, withDrive } from "./drive.ts";
 
 const KiB = 1024;
@@ -278,7 +279,7 @@ export function loopConformance(make: MakeIo): void {
     const { client, server } = await drive.pair(listener, port);
     const buffer = drive.io.files.allocate(1024 * KiB);
     const other = drive.io.files.allocate(1024 * KiB);
-    const file = drive.openFile(1024 * KiB, process.platform === "linux");
+    const file = drive.openFile(1024 * KiB, has.directIo);
     const canceled = [
       drive.timeout(hourMs),
       drive.timeout(hourMs),

@@ -208,7 +208,9 @@ export function socketConformance(make: MakeIo): void {
   test("a connect that nobody answers is given up when its owner says so", () =>
     withDrive(make, async (drive) => {
       const worker = new Worker(busyListener, { eval: true });
-      const port = await new Promise<number>((resolve) => worker.once("message", resolve));
+      const port = await new Promise<number>((resolve, reject) =>
+        worker.once("message", resolve).once("error", reject),
+      );
       // With TLS the first two attempts are the ones that fill its queue: nobody answers their handshakes.
       const sockets =
         make.securePeer === undefined ? [await drive.connect(port), await drive.connect(port)] : [];

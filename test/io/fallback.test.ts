@@ -5,6 +5,7 @@ import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { needs } from "../support/systems.ts";
 import { refuseUringCommand } from "./refuse-uring.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
@@ -54,61 +55,61 @@ function probe(
   return JSON.parse(output) as Record<string, unknown>;
 }
 
-if (process.platform === "linux") {
-  test("where seccomp refuses io_uring, auto is portable and says why", () => {
-    expect(probe(refuseUringCommand(), "auto")).toEqual({
-      name: "portable",
-      note: expect.stringMatching(/^I\/O backend: portable, since io_uring is not permitted here/),
-      result: 4096,
-    });
+test("where seccomp refuses io_uring, auto is portable and says why", needs("ring"), () => {
+  expect(probe(refuseUringCommand(), "auto")).toEqual({
+    name: "portable",
+    note: expect.stringMatching(/^I\/O backend: portable, since io_uring is not permitted here/),
+    result: 4096,
   });
+});
 
-  test("where seccomp refuses io_uring, asking for it is an error that says why", () => {
+test(
+  "where seccomp refuses io_uring, asking for it is an error that says why",
+  needs("ring"),
+  () => {
     expect(probe(refuseUringCommand(), "uring")).toEqual({
       name: "IoBackendError",
       code: "ERR_IO_BACKEND",
       message: expect.stringMatching(/^The io_uring backend cannot be used: .*not permitted.*auto/),
     });
-  });
+  },
+);
 
-  test("a profile that hides io_uring is told from a kernel that has none", () => {
-    const { errno } = constants;
-    expect(probe(refuseUringCommand(["-e", String(errno.ENOSYS)]), "auto")).toMatchObject({
-      name: "portable",
-      note: expect.stringMatching(
-        /^I\/O backend: portable, since io_uring is hidden here \(a seccomp/,
-      ),
-    });
+test("a profile that hides io_uring is told from a kernel that has none", needs("ring"), () => {
+  const { errno } = constants;
+  expect(probe(refuseUringCommand(["-e", String(errno.ENOSYS)]), "auto")).toMatchObject({
+    name: "portable",
+    note: expect.stringMatching(
+      /^I\/O backend: portable, since io_uring is hidden here \(a seccomp/,
+    ),
   });
+});
 
-  test("where locked memory is short, the ring is small", ({ skip }) => {
-    skip(process.env["PACIOLI_EXPECT_URING"] === "0", "this machine has no io_uring");
-    const short = ["-e", String(constants.errno.ENOMEM), "-n"];
-    expect(probe(refuseUringCommand([...short, "100"]), "auto")).toEqual({
-      name: "uring",
-      note: "I/O backend: io_uring, with a small ring, since locked memory is limited (ulimit -l).",
-      result: 4096,
-    });
-    expect(probe(refuseUringCommand([...short, "2"]), "auto")).toMatchObject({
-      name: "portable",
-      note: expect.stringContaining("raise the locked memory limit (ulimit -l)"),
-    });
+test("where locked memory is short, the ring is small", needs("ring"), () => {
+  const short = ["-e", String(constants.errno.ENOMEM), "-n"];
+  expect(probe(refuseUringCommand([...short, "100"]), "auto")).toEqual({
+    name: "uring",
+    note: "I/O backend: io_uring, with a small ring, since locked memory is limited (ulimit -l).",
+    result: 4096,
   });
+  expect(probe(refuseUringCommand([...short, "2"]), "auto")).toMatchObject({
+    name: "portable",
+    note: expect.stringContaining("raise the locked memory limit (ulimit -l)"),
+  });
+});
 
-  test("the launcher alone is what refuses", () => {
-    const command = [...refuseUringCommand(), "sh", "-c", "echo served; exit 3"];
-    let status = 0;
-    let output = "";
-    try {
-      output = execFileSync(command[0] as string, command.slice(1), { encoding: "utf8" });
-    } catch (error) {
-      ({ status, stdout: output } = error as { status: number; stdout: string });
-    }
-    expect({ status, output }).toEqual({ status: 3, output: "served\n" });
-    if (process.env["PACIOLI_EXPECT_URING"] === "0") return;
-    expect(probe([], "auto")).toMatchObject({ name: "uring", result: 4096 });
-  });
-}
+test("the launcher alone is what refuses", needs("ring"), () => {
+  const command = [...refuseUringCommand(), "sh", "-c", "echo served; exit 3"];
+  let status = 0;
+  let output = "";
+  try {
+    output = execFileSync(command[0] as string, command.slice(1), { encoding: "utf8" });
+  } catch (error) {
+    ({ status, stdout: output } = error as { status: number; stdout: string });
+  }
+  expect({ status, output }).toEqual({ status: 3, output: "served\n" });
+  expect(probe([], "auto")).toMatchObject({ name: "uring", result: 4096 });
+});
 
 test("without the addon, auto is portable and says why", () => {
   const without = { PACIOLI_NO_ADDON: "1" };

@@ -155,7 +155,7 @@ describe("files", () => {
     expect(results).toEqual([badHandle, Errno.noSpace, Errno.invalid, 0, 4096]);
   });
 
-  test("a registered file is named by its place", needs("ring"), () => {
+  test("a registered file is named by its place", needs("linuxAbi"), () => {
     const { ring, files, results, completion } = open(inTurn());
     expect(files.register(file)).toBe(true);
     files.write(completion(), file, buffer, 0, 4096, 0, true);
@@ -177,7 +177,7 @@ describe("files", () => {
     expect(registered.filesRefusal).toMatch(/table is full/);
   });
 
-  test("a file that the kernel will not keep serves by its descriptor", needs("ring"), () => {
+  test("a file that the kernel will not keep serves by its descriptor", needs("linuxAbi"), () => {
     const { ring, files, results, completion } = open(inTurn());
     ring.registration = -1;
     expect(files.register(file)).toBe(false);
@@ -382,9 +382,11 @@ describe("the end", () => {
   });
 });
 
-test("a refusal of io_uring is told in words", needs("ring"), () => {
+test("a refusal of io_uring is told in words", needs("linuxAbi"), () => {
   expect(uringRefusal(-1)).toMatch(/not permitted/);
-  expect(uringRefusal(-38)).toMatch(/no usable io_uring/);
+  expect(uringRefusal(-38, { release: "6.1.0", filtered: false, disabled: "" })).toMatch(
+    /no usable io_uring/,
+  );
   expect(uringRefusal(-12)).toMatch(/ulimit -l/);
   expect(uringRefusal(-24)).toMatch(/too many files/);
   expect(uringRefusal(-14)).toMatch(/EFAULT/);

@@ -1,26 +1,16 @@
-/**
- * The suite over io_uring. A machine on which it should run and does not fails these tests;
- * PACIOLI_EXPECT_URING=0 says that this machine is not one (see fallback.test.ts for such).
- */
+/** The suite over io_uring. fallback.test.ts covers machines that have none. */
 import { expect, test } from "vitest";
 import { openIo } from "../../src/io/open-io.ts";
+import { has, needs } from "../support/systems.ts";
 import { conformance } from "./conformance.ts";
 
-const expected = process.platform === "linux" && process.env["PACIOLI_EXPECT_URING"] !== "0";
+test("io_uring is available, as it should be on Linux", needs("ring"), () => {
+  const { io, note } = openIo({ backend: "uring", drive: "guest" });
+  expect(note).toBe("I/O backend: io_uring.");
+  io.stop(() => {});
+});
 
-if (expected) {
-  test("io_uring is available, as it should be on Linux", () => {
-    try {
-      const { io, note } = openIo({ backend: "uring", drive: "guest" });
-      expect(note).toBe("I/O backend: io_uring.");
-      io.stop(() => {});
-    } catch (error) {
-      throw new Error(
-        `${(error as Error).message} Build the addon with 'npm run build', or set ` +
-          "PACIOLI_EXPECT_URING=0 on a machine that has no io_uring.",
-      );
-    }
-  });
+if (has.ring) {
   conformance("uring, owned", () => openIo({ backend: "uring", drive: "owned" }).io);
   conformance("uring, guest", () => openIo({ backend: "uring", drive: "guest" }).io);
 } else {

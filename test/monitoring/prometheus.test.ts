@@ -12,6 +12,7 @@ import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { endOf } from "../support/children.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import {
   cleanUp,
@@ -91,7 +92,7 @@ function startPrometheus(port: number, targets: number[], alertmanager: number):
     log += chunk;
   });
   return () => {
-    if (child.exitCode !== null) throw new Error(`Prometheus has ended:\n${log}`);
+    if (endOf(child) !== null) throw new Error(`Prometheus has ended:\n${log}`);
     return log;
   };
 }

@@ -23,6 +23,8 @@ vi.mock("node:fs", async (importOriginal) => {
     }) as T;
   return {
     ...fs,
+    // As on ext4, wherever the temporary folder is.
+    statfsSync: (path: string) => ({ ...fs.statfsSync(path), type: 0xef53 }),
     writeFileSync: unless(() => disk.full, fs.writeFileSync),
     symlinkSync: unless(() => disk.full && !disk.links, fs.symlinkSync),
   };
@@ -41,6 +43,7 @@ afterEach(() => {
   disk.full = false;
   disk.links = true;
   vi.unstubAllEnvs();
+  vi.restoreAllMocks();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -78,8 +81,9 @@ test.each([{}, { PACIOLI_NO_ADDON: "1" }, withoutKernel])(
 
 test(
   "where not even a link has room, the kernel's lock is enough, and nothing is left behind",
-  needs("diskKinds", "proc"),
+  needs("addon", "proc"),
   async () => {
+    vi.spyOn(process, "platform", "get").mockReturnValue("linux");
     Object.assign(disk, { full: true, links: false });
     const files = await load({});
     const file = files.openDataFile(path, { directIo: false });

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { sourcesIn } from "../docs/pages.ts";
+import { needs } from "../support/systems.ts";
 
 const read = (...path: string[]): string => readFileSync(join(projectRoot, ...path), "utf8");
 const captured = (text: string, pattern: RegExp): string[] =>
@@ -45,24 +46,21 @@ const newest: Record<string, string> = {
   GCC: "7.0.0",
 };
 
-test.runIf(process.platform === "linux")(
-  "an addon that is built here needs only glibc 2.34",
-  () => {
-    const addon = join(projectRoot, "build", "pacioli.node");
-    const versions = execFileSync("readelf", ["--version-info", "--wide", addon], {
-      encoding: "utf8",
-    });
-    const needed = [...versions.matchAll(/ ([A-Z]+)_(\S+) /g)];
-    expect(needed.length).toBeGreaterThan(0);
-    const tooNew = needed.filter(
-      ([, library, version]) =>
-        version!.localeCompare(newest[library!] ?? "", "en", { numeric: true }) > 0,
-    );
-    expect(tooNew.map(([name]) => name.trim())).toEqual([]);
-  },
-);
+test("an addon that is built here needs only glibc 2.34", needs("addon", "linuxAbi"), () => {
+  const addon = join(projectRoot, "build", "pacioli.node");
+  const versions = execFileSync("readelf", ["--version-info", "--wide", addon], {
+    encoding: "utf8",
+  });
+  const needed = [...versions.matchAll(/ ([A-Z]+)_(\S+) /g)];
+  expect(needed.length).toBeGreaterThan(0);
+  const tooNew = needed.filter(
+    ([, library, version]) =>
+      version!.localeCompare(newest[library!] ?? "", "en", { numeric: true }) > 0,
+  );
+  expect(tooNew.map(([name]) => name.trim())).toEqual([]);
+});
 
-test.runIf(process.platform === "linux")("the addon loads without libuv, as under Deno", () => {
+test("the addon loads without libuv, as under Deno", needs("addon", "linuxAbi"), () => {
   const addon = join(projectRoot, "build", "pacioli.node");
   const symbols = execFileSync("readelf", ["--dyn-syms", "--wide", addon], { encoding: "utf8" });
   expect(symbols).toMatch(/WEAK .* uv_backend_fd/);

@@ -14,6 +14,7 @@ import {
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
+import { needs } from "../support/systems.ts";
 
 const losePages = createRequire(import.meta.url)("./lose-pages.cjs") as (path: string) => void;
 
@@ -38,7 +39,7 @@ test("after a failed write the disk is believed, not memory", async () => {
   vi.stubEnv("PACIOLI_ADDON_PATH", join(import.meta.dirname, "forgetful-cache.cjs"));
   vi.stubEnv("PACIOLI_TEST_FILE", path);
   const options = { backend: "portable", args: ["--direct-io=off"] } as const;
-  const server = await ServerProcess.start(path, options);
+  const server = await ServerProcess.start(path, { ...options, mayEnd: true });
   const session = await RawSession.register(server.port);
   await session.call(Operation.createAccounts, [
     encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
@@ -67,6 +68,6 @@ test("after a failed write the disk is believed, not memory", async () => {
   await last.stop();
 });
 
-test("the same over ext4 on a disk that fails", (context) => {
+test("the same over ext4 on a disk that fails", needs("root"), (context) => {
   expectProgramPasses(context, "failing-disk.mjs", "uring");
 });

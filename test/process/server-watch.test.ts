@@ -13,20 +13,20 @@ afterAll(cleanUp);
 const never = () => new Promise<never>(() => {});
 
 test("a call fails when its server crashes", async () => {
-  const { server } = await startFresh();
+  const { server } = await startFresh({ mayEnd: true });
   const call = watchedClient({ never }, [server.port]).never();
   process.kill(server.processId, "SIGKILL");
   await expect(call).rejects.toThrow(/exited .*SIGKILL.*listening on/s);
 });
 
 test("a call waits until the limit for a server that the test has killed", async () => {
-  const { server } = await startFresh();
+  const { server } = await startFresh({ mayEnd: true });
   await server.kill();
   await expect(watched(never(), [server.port], 100)).rejects.toThrow(/^no answer.*listening on/s);
 });
 
 test("a server is reported if the test sees only a lost connection and cleans up", async () => {
-  const { server, path } = await startFresh();
+  const { server, path } = await startFresh({ mayEnd: true });
   server.signal("SIGSTOP");
   const socket = connect(server.port, "127.0.0.1", () => process.kill(server.processId, "SIGKILL"));
   await new Promise((resolve) => socket.on("error", resolve).on("close", resolve));
@@ -38,7 +38,7 @@ test("a server is reported if the test sees only a lost connection and cleans up
 });
 
 test("a clean stop that the test has not asked for is reported", async () => {
-  const { server } = await startFresh();
+  const { server } = await startFresh({ mayEnd: true });
   process.kill(server.processId, "SIGHUP");
   await until(
     () => server.crashed,

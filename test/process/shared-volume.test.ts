@@ -89,7 +89,7 @@ test("a server that was suspended looks at its lock before it answers", async ()
   // The clock jumps once per process: a lease that was renewed at the later time would not see the same jump again.
   await server.stop();
   rmSync(jump);
-  server = await ServerProcess.start(path);
+  server = await ServerProcess.start(path, { mayEnd: true });
   session = await RawSession.register(server.port);
 
   // The file is taken before the machine wakes.

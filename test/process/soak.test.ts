@@ -5,6 +5,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { projectRoot } from "../../src/service/project-root.ts";
+import { nextOutput } from "../support/children.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { isNightly, nightlyTest, releaseTest } from "../support/sweeps.ts";
@@ -97,7 +98,7 @@ if (isNightly) {
 
     test("reports the signal and last output of a replica that vanishes", async () => {
       const { child, folder, ended } = large();
-      await once(child.stdout, "data");
+      await nextOutput(child);
       const run = join(folder, readdirSync(folder).find((name) => name.includes("soak"))!);
       const log = join(run, "replica-1.log");
       await until(

@@ -28,6 +28,12 @@ vi.mock("node:fs", async (importOriginal) => {
   };
 });
 
+// On macOS the addon would make the syncs, out of sight of the mock above.
+vi.mock("../../src/native/platform.ts", async (importOriginal) => {
+  const rules = await importOriginal<typeof import("../../src/native/platform.ts")>();
+  return { ...rules, platform: { ...rules.platform, hidesFlushErrors: false } };
+});
+
 vi.mock("../../src/wal/format.ts", async (importOriginal) => {
   const { formatDataFile } = await importOriginal<typeof import("../../src/wal/format.ts")>();
   return {

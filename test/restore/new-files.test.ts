@@ -4,6 +4,7 @@ import { copyFile } from "node:fs/promises";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { syncDirectory } from "../../src/native/create-data-file.ts";
 import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
+import { needs } from "../support/systems.ts";
 import { inspect, restore } from "./restoring.ts";
 
 vi.mock("node:fs", async (load) => {
@@ -52,8 +53,7 @@ test("a share that cannot sync a folder is named", async () => {
   );
 });
 
-test("root gives the files to the owner of their folder", async ({ skip }) => {
-  skip(process.geteuid?.() !== 0, "only root can give a file away");
+test("root gives the files to the owner of their folder", needs("root"), async () => {
   const folder = temporaryFolder();
   chownSync(folder, 65534, 65534);
   const { files } = await restore([source], 2, [], folder);

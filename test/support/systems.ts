@@ -1,45 +1,66 @@
 /**
- * What tests may need that Windows or macOS lacks. These are the only reasons to leave a test out there. None of them
- * holds on Linux, where a missing addon fails its tests.
+ * What tests may need that some machines lack, as probe-machine.mjs finds it. These are the only reasons to leave a
+ * test out of `npm test`, which names them in its last line.
  *
  *     test("the addon refuses shared memory", needs("addon"), () => …);
+ *
+ * If PACIOLI_MAY_LACK is set, as in CI, it lists the features that may be missing, and the lack of another is an error.
  */
-import { existsSync } from "node:fs";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { projectRoot } from "../../src/service/project-root.ts";
+import type { TestOptions } from "vitest";
 
-const windows = process.platform === "win32";
-const linux = process.platform === "linux";
+type Feature =
+  | "addon"
+  | "ring"
+  | "linuxAbi"
+  | "directIo"
+  | "uncachedReads"
+  | "alignedReads"
+  | "storedZeros"
+  | "proc"
+  | "devices"
+  | "symbolicLinks"
+  | "removalOfOpenFiles"
+  | "freedPages"
+  | "memoryLimit"
+  | "signals"
+  | "root";
 
-export const has = {
-  /** Few developers on Windows have the compiler. An addon that was built must load. */
-  addon: !windows || existsSync(join(projectRoot, "build", "pacioli.node")),
-  /** io_uring, and the error numbers of Linux that it reports. */
-  ring: linux,
-  /** O_DIRECT, and calls that show what the page cache holds. */
-  directIo: linux,
-  /** /proc, which describes boots, containers, processes and their open files. */
-  proc: linux,
-  /** Devices in /dev. */
-  devices: !windows,
-  /** A way to tell a local disk from a shared volume. */
-  diskKinds: linux,
-  /** On Windows, creating one takes a privilege. */
-  symbolicLinks: !windows,
-  /** An open file can be replaced, and loses its name at once when removed. On Windows, it may keep the name. */
-  removalOfOpenFiles: !windows,
-  /** `ulimit`, and an error code for a file that is too large. */
-  limits: !windows,
-  /** Signals from one process to another. */
-  signals: !windows,
-};
+declare module "vitest" {
+  interface TaskMeta {
+    /** Why the test is skipped, for scripts/test.mjs. */
+    lack?: string;
+  }
+}
+
+// vitest.config.ts loads this file first, so a run probes once and its workers inherit the result.
+process.env["PACIOLI_PROBED"] ??= execFileSync(
+  process.execPath,
+  [join(import.meta.dirname, "probe-machine.mjs")],
+  { encoding: "utf8" },
+);
+const lacks: Record<Feature, string | null> = JSON.parse(process.env["PACIOLI_PROBED"]);
+
+const mayLack = process.env["PACIOLI_MAY_LACK"]?.split(",");
+for (const [feature, lack] of Object.entries(lacks)) {
+  if (lack === null || mayLack === undefined || mayLack.includes(feature)) continue;
+  throw new Error(
+    `this run demands every feature, but ${lack}; use another machine, or add '${feature}' to PACIOLI_MAY_LACK.`,
+  );
+}
+
+export const has = Object.fromEntries(
+  Object.entries(lacks).map(([feature, lack]) => [feature, lack === null]),
+) as Readonly<Record<Feature, boolean>>;
 
 /** Options for a test, or a group of tests, that is skipped without one of these. */
-export function needs(...features: (keyof typeof has)[]): { readonly skip?: true } {
-  return features.every((feature) => has[feature]) ? {} : { skip: true };
+export function needs(...features: Feature[]): Pick<TestOptions, "skip" | "meta"> {
+  const lack = features.map((feature) => lacks[feature]).find((each) => each !== null);
+  return lack === undefined ? {} : { skip: true, meta: { lack } };
 }
 
 /** The cases of a table that need a feature, or none without it. */
-export function casesWith<const Case>(feature: keyof typeof has, ...cases: Case[]): Case[] {
+export function casesWith<const Case>(feature: Feature, ...cases: Case[]): Case[] {
   return has[feature] ? cases : [];
 }

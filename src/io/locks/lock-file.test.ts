@@ -14,7 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { has, needs } from "../../../test/support/systems.ts";
+import { needs } from "../../../test/support/systems.ts";
 import { HeldLockFile } from "./held-lock-file.ts";
 import { acquireLockFile, leaseMs, readLockFile, releaseLockFile, renewMs } from "./lock-file.ts";
 import { judge, type LockHolder, type OwnHolder, ownHolder } from "./lock-holder.ts";
@@ -62,7 +62,7 @@ function at(place: string, lockedBy: "addon" | "system" | null = null): OwnHolde
   vi.stubEnv("PACIOLI_TEST_PLACE", place);
   const own = ownHolder(path, fd, lockedBy);
   vi.unstubAllEnvs();
-  if (has.diskKinds) return own;
+  // The temporary folder may be on a disk whose kind the product cannot tell.
   const onThisMachine = place.split("/")[0] === "";
   return { ...own, details: { ...own.details, localDisk: onThisMachine } };
 }

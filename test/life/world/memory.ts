@@ -8,6 +8,7 @@
 import { fstatSync, ftruncateSync } from "node:fs";
 import { bulkBytes } from "../../../src/backup/bulk-writer.ts";
 import { loadAddon, type NativeAddon } from "../../../src/native/addon.ts";
+import { platform } from "../../../src/native/platform.ts";
 
 type Buffer = NonNullable<ReturnType<NativeAddon["allocate"]>>;
 
@@ -19,8 +20,7 @@ const free = new Map<number, Buffer[]>();
 
 /** @returns A function to call once everything that the life has started has ended. */
 export function reuseMemory(): () => void {
-  // Only Linux promises that discarded pages read as zeros.
-  const addon = process.platform === "linux" ? loadAddon() : null;
+  const addon = platform.discardZeroes ? loadAddon() : null;
   if (addon === null) return () => {};
   const { allocate, touch, filePreallocate } = addon;
   const taken: [number, Buffer][] = [];

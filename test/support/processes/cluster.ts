@@ -2,8 +2,10 @@
  * Clusters of several server processes on this machine, each with a data file of its own. Options add standbys, TLS or an
  * earlier release, and faulty-network.ts adds links that fail.
  */
+import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { encodeRequest, Operation } from "../../reference/operations.ts";
+import { endOf, hasEnded } from "../children.ts";
 import { freePorts } from "../ports.ts";
 import { ClusterSession } from "./cluster-session.ts";
 import type { ClusterCredentials } from "./fault-credentials.ts";
@@ -22,13 +24,20 @@ export { freePorts };
 /** Only for what never comes: a busy machine takes its time. */
 const waitLimitMs = 600_000;
 
-/** Resolves when the condition holds; rejects with what `explain` says when it never does. */
+/**
+ * Resolves when the condition holds; rejects with what `explain` says when it never does.
+ * @param child - The process that is to make it hold. If that ends first, so does the wait.
+ */
 export async function until(
   holds: () => boolean | Promise<boolean>,
   explain: () => string,
+  child?: ChildProcess,
 ): Promise<void> {
   const deadline = performance.now() + waitLimitMs;
-  while (!(await holds())) {
+  for (;;) {
+    const hadEnded = child !== undefined && hasEnded(child);
+    if (await holds()) return;
+    if (hadEnded) throw new Error(`the child ended with ${endOf(child)}: ${explain()}`);
     if (performance.now() > deadline) throw new Error(`not in time: ${explain()}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }

@@ -1,6 +1,7 @@
 /** `pacioli connect` in a process of its own. What it prints is kept, and becomes part of every error. */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Credentials } from "../../../src/wire/credentials.ts";
+import { unexpectedDeaths } from "../children.ts";
 import { freePorts } from "../ports.ts";
 import { until } from "./cluster.ts";
 import { killAtCleanUp, mainScript } from "./server.ts";
@@ -29,6 +30,7 @@ export class ConnectorProcess {
     this.ended = new Promise((resolve) => {
       child.on("close", (code) => {
         this.over = true;
+        if (!child.killed) unexpectedDeaths.publish(new Error(`the connector ended:\n${this.log}`));
         resolve(code);
       });
     });

@@ -3,8 +3,8 @@
  * the build in dist/, started, killed, stopped and always cleaned up. What a server prints is kept
  * and becomes part of every error, so that a failure explains itself.
  *
- * A test may see no more of a dead server than a refused connection or a timeout. So when a server ends unasked, its exit
- * code or signal and its last output go to the console, which vitest reports under the name of the running test.
+ * A test may see no more of a dead server than a refused connection or a timeout. So a server that ends unasked fails
+ * the running test at once. Its exit code or signal and its last output also go to the console.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -13,6 +13,7 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript as builtScript } from "../../../src/cli/paths.ts";
 import { askToStop, childServerOptions } from "../../../src/service/child-server.ts";
+import { unexpectedDeaths } from "../children.ts";
 import { copyTemplate } from "./data-file-template.ts";
 
 /** The built command; PACIOLI_MAIN names that of another build. */
@@ -168,6 +169,8 @@ export interface StartOptions {
   readonly main?: string;
   /** Runs the TypeScript twins of all kernels. */
   readonly withoutAddon?: boolean;
+  /** The test goes on if the server ends unasked. */
+  readonly mayEnd?: boolean;
 }
 
 export interface Exit {
@@ -184,7 +187,10 @@ export class ServerProcess {
   private readonly ended: Promise<Exit>;
   exit: Exit | null = null;
 
-  private constructor(private readonly child: ChildProcess) {
+  private constructor(
+    private readonly child: ChildProcess,
+    private readonly mayEnd: boolean,
+  ) {
     killAtCleanUp(child);
     const hear = (chunk: Buffer): void => {
       this.text = (this.text + chunk.toString("utf8")).slice(-logCharsMax);
@@ -205,7 +211,10 @@ export class ServerProcess {
     const { pid, spawnargs } = this.child;
     const lines = this.text.trimEnd().split("\n").slice(-reportedLinesMax);
     const head = `server ${pid} ended unasked (${JSON.stringify(this.exit)}): ${spawnargs.join(" ")}`;
-    console.error([head, ...lines].join("\n"));
+    const report = [head, ...lines].join("\n");
+    console.error(report);
+    // `untilListening` reports a failed start.
+    if (this.port !== 0 && !this.mayEnd) unexpectedDeaths.publish(new Error(report));
   }
 
   /** Resolves when the server says that it listens. */
@@ -232,7 +241,8 @@ export class ServerProcess {
     const common = childServerOptions();
     const env = { ...common.env, ...(options.withoutAddon && { PACIOLI_NO_ADDON: "1" }) };
     const child = spawn(command[0]!, command.slice(1), { ...common, env });
-    return new ServerProcess(child);
+    // A single server stops when its file cannot grow.
+    return new ServerProcess(child, options.mayEnd ?? limit !== undefined);
   }
 
   untilListening(): Promise<void> {
