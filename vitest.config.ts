@@ -1,14 +1,19 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { plainExports } from "./test/support/plain-exports.ts";
+import "./test/support/systems.ts";
 import { tierOf } from "./test/support/tiers.ts";
 import { workerFlags } from "./test/support/worker-flags.ts";
 
 /** scripts/test.mjs sets it. Without it every file is included, so `npx vitest run FILE` runs any file. */
 const tier = process.env["PACIOLI_TIER"];
+
+/** A worker, with its share of Vitest itself and of the servers that it starts, needs up to 1 GiB. */
+const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+const workersMax = Math.max(1, Math.min(4, Math.round(memoryBytes / 2 ** 30)));
 
 /**
  * Starting a process, loading the code and optimising it takes longer than most files run, so the files of a group
@@ -29,14 +34,15 @@ const groups = {
   storage: computing(),
 };
 
-/** These tests wait for disks and clocks much of their time; four files keep two processors busy. */
+/** Long tests wait for disks and clocks much of their time, and four files keep two processors busy. Quick ones do not. */
 function waiting(isolate: boolean) {
-  return { isolate, maxWorkers: 4, sequence: { groupOrder: 1 }, include: [] as string[] };
+  if (tier === "quick") return { ...computing(), isolate };
+  return { isolate, maxWorkers: workersMax, sequence: { groupOrder: 1 }, include: [] as string[] };
 }
 
 /** More processes than processors would only compile the same code more often. */
 function computing() {
-  const maxWorkers = Math.min(4, availableParallelism());
+  const maxWorkers = Math.min(workersMax, availableParallelism());
   return { isolate: false, maxWorkers, sequence: { groupOrder: 2 }, include: [] as string[] };
 }
 
@@ -59,7 +65,7 @@ for (const folder of ["src", "test"]) {
   for (const name of names.filter((each) => each.endsWith(".test.ts"))) {
     const path = join(folder, name).replaceAll("\\", "/");
     const text = readFileSync(join(import.meta.dirname, path), "utf8");
-    if (!tier || tier === tierOf(path)) groups[groupOf(path, text)].include.push(path);
+    if (!tier || tier === tierOf(path, text)) groups[groupOf(path, text)].include.push(path);
   }
 }
 
@@ -125,7 +131,12 @@ export default defineConfig({
       // Parsing extra certificates can triple the time that Node takes to start, and only npm uses TLS here.
       test: { name, ...group, env: name === "registry" ? {} : { NODE_EXTRA_CA_CERTS: "" } },
     })),
-    tags: [{ name: "sweep", description: "Has two sizes; see test/support/sweeps.ts." }],
+    tags: [
+      { name: "sweep", description: "Has two sizes; see test/support/sweeps.ts." },
+      { name: "quick" },
+      { name: "nightly" },
+    ],
+    runner: "test/support/runner.ts",
     setupFiles: ["test/support/seeds.ts", "test/support/equal-bytes.ts"],
     // Only for tests that hang: many start processes or sweep thousands of cases, and the machine may have other work.
     // It is well below the limit of .ci/run, so that the report names the test.

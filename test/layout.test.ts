@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * Where tests live. A test in src/ is `X.test.ts` beside the module `X.ts` that it tests. Every other test, and all
  * code that only tests use, is under test/.

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { randomBytes } from "node:crypto";
 import { constants, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

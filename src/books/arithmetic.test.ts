@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
 import { add, compare, fromUnits, split, subtract, toUnits } from "./arithmetic.ts";

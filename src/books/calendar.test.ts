@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { dayText, momentText } from "../protocol/books/texts.ts";
 import { dayOf, momentOf, Zone } from "./calendar.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
 import { moneyText } from "../protocol/books/texts.ts";

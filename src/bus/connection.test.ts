@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The line of messages that wait to be sent: how long it gets, and that nothing in it is lost or leaks. */
 import { beforeEach, expect, test } from "vitest";
 import type { Completion, IoBuffer, SocketIo } from "../io/io.ts";

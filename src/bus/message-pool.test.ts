@@ -1,3 +1,4 @@
+// @module-tag quick
 import { describe, expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
 import type { IoBuffer } from "../io/io.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** When a dialer tries, when it gives an attempt up, and when it tries again. */
 import { describe, expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { EventEmitter } from "node:events";
 import { expect, test, vi } from "vitest";
 import { runLocalCluster } from "./local-cluster.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { beforeEach, expect, test } from "vitest";
 import { frame } from "../wire/header.ts";
 import { brokenInvariant } from "./invariants.ts";

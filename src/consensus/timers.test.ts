@@ -1,3 +1,4 @@
+// @module-tag quick
 /** When timers fire: periods, doubling, jitter, and that a seed repeats them. */
 import { expect, test } from "vitest";
 import { InvariantError } from "../core/assert.ts";

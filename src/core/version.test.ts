@@ -1,3 +1,4 @@
+// @module-tag quick
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { version } from "./version.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import type { FileHandle } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { Appender } from "./appender.ts";

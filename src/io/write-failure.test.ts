@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { Errno } from "./io.ts";
 import { writeFailureText } from "./write-failure.ts";

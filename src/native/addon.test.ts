@@ -1,3 +1,4 @@
+// @module-tag quick
 import { constants } from "node:buffer";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

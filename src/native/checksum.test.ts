@@ -1,3 +1,4 @@
+// @module-tag quick
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";

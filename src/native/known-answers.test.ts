@@ -1,3 +1,4 @@
+// @module-tag quick
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { checksum, checksumPieces, useChecksumImplementation } from "./checksum.ts";

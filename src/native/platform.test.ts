@@ -1,3 +1,4 @@
+// @module-tag quick
 import { constants } from "node:fs";
 import { expect, test } from "vitest";
 import { platform, platformRules } from "./platform.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { has } from "../../test/support/systems.ts";
 import { limitIn, processLimit } from "./process-limits.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import {
   closeSync,
   mkdirSync,

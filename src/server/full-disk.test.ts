@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What a server on a full disk takes, and when it goes on. */
 import { expect, test } from "vitest";
 import type { Message } from "../bus/message-pool.ts";

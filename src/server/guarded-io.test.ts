@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What a replica may still do when its data file belongs to another machine: nothing that the others could see. */
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

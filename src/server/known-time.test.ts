@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { Completion } from "../io/io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";

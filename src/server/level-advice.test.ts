@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { levelFirst, levelLatest } from "../core/format-level.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";

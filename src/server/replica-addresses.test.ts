@@ -1,3 +1,4 @@
+// @module-tag quick
 /** When names are looked up, and that those who dial see what came of it. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { type Lookup, ReplicaAddresses } from "./replica-addresses.ts";

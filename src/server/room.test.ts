@@ -1,3 +1,4 @@
+// @module-tag quick
 import { totalmem } from "node:os";
 import { expect, test } from "vitest";
 import { cachesMisfit, DiskRoom, filesMisfit, memoryBytes } from "./room.ts";

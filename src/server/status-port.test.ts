@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { BusHarness, cluster, internal } from "../../test/bus/bus-harness.ts";
 import { frameOf } from "../../test/wire/bytes.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { beforeEach, expect, test } from "vitest";
 import type { Time } from "../io/io.ts";
 import { SteadyClock } from "./steady-clock.ts";

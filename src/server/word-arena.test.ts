@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { MemoryError, type PageMemory, type ReservedMemory } from "../native/memory.ts";
 import { wordArena } from "./word-arena.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { Writable } from "node:stream";
 import { expect, test } from "vitest";
 import { ServerOutput, waitingBytesMax, written } from "./server-output.ts";

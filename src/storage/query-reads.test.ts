@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { allocateWords, RunLayout } from "../../test/storage/run-layout.ts";
 import { queriesRunningMax } from "../core/limits.ts";

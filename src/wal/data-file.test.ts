@@ -1,3 +1,4 @@
+// @module-tag quick
 import { describe, expect, test } from "vitest";
 import { pipelinePrepareMax } from "../core/limits.ts";
 import {

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * The decision table, row by row, stated here a second time and by itself: columns are the
  * redundant header, the prepare, how they compare, and the decisions for several replicas and for

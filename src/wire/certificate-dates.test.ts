@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { makeAuthority } from "../../test/support/certificates.ts";
 import { CertificateDates } from "./certificate-dates.ts";

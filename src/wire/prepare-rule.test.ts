@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The rules for prepares. replica-rules.test.ts also compares them with a model. */
 import { describe, expect, test } from "vitest";
 import { type Frame, frameOf } from "../../test/wire/bytes.ts";

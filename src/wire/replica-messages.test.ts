@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What the builders write: every field in its place, the rest zero, body and header sealed. */
 import { describe, expect, test } from "vitest";
 import * as samples from "../../test/wire/replica-samples.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { frameOf } from "../../test/wire/bytes.ts";
 import { checkFrame, FrameVerdict, HeaderRule, headerRule } from "./frame-check.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { SecurePeer } from "../../src/io/tls/secure-sockets.ts";
 import {

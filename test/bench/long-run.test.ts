@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The parts of the long run that compute: samples, remembered ids, the plot's scales. */
 import { describe, expect, test } from "vitest";
 import { IdSample } from "../../bench/long-run/id-sample.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The parts of the benchmark `mix` that judge: its check of the books, and its table. */
 import { expect, onTestFinished, test } from "vitest";
 import { type Figures, type Phase, tableOf } from "../../bench/mix/figures.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** `postMany` with `atomic`: all entries are booked or none, whatever happens to one of them. */
 import { expect, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Terms have 45 bits of a hash, so two can be equal. A search among millions of texts found these pairs. */
 import { expect, test } from "vitest";
 import { Domain, List, TextHash, termOf } from "../../src/ledger/books/keys.ts";

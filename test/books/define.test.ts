@@ -1,3 +1,4 @@
+// @module-tag quick
 /** `define`, `update` and `lock` change what they are told to, and nothing else. */
 import { expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";

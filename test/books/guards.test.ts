@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Below format level 6, an expectation holds for what `balance` shows, or is refused. See also branch-limits.test.ts. */
 
 import { expect, test } from "vitest";

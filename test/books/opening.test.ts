@@ -1,3 +1,4 @@
+// @module-tag quick
 /** `openBooks` with a chart. test/types has what the compiler makes of it. */
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The sign of a group, and the statement of a name with accounts below it. model.test.ts has random ones. */
 import { expect, test } from "vitest";
 import type { Books, Period } from "../../src/books/index.ts";

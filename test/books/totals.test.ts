@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Reports and balances cost what they return, whatever the number of wallets. */
 import { expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";

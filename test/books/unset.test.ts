@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What databases return means the same as the plain spelling: `null` for an unset field, and zeros after an amount. */
 import { expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";

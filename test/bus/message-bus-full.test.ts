@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Which connections end when there are too many, and that those of clients at work and of replicas do not. */
 import { expect, test } from "vitest";
 import { CloseCause } from "../../src/bus/causes.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The bus at its limits: too many connections, and an exhausted message pool. */
 import { describe, expect, test } from "vitest";
 import { CloseCause } from "../../src/bus/causes.ts";

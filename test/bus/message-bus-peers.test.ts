@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Who the bus takes its peers for (docs/protocol/wire.md §8), and where it sends what is for them. */
 import { describe, expect, test } from "vitest";
 import { CloseCause, DropCause } from "../../src/bus/causes.ts";

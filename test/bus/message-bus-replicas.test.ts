@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Buses of several replicas on one network: dialling, reconnecting, silence. */
 import { describe, expect, test } from "vitest";
 import { CloseCause } from "../../src/bus/causes.ts";

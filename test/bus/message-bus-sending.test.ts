@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Sending on the bus: full queues, slow readers, reused connections, and closing. */
 import { describe, expect, test } from "vitest";
 import { CloseCause, DropCause } from "../../src/bus/causes.ts";

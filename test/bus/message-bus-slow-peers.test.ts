@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Replicas and standbys that take nothing of what they are sent, and the messages that are left to the others. */
 import { expect, test } from "vitest";
 import { sendQueueReplicaMax } from "../../src/bus/send-queue.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * The bus over real sockets, on each backend that this machine has: what the fake network stands
  * for is what there is.

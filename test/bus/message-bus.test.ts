@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * The message bus over streams that are cut anywhere: what arrives, what is refused, and that one
  * bad connection harms no other. Each test ends by closing the bus and counting what is left.

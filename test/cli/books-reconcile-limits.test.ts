@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** `pacioli books reconcile` near all its limits at once, within the documented heap and a cap on time. */
 import { spawnSync } from "node:child_process";
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Runs every command of the page "Closing a month" in its order, and compares what the page shows of their output. */
 import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** When the client sends bundles, and what becomes of their calls after omissions, rejections and evictions. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { senderOf } from "../../src/client/raw-requests.ts";

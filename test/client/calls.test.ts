@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What programs pass to a call, and what they do with it afterwards. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Transfer } from "../../src/client/records.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Where `pacioli/client-0.16` differs from `pacioli/client`. test/interop/client-016.test.ts has the published tests. */
 import { expect, onTestFinished, test } from "vitest";
 import { CreateAccountStatus, CreateTransferStatus } from "../../src/client/statuses.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The client against replicas that lose, delay, refuse and hang up. */
 import { type AddressInfo, createServer } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A server that ends a connection at once may do so before or after the client's first message: people are told the same. */
 import { EventEmitter } from "node:events";
 import { expect, test, vi } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Records of the client against the reference codec, which shares no code with it. */
 import fc from "fast-check";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The public types reach the declarations of every module that they import, and users' compilers read them all. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Editors show these comments: every name that a program can write has one, and so has every status, flag and option. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";

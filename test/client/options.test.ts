@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Options that are missing, wrong, or nearly right. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type ClientInitArgs, createClient } from "../../src/client/client.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A program ends when nothing of its is under way, whether it destroyed its client or not. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A client with `reconnect`, against scripted replicas. test/process/reconnect.test.ts has a restore. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Comeback } from "../../src/client/comeback.ts";

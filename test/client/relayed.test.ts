@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Clients that reach followers alone: those pass requests on, and give the answer only to who asks again. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { FakeReplica } from "./fake-replica.ts";

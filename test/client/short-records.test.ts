@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Records that leave fields out: what is filled in, and what is refused because a default would hide a mistake. */
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";

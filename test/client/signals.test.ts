@@ -1,3 +1,4 @@
+// @module-tag quick
 /** One signal for many calls: that of the request which a server's handler serves, say, or that of the whole program. */
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";

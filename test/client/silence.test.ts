@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Connections that stay open and carry nothing: a firewall has forgotten them, or a machine has lost its power. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { connect, endAll, pass, requests, start, stopTime, transfer } from "./harness.ts";

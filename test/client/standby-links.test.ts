@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A listed standby may be left over from before a restore, or badly configured. That must only cost speed. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { allocateMemory } from "../../src/client/fields.ts";

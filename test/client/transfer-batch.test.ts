@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Batches without objects: the same bytes as batches of objects, and the same results. */
 import { join } from "node:path";
 import fc from "fast-check";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Programs tell a value of a wrong type from one out of range by the error's class, for every field and also in a call of one event. */
 import { afterAll, expect, test } from "vitest";
 import { type Account, createClient } from "../../src/client/index.ts";

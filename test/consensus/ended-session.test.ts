@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * A client that does not hear the primary learns from a follower that its session has ended; it would ask for ever. The
  * follower says so only of sessions whose beginning it has executed: others may have begun at ops that it does not

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Every way into the primary's queue checks whether the ledger is full. */
 import { expect, test } from "vitest";
 import { Operation } from "../../src/protocol/operations.ts";

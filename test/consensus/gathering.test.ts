@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Small requests gather behind prepares in flight, but do not wait for a distant quorum. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * Clients can know of a view that no replica knows any more: its only witness lost its disk. They are served all the
  * same, and hear when their session has ended.

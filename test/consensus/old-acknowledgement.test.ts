@@ -1,3 +1,4 @@
+// @module-tag quick
 /** An acknowledgement that comes late: its sender may have promised something else since. */
 import { expect, test } from "vitest";
 import { type Connection, Peer } from "../../src/bus/connection.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A tick notices inconsistent state in repair, state sync and the cluster clock. */
 import { beforeAll, describe, expect, test } from "vitest";
 import { InvariantError } from "../../src/core/assert.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What a replica believes of its own journal after a restart between views. */
 import { expect, test } from "vitest";
 import { layViewOver } from "../../src/consensus/log/recovered-log.ts";

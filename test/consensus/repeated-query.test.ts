@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Where reads are logged, a follower answers a query that a client repeats to it, and no other. */
 import { expect, test } from "vitest";
 import { Operation } from "../reference/operations.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The limit on an owner's sessions travels in the log, so replicas with different limits keep the same table. */
 import { expect, test } from "vitest";
 import { resealHeader } from "../../src/wire/build.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What one small op costs a cluster. */
 import { expect, test } from "vitest";
 import { Command, frame } from "../../src/wire/header.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Logs of views that are over, told by who does not know that. */
 import { expect, test } from "vitest";
 import { DataFileLayout } from "../../src/wal/data-file.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * A replica without a vote cannot make its peers follow it to another view. So it must not go ahead of them on their
  * votes, which they may withdraw before they hear each other's. Found by seed 685 of `simulate --mixed`.

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A replica refuses transitions that its role does not allow, and notices inconsistent state on the next tick. */
 import { expect, test } from "vitest";
 import { type Replica, Status } from "../../src/consensus/replica.ts";

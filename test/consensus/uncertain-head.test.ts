@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A replica that has lost both the prepare and the header of its last op must not deny that op. */
 import { expect, test } from "vitest";
 import { Status } from "../../src/consensus/replica-state.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Logs are taken over whole, by replicas that have room for them, and only when that is durable. */
 import { describe, expect, test, vi } from "vitest";
 import { Status } from "../../src/consensus/replica-state.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The architecture page names folders and files, which move. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

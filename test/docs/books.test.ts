@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The page on books explains every refusal. */
 import { expect, test } from "vitest";
 import { pagesIn, sourcesIn } from "./pages.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The deployment files agree with the commands' options and with each other. */
 
 import { readFileSync } from "node:fs";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Links between pages lead somewhere, and so do the names of pages in comments. */
 import { dirname, join, sep } from "node:path";
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The compiler keeps logged codes within `logCodes`. These tests tie that list to the manual and to the sources. */
 import { expect, test } from "vitest";
 import { logCodes } from "../../src/core/log.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The tables of docs/protocol are those of the code: layouts, numbers and names. */
 
 import { expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The reference is complete: every field, flag and status is explained, with its number where it has one. */
 import { expect, test } from "vitest";
 import {

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { generalLedgerSheet } from "../../src/formats/sheets/report-sheets.ts";
 import { pagesIn, sourcesIn } from "./pages.ts";

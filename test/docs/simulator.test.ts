@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The pages about the simulator leave the lists to the code. What they point to must be there. */
 import { expect, test } from "vitest";
 import { canaries } from "../simulator/canaries/all.ts";

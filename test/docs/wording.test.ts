@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The manual writes sizes as the command line takes them. */
 import { expect, test } from "vitest";
 import { parseSize } from "../../src/formats/terminal/values.ts";

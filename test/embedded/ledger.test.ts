@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The engine in this process, and what it leaves for others. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";

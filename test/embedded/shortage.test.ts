@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A program that embeds the ledger outlives what the machine does not have. */
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Export and import in the quick tier: one book, from one ledger in memory to another. */
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";

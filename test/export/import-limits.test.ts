@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** `pacioli books import` at all its limits at once, within the documented heap and a cap on time. */
 import { spawnSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";

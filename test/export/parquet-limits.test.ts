@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Parquet files of a few bytes that claim gigabytes are refused, and every ordinary encoding is still read. */
 import { writeFileSync } from "node:fs";
 import { brotliCompressSync, gzipSync } from "node:zlib";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The feed as applications use it. */
 import { expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";

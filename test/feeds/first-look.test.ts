@@ -1,3 +1,4 @@
+// @module-tag quick
 /** `pacioli feed` in the quick tier: one book to stdout. */
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Gives the same URLs to psql and to the feed, against a real PostgreSQL with and without TLS. */
 import { execFile, execFileSync } from "node:child_process";
 import { createPrivateKey } from "node:crypto";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Runs tight-growth.mjs over a real XFS, where this user may mount one. */
 import { test } from "vitest";
 import { needs } from "../support/systems.ts";

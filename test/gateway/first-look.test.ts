@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The gateway in the quick tier: one book over HTTP, on a real server. */
 import { afterAll, expect, test } from "vitest";
 import { ada, bob, chart, line } from "../books/shop.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Requests made from the routes' own schemas, half of them damaged. `Api` checks that each answer is documented. */
 import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Models that quicktype generates from /openapi.json, used through nginx. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, delimiter, join } from "node:path";

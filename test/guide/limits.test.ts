@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The recipes for limits keep them: when refused, when sent again, and two at once. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { AccountFlags, id, TransferFlags } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The recipes for prepaid accounts lose and create no money, in whatever order their calls and retries arrive. */
 import { expect, onTestFinished, test } from "vitest";
 import * as library from "../../src/books/index.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The recipes for payments do what their page says: when refused, when sent again, and two at once. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { id } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** What the ring backend makes of results that a healthy machine does not give. */
 import { describe, expect, test } from "vitest";
 import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Linked chains, sub-batches and what a rollback restores (docs/protocol/semantics.md §2). */
 import { test } from "vitest";
 import { check } from "./script.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The change feed (docs/protocol/semantics.md §7.6). */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";

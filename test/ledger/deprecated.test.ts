@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The operations for older clients (docs/protocol/semantics.md §8): same state, other forms. */
 import { expect, test } from "vitest";
 import {

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Expiries at the edges of time, which seeds of the simulator seldom reach (docs/protocol/semantics.md §5.1). */
 import { expect, test } from "vitest";
 import { pulseExpiryMax } from "../../src/protocol/operations.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Expiry and the pulse (docs/protocol/semantics.md §5), imported events (§2.3, §3.1, §4.1). */
 import { describe, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { allocateOnHeap } from "../../src/ledger/indexes/slabs.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The order of the checks of create_accounts (docs/protocol/semantics.md §2.2 and §3), pair by pair. */
 import { expect, test } from "vitest";
 import { makeAccount } from "../reference/make.ts";

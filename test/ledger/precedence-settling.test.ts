@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * The order of the checks of create_transfers for posting and voiding (docs/protocol/semantics.md §2.2,
  * §4.4, §4.6), pair by pair.

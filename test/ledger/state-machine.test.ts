@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The state machine as a component: its life, its snapshot, its limits, the captured session. */
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

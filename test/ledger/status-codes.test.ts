@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * Every status code of the create operations, each produced by a script; and the check that the
  * list is complete, so that no status can be added or lost unnoticed.

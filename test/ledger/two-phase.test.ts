@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Pending transfers, posting, voiding, balancing and closing (docs/protocol/semantics.md §4). */
 import { describe, expect, test } from "vitest";
 import { makeSettling, makeTransfer } from "../reference/make.ts";

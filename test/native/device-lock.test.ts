@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Two nodes of one block device, as two containers have them: files here, which the mocked calls take for devices. */
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The lock file on a disk without a free block: files can be made there, but not written. */
 import {
   mkdtempSync,

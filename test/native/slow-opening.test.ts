@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A thread that hangs while it opens a data file renews no lock: another machine may have taken the file over. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

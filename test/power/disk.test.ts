@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The cache model behind `npm run power-cuts`. A disk that kept too much would make every run pass. */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** A move of random transfers into three replicas, which are killed meanwhile. */
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import {

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * Payment flows in which callers compete for the same accounts, on three replicas. Each call is delivered twice, through
  * two clients at once, and the primary is killed in the middle of all flows. No caller reads before it writes or retries.

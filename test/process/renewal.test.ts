@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * Every process of a deployment has short-lived certificates, which are renewed on disk without a signal. No call may
  * fail, on old connections or new ones. The whole sweep runs for ten minutes, with certificates of two.

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Request bodies: limits, validation, timestamps, trailers. */
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The multi-batch codec against a model written from docs/protocol/operations.md §2 alone. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The operation table and its limits against the figures of docs/protocol/operations.md. */
 import { describe, expect, test } from "vitest";
 import {

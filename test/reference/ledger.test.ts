@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The reference ledger where the recordings do not reach: imports, expiry, chains, change events. */
 import { expect, test } from "vitest";
 import { decodeMultiBatch, encodeArray, encodeMultiBatch, transferCodec } from "./codec.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * The captured session of the official client (group A of the vectors), replayed on the reference
  * ledger at the captured timestamps: reply bodies are equal, byte for byte.

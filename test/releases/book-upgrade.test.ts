@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * A cluster of 29dae8f3 (0.2.0) is upgraded member by member while that release's library posts entries and holds. After
  * the raise, the holds from before it take parts.

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** One client asks for books while its server is upgraded, and then raised. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The files that a release has exported can be imported. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** An attacker who knows the hash seed can choose colliding ids, so each start draws a new seed. */
 import { expect, test } from "vitest";
 import { collidingId } from "../ledger/colliding-id.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** How soon a pending transfer expires. The clock is the test's, so a busy machine needs no allowance. */
 import { expect, test } from "vitest";
 import {

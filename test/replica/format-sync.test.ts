@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * A new data file must still have a name after a power cut: file and directory are synced before anything is written that
  * makes it a data file, and the directory again when it has got its own name. No disk in memory has directories: this test

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A ledger whose tables are full goes on answering, and takes nothing that would break it. */
 import { expect, test } from "vitest";
 import { encodeRequest, Operation } from "../reference/operations.ts";

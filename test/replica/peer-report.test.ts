@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { PeerReport } from "../../src/server/peer-report.ts";
 

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Queries that are repeated are run again between ops, and leave the ops their turn; a replay passes them over. */
 import { expect, test } from "vitest";
 import { encodeRequest, Operation } from "../reference/operations.ts";

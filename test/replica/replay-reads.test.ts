@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A start executes its log while it reads on in the journal. */
 import { expect, test } from "vitest";
 import { accountCodec, encodeArray } from "../reference/codec.ts";

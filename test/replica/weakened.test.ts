@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * Proof that each sync and each ordering matters. `weakened-points.ts` lists every point at which
  * the code that keeps the data file waits for the disk or for itself; here each is taken away, and

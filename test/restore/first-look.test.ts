@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Backup and restore in the quick tier: one book, from a file to a new file. */
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";

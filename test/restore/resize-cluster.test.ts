@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Real processes: an embedded ledger grows to three and five replicas and shrinks again, and a standby is promoted. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

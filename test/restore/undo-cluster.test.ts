@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * Three real replicas book a mistake and go on with holds, chains and balancing transfers. The mistake is undone. Then
  * the new cluster is lost too, and comes back from the offsite copy of its backup.

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The totals of groups in a data file: built after the raise, built again by an undo, and checked by `inspect`. */
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";

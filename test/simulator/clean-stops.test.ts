@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Seeds with one replica run the final checkpoint to each of its ends, and a cluster's primary hands over. */
 import { expect, test } from "vitest";
 import { runRecordedSeed } from "../support/recorded-seed.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /**
  * A seed decides everything: its digest is the same in every process, and whichever checksum
  * implementation the replicas use.

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Small histories with known verdicts. A second reference ledger plays the cluster. */
 import { beforeEach, expect, test } from "vitest";
 import { ReferenceLedger } from "../reference/ledger.ts";

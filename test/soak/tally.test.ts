@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { profiles } from "./clients.ts";
 import { lookupOf, readMethods } from "./history.ts";

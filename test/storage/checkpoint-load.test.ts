@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * What a checkpoint costs the ops that end while it is being written. Completions of the file and pieces of memory are counted, so nothing
  * depends on time.

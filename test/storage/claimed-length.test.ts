@@ -1,3 +1,4 @@
+// @module-tag quick
 /** How long a chain of blocks is may be a peer's word: memory is taken for what comes, not for what was claimed. */
 import { expect, test } from "vitest";
 import { CheckpointReader } from "../../src/storage/checkpoint/checkpoint-reader.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Who stands in line for a repair, while addresses are handed out. */
 
 import { expect, test } from "vitest";

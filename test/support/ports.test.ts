@@ -1,3 +1,4 @@
+// @module-tag quick
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";

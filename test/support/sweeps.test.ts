@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { everyNth, everyNthSeed, firstInCi, nightlyTest, sized, sweep } from "./sweeps.ts";
 

@@ -1,25 +1,23 @@
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, test, vi } from "vitest";
-import { prefixes, tierOf, tiers } from "./tiers.ts";
+import { tierOf, tiers } from "./tiers.ts";
 
-const named = Object.values(prefixes).flat();
+/** In two parts, so that this file does not get the tag. */
+const tag = (name: string): string => `// @module-${"tag"} ${name}\n`;
 
-test("a file has the tier of its folder, unless it is named itself", () => {
-  expect(tierOf("test/new-folder/new.test.ts")).toBe("quick");
-  expect(tierOf("test/ledger/new.test.ts")).toBe("quick");
-  expect(tierOf("test/ledger/model.test.ts")).toBe("long");
-  expect(tierOf("test/interop/new.test.ts")).toBe("long");
-  expect(tierOf("test/interop/official-client.test.ts")).toBe("quick");
-  expect(tierOf("test/process/renewal.test.ts")).toBe("nightly");
+test("a file is long, unless its first line names another tier", () => {
+  expect(tierOf("a", "test();")).toBe("long");
+  expect(tierOf("a", `${tag("quick")}test();`)).toBe("quick");
+  expect(tierOf("a", tag("nightly").replace("\n", "\r\n"))).toBe("nightly");
 });
 
-test("every named path exists, so a renamed file cannot change its tier unnoticed", () => {
-  expect(named.filter((path) => !existsSync(path))).toEqual([]);
-});
-
-test("no path is named twice", () => {
-  expect(named.filter((path, index) => named.indexOf(path) !== index)).toEqual([]);
+test.each([
+  ["misspelt", tag("quik")],
+  ["misplaced", `test();\n${tag("quick")}`],
+  ["second", tag("quick") + tag("nightly")],
+])("a %s tag is refused", (_, text) => {
+  expect(() => tierOf("a.test.ts", text)).toThrow("a.test.ts may have one module tag");
 });
 
 test("vitest's configuration has every test file in exactly one tier", async () => {

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The states of journal slots when headers of other replicas are installed or the log is truncated. */
 
 import { describe, expect, test } from "vitest";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * Recovery of journals that were left in a given state. A journal is written as a line, one letter
  * per op above the checkpoint:

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The running journal: order of writes, limits, reads and failures. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";

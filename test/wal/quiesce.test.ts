@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A replica opens anew in its process: what the old one had in flight lands, and nothing after it. */
 import { describe, expect, test } from "vitest";
 import { headerWords, replySlotSize } from "../../src/core/limits.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Which copy of the superblock wins, and which copies are rewritten. */
 import { describe, expect, test } from "vitest";
 import { superblockCopySize } from "../../src/wal/data-file.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The verdicts of docs/protocol/wire.md §1.1 in their order, and every header rule of §3 and §4. */
 import { describe, expect, test } from "vitest";
 import { resealHeader, sealHeader } from "../../src/wire/build.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Format levels in messages, and what early 0.1.0 makes of them. */
 import { afterAll, describe, expect, test } from "vitest";
 import { changedPagesLimit, levelLatest } from "../../src/core/format-level.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /**
  * Every captured message is accepted, decoded, and built again from the decoded fields: the bytes
  * must be those captured, checksums included.

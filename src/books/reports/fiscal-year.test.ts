@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { type Interval, labelOf, partsOf, yearBefore, yearStartOf } from "./fiscal-year.ts";
 

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
 import type { NewEntry } from "../../protocol/books/values.ts";

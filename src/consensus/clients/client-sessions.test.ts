@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { plainBuffer } from "../../../test/support/plain-buffer.ts";
 import { headerSize, replySlotSize } from "../../core/limits.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** How queries share their places, over runs that do as they are told. */
 import { expect, test } from "vitest";
 import { plainBuffer } from "../../../test/support/plain-buffer.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The table of quorum sizes, and by enumeration of all quorums what it promises. */
 import { expect, test } from "vitest";
 import { InvariantError } from "../../core/assert.ts";

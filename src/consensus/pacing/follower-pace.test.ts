@@ -1,3 +1,4 @@
+// @module-tag quick
 import { beforeEach, expect, test } from "vitest";
 import type { ReplicaState } from "../replica-state.ts";
 import { FollowerPace } from "./follower-pace.ts";

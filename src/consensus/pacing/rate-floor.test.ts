@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { RateFloor } from "./rate-floor.ts";
 

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { beforeEach, expect, test } from "vitest";
 import { SyncPace } from "./sync-pace.ts";
 

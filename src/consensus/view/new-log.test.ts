@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { headerSize, headerWords } from "../../core/limits.ts";
 import { u64WriteNumber } from "../../core/u128.ts";

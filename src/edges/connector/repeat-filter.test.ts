@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { distinctTextsMax, RepeatFilter, repeatIntervalMs } from "./repeat-filter.ts";
 

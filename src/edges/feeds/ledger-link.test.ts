@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { ExtendedClient } from "../../client/client.ts";
 import { type ErrorCodes, RequestError } from "../../core/request-error.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The limits that take minutes or many megabytes to reach over HTTP. No caller here connects to a cluster. */
 import { EventEmitter } from "node:events";
 import type { ServerResponse } from "node:http";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { createReadStream } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { openText } from "./open-table.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A lock file is renewed through a descriptor that stays open, and never in another process's file. */
 import {
   closeSync,

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test, vi } from "vitest";
 import { addonError } from "../../../test/support/error-numbers.ts";
 import { lockByKernel } from "./kernel-lock.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** One lock file between processes that cannot look each other up: who gets it. */
 import {
   closeSync,

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { ScriptedRing } from "../../../test/io/scripted-ring.ts";
 import { Completion, Errno, type IoBuffer } from "../io.ts";

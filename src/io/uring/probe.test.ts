@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { addonError } from "../../../test/support/error-numbers.ts";
 import { uringRefusal } from "./probe.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Stored keys depend on the internals of the hash library, so an update of it must not change them. */
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";

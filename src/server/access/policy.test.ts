@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { parseAccessFile } from "./access-file.ts";
 import { Policy } from "./policy.ts";

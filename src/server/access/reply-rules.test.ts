@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The cases that a real server shows only while replicas have different access files. */
 import { expect, test } from "vitest";
 import { MessagePool } from "../../bus/message-pool.ts";

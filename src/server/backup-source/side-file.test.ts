@@ -1,3 +1,4 @@
+// @module-tag quick
 import { constants, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { headerSize, messageSizeMax } from "../../core/limits.ts";
 import { Prng } from "../../core/prng.ts";

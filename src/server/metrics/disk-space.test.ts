@@ -1,3 +1,4 @@
+// @module-tag quick
 import { statSync } from "node:fs";
 import { expect, test } from "vitest";
 import { DiskSpace, type Space } from "./disk-space.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { Message } from "../../bus/message-pool.ts";
 import { headerSize, pipelinePrepareMax } from "../../core/limits.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { samplesIn } from "../../../test/monitoring/scrape.ts";
 import { LatencyHistogram } from "./latency-histogram.ts";

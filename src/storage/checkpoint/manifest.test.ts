@@ -1,3 +1,4 @@
+// @module-tag quick
 /** A manifest may come from a peer, so its numbers are checked before anything is sized by them. */
 import { expect, test } from "vitest";
 import { levelLatest, settingsOf } from "../../core/format-level.ts";

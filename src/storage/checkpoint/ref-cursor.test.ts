@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { BlockRequest } from "../grid/block-reader.ts";
 import { IndexesState } from "../runs/index-state.ts";

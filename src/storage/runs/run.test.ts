@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { Grid } from "../grid/grid.ts";
 import { positionZero } from "./cut-position.ts";

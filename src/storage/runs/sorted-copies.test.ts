@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { portableRunKernels } from "../../native/sorted-runs/kernels.ts";
 import { SortedCopies } from "./sorted-copies.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { StorageCounters } from "../../core/counters.ts";
 import { Prng } from "../../core/prng.ts";

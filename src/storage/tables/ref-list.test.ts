@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { indexRefs, payloadWords, refWords } from "../format.ts";
 import { RefList } from "./ref-list.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { indexRefs, refWords } from "../format.ts";
 import { BlockRequest } from "../grid/block-reader.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Ids that rise with time, against the same arithmetic in bigints. */
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { isBookRow } from "./book-rows.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { changedPaths, isChangeNote, withChanges } from "./record-changes.ts";
 

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** Sizes of tables and indexes, from what the storage counts. */
 import { expect, test } from "vitest";
 import { blockSize } from "../../core/limits.ts";

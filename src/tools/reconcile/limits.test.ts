@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Each limit stops the reading of a large account at the first entry beyond it. */
 import { expect, test } from "vitest";
 import { type Account, readEntries } from "./read-account.ts";

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** The file of matches is written, edited as spreadsheets and people do, and read back. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

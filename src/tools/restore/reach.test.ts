@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import { committed, type Mark } from "../../server/known-log.ts";
 import { agreedLog, coverageOf, type JournalLog, joinedLog } from "./reach.ts";

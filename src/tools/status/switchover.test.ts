@@ -1,3 +1,4 @@
+// @module-tag quick
 import { expect, test } from "vitest";
 import type { HandoverRequest, StatusReport } from "../../wire/status-message.ts";
 import type { ReplicaAnswer } from "./cluster-status.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Programs that use our own client, in whole clusters: their course is the seed's, and what their client says of failures is true. */
 import { expect, test } from "vitest";
 import { Simulation, type SimulationResult } from "../simulation.ts";

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The large soak's checks accept a right book, and find each way in which it can be wrong. */
 import { expect, onTestFinished, test } from "vitest";
 import { type NewEntry, openBooks } from "../../../src/books/index.ts";
