@@ -22,7 +22,8 @@ function verdict() {
   const missing = paths.filter((path) => !existsSync(path));
   for (const path of missing) console.log(`ci: the tests ended without writing ${path}`);
   for (const test of files.flatMap((file) => file.assertionResults)) {
-    if (!["passed", "failed"].includes(test.status)) console.log(`ci: skipped: ${test.fullName}`);
+    if (["passed", "failed"].includes(test.status)) continue;
+    console.log(`ci: skipped, because ${test.meta.lack ?? "of no known lack"}: ${test.fullName}`);
   }
   for (const file of files.filter(({ status }) => status === "failed")) {
     console.log(`ci: failed: ${file.name} ${file.message}`);
