@@ -11,12 +11,15 @@ import { loadAddon } from "../../src/native/addon.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { digestOf, transcript } from "./lockstep.ts";
+import { digestOf, releasedLedger, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
 import { maskRead } from "./lockstep-level-5.ts";
 import { Level6Requests } from "./lockstep-level-6.ts";
 
 const pinned = "653f77aabe4c2182009fc25010690489";
+
+const upgrades = new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]);
+const opRowsMax = 8192;
 
 function run(how: "twins" | "kernels and restarts") {
   let engine!: StorageEngine;
@@ -29,11 +32,11 @@ function run(how: "twins" | "kernels and restarts") {
   };
   const requests = new Level6Requests();
   const lines = transcript(requests.all(), {
-    upgrades: new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]),
+    upgrades,
     releases: [{ StorageEngine, StateMachine }],
     restartCheckpoints: how === "twins" ? Number.POSITIVE_INFINITY : 13,
     machine: { kernels: addon && Object.create(addon, { bookEntries: { value: bookEntries } }) },
-    engine: { opRowsMax: 8192, rowKernels: addon ?? portableRowKernels },
+    engine: { opRowsMax, rowKernels: addon ?? portableRowKernels },
     onEngine: (opened) => {
       engine = opened;
     },
@@ -50,6 +53,17 @@ beforeAll(() => {
 
 test("the log has its pinned digest", () => {
   expect(digestOf(twins.lines.join("\n"))).toBe(pinned);
+});
+
+nightlyTest("6217dd75 gives the pinned digest", () => {
+  const lines = transcript(new Level6Requests().all(), {
+    upgrades,
+    releases: [releasedLedger("6217dd75")],
+    restartCheckpoints: Number.POSITIVE_INFINITY,
+    engine: { opRowsMax },
+    maskRead,
+  });
+  expect(digestOf(lines.join("\n"))).toBe(pinned);
 });
 
 test("random bundles book, repeat and refuse entries, and omit sections", () => {

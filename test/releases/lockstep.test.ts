@@ -19,10 +19,16 @@ import { StorageEngine } from "../../src/storage/engine.ts";
 import { Kind } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
 import { nightlyTest, releaseTest } from "../support/sweeps.ts";
-import { digestOf, type LedgerCode, type LockstepOptions, transcript } from "./lockstep.ts";
+import {
+  digestOf,
+  type LedgerCode,
+  type LockstepOptions,
+  releasedLedger,
+  transcript,
+} from "./lockstep.ts";
 import { BookRequests, plainRequestsFirst } from "./lockstep-books.ts";
 import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
-import { releasedModule } from "./modules.ts";
+import { lastRelease, releasedLevel, releasedModule } from "./modules.ts";
 
 /** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
 const pinned: readonly (readonly [level: number, digest: string])[] = [
@@ -43,11 +49,7 @@ const feb387d: LedgerCode = {
   ...releasedModule<Pick<LedgerCode, "StorageEngine">>("feb387d", "storage/engine.js"),
   ...releasedModule<Pick<LedgerCode, "StateMachine">>("feb387d", "ledger/state-machine.js"),
 };
-const release4: LedgerCode = {
-  ...releasedModule<Pick<LedgerCode, "StorageEngine">>("29dae8f3", "storage/engine.js"),
-  ...releasedModule<Pick<LedgerCode, "StateMachine">>("29dae8f3", "ledger/state-machine.js"),
-  ...releasedModule<Pick<LedgerCode, "QueryRun">>("29dae8f3", "ledger/query-run.js"),
-};
+const release4 = releasedLedger("29dae8f3");
 
 const never = Number.POSITIVE_INFINITY;
 const released = transcript(requests, { releases: [feb387d], restartCheckpoints: never });
@@ -134,6 +136,13 @@ test("level 3 has its pinned digest for rows that are packed", () => {
 nightlyTest("29dae8f3 gives the digest that is pinned for level 4", () => {
   const options = { releases: [release4], restartCheckpoints: never, upgrades: upgradesTo(4) };
   expect([4, digestOf(transcript(requests, options).join("\n"))]).toEqual(pinned[3]);
+});
+
+nightlyTest("the last release gives the digest that is pinned for its level", () => {
+  const level = releasedLevel[lastRelease];
+  const releases = [releasedLedger(lastRelease)];
+  const options = { releases, restartCheckpoints: never, upgrades: upgradesTo(level) };
+  expect(pinned).toContainEqual([level, digestOf(transcript(requests, options).join("\n"))]);
 });
 
 describe("books, the feed and copies at level 4", () => {

@@ -25,12 +25,21 @@ import { answerAlone } from "../support/answer-alone.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { Level4Operation } from "./lockstep-books.ts";
 import type { TimedRequest } from "./lockstep-requests.ts";
+import { type ReleaseName, releasedModule } from "./modules.ts";
 
 export interface LedgerCode {
   readonly StorageEngine: typeof StorageEngine;
   readonly StateMachine: typeof StateMachine;
   /** For a release whose queries leave the line of requests. Default: today's. */
   readonly QueryRun?: typeof QueryRun;
+}
+
+export function releasedLedger(release: Exclude<ReleaseName, "feb387d">): LedgerCode {
+  return {
+    ...releasedModule<Pick<LedgerCode, "StorageEngine">>(release, "storage/engine.js"),
+    ...releasedModule<Pick<LedgerCode, "StateMachine">>(release, "ledger/state-machine.js"),
+    ...releasedModule<Pick<LedgerCode, "QueryRun">>(release, "ledger/query-run.js"),
+  };
 }
 
 export interface LockstepOptions {
