@@ -5,7 +5,6 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ClientInitArgs, createClient, RequestError } from "../../src/client/index.ts";
-import { levelLatest } from "../../src/core/format-level.ts";
 import type { ReferenceLedger } from "../reference/ledger.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
@@ -147,11 +146,9 @@ export class Clients {
     await Promise.all(this.loaders.map((client) => this.insist(client, client.next)));
   }
 
-  /** Between rounds: adds entries to the load, once every replica knows books. */
+  /** Before the first round: adds entries to the load. */
   async openBook(model: ReferenceLedger): Promise<void> {
     const { cluster } = this;
-    if (this.entries !== null || cluster.released.size > 0) return;
-    await cluster.untilReady(cluster.indexes, levelLatest.number);
     await cluster.watch.within("the book", defineBook(this.auditor.own!, model));
     this.entries = new EntryWorkload(cluster.random);
   }

@@ -20,20 +20,17 @@ import { WatchedCluster } from "./watched-cluster.ts";
 
 export type Service = "backup" | "connector";
 
-/** @param isReleased - An earlier release refuses a file with the right `force`. */
-function identitiesOf(isReleased: boolean): Identity[] {
-  return [
-    { name: "own", write: "all", ...(isReleased ? {} : { books: { main: "force" } }) },
-    { name: "auditor", admin: "all" },
-    { name: "connector", admin: "all", byToken: true },
-    { name: "backup", admin: "all" },
-  ];
-}
+const identities: readonly Identity[] = [
+  { name: "own", write: "all", books: { main: "force" } },
+  { name: "auditor", admin: "all" },
+  { name: "connector", admin: "all", byToken: true },
+  { name: "backup", admin: "all" },
+];
 
 export class Cluster extends WatchedCluster {
   readonly replicas: Program[] = [];
   readonly services = new Map<Service, Program>();
-  /** The replicas that still run the earlier release. */
+  /** The replicas that still run the last release. */
   readonly released = new Set<number>();
   /** The replicas whose disks can be slowed. There always is one. */
   readonly slowable = new Set<number>();
@@ -61,7 +58,7 @@ export class Cluster extends WatchedCluster {
     commands: Commands,
     tls: boolean,
   ): Promise<Cluster> {
-    const credentials = await ClusterCredentials.make(size, identitiesOf(false));
+    const credentials = await ClusterCredentials.make(size, identities);
     const ports = await freePorts(size);
     const network = await FaultyNetwork.open(ports, random);
     const connectorPorts = await freePorts(size);
@@ -90,7 +87,6 @@ export class Cluster extends WatchedCluster {
   }
 
   start(replica: number): void {
-    this.credentials.allow(replica, identitiesOf(this.released.has(replica)));
     this.slowable.delete(replica);
     if (this.random.chance(1 / 3) || this.slowable.size === 0) this.slowable.add(replica);
     const args = [

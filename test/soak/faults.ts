@@ -456,11 +456,10 @@ export class Faults {
     cure();
   }
 
-  /** Other faults may prevent it, and so does a replica of the earlier release. */
+  /** Other faults may prevent it. */
   private async switchOver(): Promise<void> {
     const { cluster } = this;
-    const { indexes, random, released } = cluster;
-    if (released.size > 0) return;
+    const { indexes, random } = cluster;
     await this.aim();
     const done = await cluster.switchOver(random.chance(0.5) ? pick(random, indexes) : undefined);
     if (done === null || done.from === done.to) return;

@@ -5,6 +5,7 @@
  *
  * The restored cluster continues the same history, so the backup must hold exactly the state of the model.
  */
+import { lastRelease, releasedLevel } from "../releases/released.ts";
 import { lostPlaces } from "../support/processes/file-damage.ts";
 import { slowDisk } from "../support/processes/sickness.ts";
 import { Anomaly, Checker } from "./checker.ts";
@@ -34,17 +35,17 @@ export class Life {
     await Promise.all(indexes.map((replica) => cluster.createFile("format", replica)));
     for (const replica of indexes) cluster.start(replica);
     if (cluster.tls) cluster.startService("connector");
-    await cluster.untilReady();
+    await cluster.untilReady(indexes, releasedLevel[lastRelease]);
     cluster.startService("backup");
     const life = new Life(cluster, kinds, tally);
     await watch.within("the first answers", life.clients.open());
+    await life.clients.openBook(life.checker.model);
     return life;
   }
 
   async round(durationMs: number, hurry: boolean): Promise<void> {
     const { cluster, clients } = this;
     const { watch } = cluster;
-    await clients.openBook(this.checker.model);
     let goesOn = true;
     const load = clients
       .load(

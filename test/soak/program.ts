@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, cpSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { projectRoot } from "../../src/service/project-root.ts";
-import { type Release, releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { slowableDisk } from "../support/processes/sickness.ts";
 import type { Watch } from "./watch.ts";
@@ -13,11 +13,12 @@ const here = join(projectRoot, "test", "soak");
 /** The commands that run `pacioli`. */
 export interface Commands {
   readonly current: readonly string[];
+  /** Of the last release. */
   readonly released: readonly string[];
 }
 
 /** Copies the build, so that the clone may be built again during a run. @param bug - One of planted.mjs. */
-export function installCommands(release: Release, bug: string | undefined): Commands {
+export function installCommands(bug: string | undefined): Commands {
   const copy = temporaryFolder(join(projectRoot, "build"));
   for (const part of ["package.json", "dist", "build/pacioli.node"]) {
     const from = join(projectRoot, part);
@@ -26,7 +27,7 @@ export function installCommands(release: Release, bug: string | undefined): Comm
   const dist = join(copy, "dist");
   const node = [process.execPath, "--require", join(here, "preload.cjs"), slowableDisk.nodeOption];
   const main = bug ? [join(here, "planted.mjs"), dist, bug] : [join(dist, "command", "main.js")];
-  return { current: [...node, ...main], released: [...node, releasedMain(release)] };
+  return { current: [...node, ...main], released: [...node, releasedMain(lastRelease)] };
 }
 
 export class Program {

@@ -39,7 +39,7 @@ export class SmallSoak implements Soak {
   async perform(): Promise<void> {
     const { durationMs, sizes, seed, kinds, bug, tls } = this.options;
     const { tally, run } = this;
-    const commands = installCommands("c05a9a5", bug);
+    const commands = installCommands(bug);
     const lives = sizes.length * Math.max(1, Math.ceil(durationMs / lifeMsMax / sizes.length));
     for (let index = 0; index < lives; index += 1) {
       const size = sizes[index % sizes.length]!;
@@ -48,7 +48,7 @@ export class SmallSoak implements Soak {
       mkdirSync(folder);
       const random = new Prng(seed + index);
       const cluster = await Cluster.make(size, folder, run.watch, random, commands, tls);
-      // Only the first cluster of each size begins on the earlier release.
+      // Only the first cluster of each size begins on the last release.
       const ownKinds = kinds.filter((kind) => kind !== "upgrade" || index < sizes.length);
       this.life = await Life.begin(cluster, ownKinds, tally);
       const leftMs = (): number => (durationMs * (index + 1)) / lives - run.elapsedMs;

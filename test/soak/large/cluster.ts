@@ -1,4 +1,4 @@
-/** Three replicas with production files and small caches, each on a host of its own. They begin on release 0.2.0. */
+/** Three replicas with production files and small caches, each on its own host. They begin on the last release. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";

@@ -1,7 +1,7 @@
 /**
  * `npm run soak -- --large`: one large cluster under sustained load, on a network with delay and loss.
  *
- *   fill half on 0.2.0 ─▶ upgrade ─▶ fill the rest ─▶ (measure ─▶ each fault ─▶ check sums)* ─▶ check all ─▶ inspect
+ *   fill half ─▶ upgrade ─▶ fill the rest ─▶ (measure ─▶ each fault ─▶ check sums)* ─▶ check all ─▶ inspect
  *
  * Invariants:
  * - Every delay gets one whole round, however long that takes. Only that round has the full load and loses a file.
@@ -12,6 +12,7 @@ import { statfsSync } from "node:fs";
 import { openBooks } from "../../../src/books/index.ts";
 import { levelLatest } from "../../../src/core/format-level.ts";
 import { Prng } from "../../../src/core/prng.ts";
+import { lastRelease, releasedLevel } from "../../releases/released.ts";
 import type { LargeOptions } from "../options.ts";
 import { installCommands } from "../program.ts";
 import type { Run, Soak } from "../run.ts";
@@ -87,10 +88,10 @@ export class LargeSoak implements Soak {
     const network = await Network.make(run);
     network.heal(options.delaysMs[0]);
     run.say(`Node.js ${process.version}, TCP with ${network.congestionControl}`);
-    const cluster = new LargeCluster(run, network, installCommands("29dae8f3", options.bug));
+    const cluster = new LargeCluster(run, network, installCommands(options.bug));
     await Promise.all(replicas.map((replica) => cluster.createFile("format", replica)));
     for (const replica of replicas) cluster.start(replica);
-    await cluster.untilReady(replicas, 4);
+    await cluster.untilReady(replicas, releasedLevel[lastRelease]);
 
     const reader = await openBooks(cluster.connect("followers"));
     await run.watch.within("the chart", reader.define(chart));
