@@ -3,7 +3,7 @@
  *
  *   all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ the release refuses the files
  *
- * A release that has the latest level needs no raise, and opens the files to the end.
+ * A release that has the latest level needs no raise, and opens the files to the end. CI leaves out its second upgrade.
  *
  * Members are replaced one at a time, the primary included, and killed in between. At most one replica is down or
  * behind at any time. After each stage the judge compares the cluster with the reference ledger.
@@ -24,6 +24,7 @@ import { SeenCheckpoints } from "../support/processes/seen-checkpoints.ts";
 import { copyDataFile, mainScript } from "../support/processes/server.ts";
 import { watched } from "../support/processes/server-watch.ts";
 import { Workload } from "../support/processes/workload.ts";
+import { isNightly } from "../support/sweeps.ts";
 import { LastingRecords } from "./lasting-records.ts";
 
 export interface UpgradeOptions {
@@ -105,13 +106,16 @@ class UpgradeRun {
     await this.connect();
     await this.stage(() => this.upgradeWithoutRaise());
     await this.stage(() => this.roll("return", () => "old"));
-    await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
-    await this.stage(() => this.runRaised());
+    const upgradesAgain = this.raises || isNightly;
+    if (upgradesAgain) {
+      await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
+      await this.stage(() => this.runRaised());
+    }
     await records.importNow();
     await judge.verify(this.probe, true);
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
-    await (this.raises ? this.expectRefusal() : this.expectReturn());
+    if (upgradesAgain) await (this.raises ? this.expectRefusal() : this.expectReturn());
     const checkpointsCompared = this.checkpoints.compared;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
@@ -230,7 +234,12 @@ class UpgradeRun {
     );
     ok(!(await opened), "the release does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    match(refusing.log, /The data file has format version 6, this program reads 1( to [345])?\./);
+    const level = releasedLevel[this.options.release];
+    const reads = level === 1 ? "1" : `1 to ${level}`;
+    match(
+      refusing.log,
+      new RegExp(`The data file has format version ${latest}, this program reads ${reads}\\.`),
+    );
     execFileSync("cmp", [file, `${file}.before`]);
   }
 

@@ -1,16 +1,19 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. CI runs one from the latest release. The whole sweep adds one each from
- * c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI, first-release.test.ts and
- * levels.test.ts in test/consensus/ cover those cases without processes. test/interop/client-releases.test.ts raises a
- * cluster of c05a9a5, and each night test/releases/book-upgrade.test.ts one of 29dae8f3.
+ * a return and a raise. CI runs one from the last release, which needs no raise if it has today's level, and one from
+ * 0514db22, which always does.
+ *
+ * The whole sweep adds one each from c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI,
+ * first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
+ * test/interop/client-releases.test.ts raises a cluster of c05a9a5, and each night
+ * test/releases/book-upgrade.test.ts one of 29dae8f3.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
  */
 import { afterAll, expect, test } from "vitest";
 import { formatMilliseconds, formatTable } from "../../src/formats/terminal/output.ts";
-import { type Release, releasedMain } from "../releases/released.ts";
+import { lastRelease, type Release, releasedMain } from "../releases/released.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { releaseTest, sized, sweep } from "../support/sweeps.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
@@ -61,6 +64,9 @@ releaseTest(
 
 test("a cluster of 0514db22 upgrades, returns and raises its level without losing anything", () =>
   upgradeOnce("0514db22"));
+
+test("a cluster of the last release upgrades and returns without losing anything", () =>
+  upgradeOnce(lastRelease));
 
 async function upgradeOnce(release: Release): Promise<void> {
   const oldMain = releasedMain(release);

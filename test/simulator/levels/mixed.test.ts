@@ -47,7 +47,8 @@ test("a cluster follows primaries of 0514db22 and this release at level 5, and g
   expectMixing(report);
 });
 
-test("a cluster follows primaries of the last release and this one, and goes back", () => {
+// In CI, some of the fixed seeds run the last release.
+nightlyTest("a cluster follows primaries of the last release and this one, and goes back", () => {
   const report = run(23n, { mixed: true, without });
   expect(report.failure).toBe(null);
   const { replicas } = report.result!;
