@@ -1,11 +1,12 @@
 /**
  * The books in the data files of 0514db22 (0.3.0), and the questions that the release answered about them. They use
- * every feature of level 5. The functions take books of any release's library.
+ * every feature of level 5.
  *
  * Never change an entry or a question: the stored answers depend on them.
  */
-import type { Books, Chart, NewEntry, NewLine } from "../../src/books/index.ts";
+import type { Chart, NewEntry, NewLine } from "../../src/books/index.ts";
 import type { Answers } from "./book-questions.ts";
+import type { Open } from "./book-sets.ts";
 
 export const chart: Chart = {
   zone: "Asia/Tokyo",
@@ -21,11 +22,12 @@ export const chart: Chart = {
 };
 
 const riderCount = 40;
-const day = (number: number) => new Date(Date.UTC(2025, 0, 1 + number)).toISOString().slice(0, 10);
+export const day = (number: number) =>
+  new Date(Date.UTC(2025, 0, 1 + number)).toISOString().slice(0, 10);
 const purse = (number: number) => `riders:r${number % riderCount}:purse`;
 const coupon = (number: number) => `riders:r${number % riderCount}:coupon`;
 const driver = (number: number) => `drivers:${number % 2 === 0 ? "day" : "night"}:d${number % 6}`;
-const line = (debit: string, credit: string, amount: string): NewLine => ({
+export const line = (debit: string, credit: string, amount: string): NewLine => ({
   debit,
   credit,
   amount,
@@ -90,7 +92,8 @@ const entries: readonly Keyed[] = [
 ];
 
 /** @returns When one of the rides was recorded. */
-export async function fill(books: Books): Promise<string> {
+export async function fill(open: Open): Promise<string> {
+  const books = await open("main");
   await books.define(chart);
   for (const [key, entry] of entries) await books.post(key, entry);
   await books.update("riders:r30", { frozenBelow: true });
@@ -98,14 +101,14 @@ export async function fill(books: Books): Promise<string> {
   return (await books.entry("ride-70"))!.recorded;
 }
 
-async function all<T>(source: AsyncIterable<T>): Promise<T[]> {
+export async function all<T>(source: AsyncIterable<T>): Promise<T[]> {
   const items: T[] = [];
   for await (const item of source) items.push(item);
   return items;
 }
 
-/** What also survives an export and import. */
-export async function askFigures(books: Books, knownAt?: string): Promise<Answers> {
+export async function askFigures(open: Open, knownAt?: string): Promise<Answers> {
+  const books = await open("main");
   const answers: Answers = { chart: await books.chart() };
   for (const through of [undefined, day(89), day(300)]) {
     const at = { through, knownAt };
@@ -122,23 +125,25 @@ export async function askFigures(books: Books, knownAt?: string): Promise<Answer
     }
     of["statement"] = await all(books.statement(purse(2), "EUR", at));
   }
-  const open = await all(books.entries({ state: "held", knownAt }));
-  answers["open holds"] = open.map(({ key, remaining }) => ({ key, remaining }));
+  const held = await all(books.entries({ state: "held", knownAt }));
+  answers["open holds"] = held.map(({ key, remaining }) => ({ key, remaining }));
   answers["settings"] = await books.account("riders:r30");
   return answers;
 }
 
 /** Recorded times, and the amounts that the ledger worked out. */
-export async function askHistory(books: Books, moment: string): Promise<Answers> {
+export async function askHistory(open: Open, moment: string): Promise<Answers> {
+  const books = await open("main");
   return {
-    earlier: await askFigures(books, moment),
+    earlier: await askFigures(open, moment),
     entries: await all(books.entries()),
     retries: await Promise.all(entries.map(([key, entry]) => books.post(key, entry))),
   };
 }
 
-/** New writes that depend on old records. Each answer is a refusal's code, or the lines that were booked. */
-export async function writeMore(books: Books): Promise<Answers> {
+/** Each answer is a refusal's code, or the lines that were booked. */
+export async function writeMore(open: Open): Promise<Answers> {
+  const books = await open("main");
   const frozen = [line("bank", "riders:r30:new", "1.00 EUR")];
   const writes: Keyed[] = [
     entries[riderCount + 50]!,
@@ -167,30 +172,4 @@ export async function writeMore(books: Books): Promise<Answers> {
     answers[`drivers through ${through ?? "today"}`] = { posted, held };
   }
   return answers;
-}
-
-/** What the release answered from one data set. */
-export interface Recorded {
-  readonly moment: string;
-  readonly figures: Answers;
-  readonly history: Answers;
-  readonly more: Answers;
-}
-
-export async function record(books: Books, moment: string): Promise<Recorded> {
-  return {
-    moment,
-    figures: await askFigures(books),
-    history: await askHistory(books, moment),
-    more: await writeMore(books),
-  };
-}
-
-/** The contents of `books.json.gz`. */
-export interface ReleasedLevel5 {
-  readonly killed: Recorded;
-  readonly stopped: Recorded;
-  readonly cluster: Recorded;
-  /** After the release imported its own export. */
-  readonly imported: Pick<Recorded, "figures" | "more">;
 }

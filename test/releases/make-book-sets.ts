@@ -1,9 +1,9 @@
 /**
- * How `0514db22/` was made. It ran once, and the next release can adapt it. Only the release's own command and library
- * write and answer. Usage, from the project's folder:
+ * Makes the data sets of the last release (book-sets.ts). Only the release's own command and library write and answer.
+ * Usage, from the project's folder:
  *
- *     npx rolldown test/releases/make-level-5.ts --platform=node --file=build/make-level-5.mjs
- *     node build/make-level-5.mjs NEW_FOLDER
+ *     npx rolldown test/releases/make-book-sets.ts --platform=node --file=build/make-book-sets.mjs
+ *     node build/make-book-sets.mjs
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,13 +14,14 @@ import { gzipSync } from "node:zlib";
 import type { Books } from "../../src/books/index.ts";
 import { freePorts } from "../support/ports.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import * as questions from "./level-5-questions.ts";
-import { releasedFolder, releasedLibrary } from "./modules.ts";
+import { type BookSets, type Open, questionsOf, record } from "./book-sets.ts";
+import { chart } from "./level-5-questions.ts";
+import { lastRelease, releasedFolder, releasedLevel, releasedLibrary } from "./modules.ts";
 
-const release = "0514db22";
-const { openBooks, createClient } = releasedLibrary(release);
-const main = join(releasedFolder(release), "scripts", "pacioli.mjs");
-const target = resolve(process.argv[2]!);
+const questions = questionsOf[lastRelease];
+const { openBooks, createClient } = releasedLibrary(lastRelease);
+const main = join(releasedFolder(lastRelease), "scripts", "pacioli.mjs");
+const target = resolve("test", "releases", lastRelease);
 mkdirSync(target);
 const cwd = mkdtempSync(join(tmpdir(), "pacioli-release-"));
 const ports = await freePorts(3);
@@ -38,7 +39,7 @@ function format(files: readonly string[]): void {
 }
 
 interface Served {
-  open(book: string): Promise<Books>;
+  readonly open: Open;
   end(replica: number, signal: "SIGKILL" | "SIGTERM"): Promise<void>;
 }
 
@@ -66,15 +67,18 @@ async function serve<T>(files: readonly string[], work: (served: Served) => Prom
 /** Writes the files, and then asks copies of them. */
 async function makeSet(files: readonly string[], write: (served: Served) => Promise<string>) {
   format(files);
-  const moment = await serve(files, write);
+  return askCopies(files, await serve(files, write));
+}
+
+function askCopies(files: readonly string[], moment: string) {
   for (const file of files) execFileSync("cp", [file, `${file}.copy`], { cwd });
   const copies = files.map((file) => `${file}.copy`);
-  return serve(copies, async ({ open }) => questions.record(await open("main"), moment));
+  return serve(copies, ({ open }) => record(questions, open, moment));
 }
 
 /** A cut takes 2^17 rows, and its runs are complete before the next. Long, equal texts add rows that compress well. */
 async function pushIntoRuns(filler: Books): Promise<void> {
-  await filler.define(questions.chart);
+  await filler.define(chart);
   const entry = { lines: [], memo: "m".repeat(4000), data: "d".repeat(16_000) };
   for (let round = 0; round < 180; round += 1)
     await Promise.all(Array.from({ length: 10 }, (_, n) => filler.post(`${round}-${n}`, entry)));
@@ -83,7 +87,7 @@ async function pushIntoRuns(filler: Books): Promise<void> {
 const exported = ["accounts", "transfers", "books"];
 
 const killed = await makeSet(["killed.pacioli"], async ({ open }) => {
-  const moment = await questions.fill(await open("main"));
+  const moment = await questions.fill(open);
   for (const what of exported) run("export", at, `--what=${what}`, `${what}.jsonl`);
   run("backup", at, "backup");
   await pushIntoRuns(await open("filler"));
@@ -91,7 +95,7 @@ const killed = await makeSet(["killed.pacioli"], async ({ open }) => {
 });
 
 const stopped = await makeSet(["stopped.pacioli"], async ({ open, end }) => {
-  const moment = await questions.fill(await open("main"));
+  const moment = await questions.fill(open);
   await end(0, "SIGTERM");
   return moment;
 });
@@ -99,26 +103,34 @@ const stopped = await makeSet(["stopped.pacioli"], async ({ open, end }) => {
 const replicas = [0, 1, 2].map((replica) => `cluster-${replica}.pacioli`);
 const cluster = await makeSet(replicas, async ({ open, end }) => {
   // A cluster raises its level only while all its members run.
-  await untilLevel(ports, 5);
-  const books = await open("main");
+  await untilLevel(ports, releasedLevel[lastRelease]);
   await end(2, "SIGKILL");
-  const moment = await questions.fill(books);
+  const moment = await questions.fill(open);
   await end(0, "SIGKILL");
   await end(1, "SIGTERM");
   return moment;
 });
 
-format(["new.pacioli"]);
-const imported = await serve(["new.pacioli"], async ({ open }) => {
-  run("import", at, "--books=books.jsonl", "accounts.jsonl", "transfers.jsonl");
-  const books = await open("main");
-  return { figures: await questions.askFigures(books), more: await questions.writeMore(books) };
-});
+format(["imported.pacioli"]);
+await serve(["imported.pacioli"], async () =>
+  run("import", at, "--books=books.jsonl", "accounts.jsonl", "transfers.jsonl"),
+);
+const imported = await askCopies(["imported.pacioli"], killed.moment);
 
-const all: questions.ReleasedLevel5 = { killed, stopped, cluster, imported };
+writeFileSync(join(cwd, "mistake.jsonl"), `${JSON.stringify(questions.mistake)}\n`);
+run("undo", "--from=backup", "--without=mistake.jsonl", "--accept=all", "undone.pacioli");
+const undone = await askCopies(["undone.pacioli"], killed.moment);
+
+const all: BookSets = {
+  killed,
+  stopped,
+  cluster,
+  imported: { figures: imported.figures, more: imported.more },
+  byTools: { imported, undone },
+};
 writeFileSync(join(target, "books.json.gz"), gzipSync(JSON.stringify(all), { level: 9 }));
-const files = ["killed.pacioli", "stopped.pacioli", ...replicas, "backup"];
-files.push(...exported.map((what) => `${what}.jsonl`));
+const files = ["killed", "stopped", "imported", "undone"].map((name) => `${name}.pacioli`);
+files.push(...replicas, "backup", ...exported.map((what) => `${what}.jsonl`));
 // Holes in place of zeros make the archive quick to unpack.
 for (const file of files.filter((name) => name.endsWith(".pacioli")))
   execFileSync("fallocate", ["--dig-holes", file], { cwd });
