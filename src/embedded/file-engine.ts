@@ -63,7 +63,7 @@ export function openFileEngine(
     onOpened: (opened) => {
       server = opened;
     },
-    log: () => {},
+    log: (text) => events.onWarning(text),
     isOver: () => false,
     onOver: () => {},
     onError: (error) => events.onRefused(error),

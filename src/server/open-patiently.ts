@@ -1,4 +1,5 @@
 /** Opens a data file that another machine may still hold. The process can be stopped while it waits for the lock. */
+import { waitText } from "../io/locks/lock-file.ts";
 import { LockPatience, LockWait } from "../io/locks/lock-patience.ts";
 
 interface PatientOptions<T> {
@@ -39,11 +40,4 @@ export function openPatiently<T>(options: PatientOptions<T>): void {
     options.onOpened(opened);
   };
   attempt();
-}
-
-function waitText(pid: number): string {
-  return (
-    `process ${pid} has left a lock on the data file, from another machine or from before a ` +
-    "reboot; waiting up to 20 s to see whether it is still running"
-  );
 }

@@ -38,6 +38,7 @@ function open(name: string, flags: string): number {
 }
 
 beforeEach(() => {
+  vi.spyOn(console, "error").mockImplementation(() => {});
   folder = mkdtempSync(join(tmpdir(), "pacioli-lock-file-"));
   path = join(folder, "file.lock");
   writeFileSync(join(folder, "file"), "");

@@ -48,6 +48,8 @@ export const lookMs = 250;
 const looksMax = (2 * leaseMs) / lookMs;
 /** Long enough for a holder that missed its renewals to stop, and for a late renewal to arrive. */
 const looksBrief = (leaseMs + renewMs) / lookMs;
+/** A running holder has renewed its lock by then, so a longer wait is worth a message. */
+const looksSilent = (2 * renewMs) / lookMs;
 
 /** More failures in a row than races can explain. */
 const attemptsMax = 8;
@@ -149,8 +151,18 @@ export function look(path: string): Found | null {
   }
 }
 
+export function waitText(pid: number): string {
+  return (
+    `process ${pid} has left a lock on the data file, from another machine or from before a ` +
+    "reboot; waiting up to 20 s to see whether it is still running"
+  );
+}
+
 function watchBlocking(path: string, found: Found, looks: number): Found | null {
   for (let count = 0; count < looks; count += 1) {
+    // Not `process.emitWarning`, which would print only after the wait.
+    if (count === looksSilent)
+      console.error(`pacioli: ${path}: ${waitText(found.holder?.pid ?? 0)}`);
     sleep(lookMs);
     const next = look(path);
     if (next?.stamp !== found.stamp) return next;

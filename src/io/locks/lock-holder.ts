@@ -13,6 +13,9 @@
  * A machine is identified by its current boot and, after a restart, by its machine id and host name. Cloned machines
  * share the id, and an image may carry one into containers. So this alone never frees a file on a shared volume: the
  * lock file is also watched for several renewal periods. A container's machine id does not count.
+ *
+ * Other systems are identified by their host name. That of a Mac follows the network, so a Mac also recognizes its own
+ * lock by `startupInode`.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { fstatSync, readFileSync, readlinkSync, type Stats, statfsSync, statSync } from "node:fs";
@@ -40,6 +43,11 @@ interface HolderDetails {
   readonly descriptor: number;
   /** The file system's device number in this boot of the machine; 0: unknown. A volume mounted twice has two. */
   readonly device: number;
+  /**
+   * The data file's inode, if it is on the startup volume of a Mac. No other machine sees the file on its own startup
+   * volume, and a copy that a cloud drive makes there has another inode.
+   */
+  readonly startupInode?: string | undefined;
   /** Random: no two locks are the same. */
   readonly id: string;
   /** False if the lock is a symbolic link, created on a full disk, which cannot be renewed. */
@@ -100,6 +108,7 @@ export function ownHolder(
       kernelLocked: lockedBy !== null,
       descriptor: fd,
       device: fstatSync(fd).dev,
+      startupInode: system.pretended ? undefined : startupInodeOf(fd),
       id: randomBytes(6).toString("hex"),
       renewed: true,
     },
@@ -191,9 +200,11 @@ export function whereabouts(holder: LockHolder, own: OwnHolder): string {
   return same(holder.container, own.container) ? "" : " of another container";
 }
 
-/** Whether both run on the same kernel instance. Without boot ids, the machine's name decides. */
+/** Whether both run on the same kernel instance. Without boot ids, the startup volume or the machine's name decides. */
 function isSameSystem(holder: LockHolder, own: OwnHolder): boolean {
   if (!same(holder.boot, own.boot)) return false;
+  const { startupInode } = own.details;
+  if (startupInode !== undefined && startupInode === holder.details?.startupInode) return true;
   const machine = holder.details?.machine ?? own.details.machine;
   return own.boot !== "-" || same(machine, own.details.machine);
 }
@@ -276,6 +287,17 @@ function isLocalDisk(folder: string): boolean {
     return localFileSystems.has(statfsSync(folder).type);
   } catch {
     return false;
+  }
+}
+
+function startupInodeOf(fd: number): string | undefined {
+  if (process.platform !== "darwin") return undefined;
+  try {
+    const { dev, ino } = fstatSync(fd);
+    // Since macOS 10.15, this volume holds the home folders and the temporary ones.
+    return dev === statSync("/System/Volumes/Data").dev ? String(ino) : undefined;
+  } catch {
+    return undefined;
   }
 }
 

@@ -2,7 +2,7 @@
  * The content of a lock file, in two forms:
  *
  * - Lines of text. Every version reads the first five. The last holds a fixed-length counter that the holder increments
- *   in place, so that a watching process sees that the holder runs.
+ *   in place, so that a watching process sees that the holder runs. Releases up to 0.4.0 ignore the line `startup`.
  * - For full disks, a text short enough for a symbolic link that needs no block (ext4 keeps 59 bytes in the inode).
  *   Earlier versions find a lock file that they cannot read, and respect it.
  */
@@ -23,11 +23,12 @@ export function formatHolder(holder: LockHolder): string {
   const { pid, started, boot, container, details } = holder;
   const first = `${heading}\npid ${pid}\nstarted ${started}\nboot ${boot}\ncontainer ${container}\n`;
   if (details === null) return first;
-  const { machine, localDisk, kernelLocked, descriptor, device, id } = details;
+  const { machine, localDisk, kernelLocked, descriptor, device, id, startupInode } = details;
+  const startup = startupInode === undefined ? "" : `startup ${startupInode}\n`;
   return (
     `${first}machine ${machine}\ndisk ${localDisk ? "local" : "shared"}\n` +
     `kernel ${kernelLocked ? "locked" : "-"}\ndescriptor ${descriptor}\ndevice ${device}\nid ${id}\n` +
-    `renewed ${formatCounter(0)}\n`
+    `${startup}renewed ${formatCounter(0)}\n`
   );
 }
 
@@ -52,7 +53,8 @@ export function parseHolder(text: string): LockHolder | null {
   const localDisk = value(6, "disk") === "local";
   const kernelLocked = value(7, "kernel") === "locked";
   const details = { machine, localDisk, kernelLocked, descriptor, device, id, renewed: true };
-  return { pid, started, boot, container, details };
+  const startupInode = value(11, "startup") || undefined;
+  return { pid, started, boot, container, details: { ...details, startupInode } };
 }
 
 /** At most 59 characters while the process has fewer than 10,000 descriptors. */
