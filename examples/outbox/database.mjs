@@ -8,7 +8,13 @@ export async function transaction(work) {
   await db.query("begin");
   try {
     await work();
-    await db.query("commit");
+    // If `work` has caught an SQL error, PostgreSQL rolls back here and reports no error.
+    const { command } = await db.query("commit");
+    if (command !== "COMMIT") {
+      throw new Error(
+        "rolled back after a failed statement; rethrow its error, or use a savepoint",
+      );
+    }
   } catch (error) {
     await db.query("rollback");
     throw error;

@@ -224,3 +224,14 @@ test("kills make the sums wrong if the reader stores its cursor apart from its r
   await supervise(reader, draw(new Prng(1), 3, 150), allRead);
   expect(await spentRows()).not.toEqual(spent);
 });
+
+test("a transaction that has caught an SQL error does not pass for committed", async () => {
+  const program = `import { db, transaction } from "./database.mjs";
+    await transaction(() => db.query("select 1 / 0").catch(() => {})).finally(() => db.end());`;
+  const child = new Child(process.execPath, ["--input-type=module", "--eval", program], {
+    cwd: example,
+    env: { DATABASE_URL: postgres.url() },
+  });
+  expect(await child.ended).toBe(1);
+  expect(child.stderr).toContain("Error: rolled back after a failed statement");
+});
