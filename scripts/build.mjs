@@ -181,6 +181,7 @@ function prepare() {
   buildPart(product);
   buildAddon("--quiet");
   runScript("prebuild.mjs", [], "the addon could not be put into the package");
+  runScript("deploy-copies.mjs", [], "the deployment files could not be put into the package");
 }
 
 function build({ quiet, parts = [product, simulator] }) {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { parseAccessFile } from "../../src/server/access/access-file.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 
-const read = (name: string): string => readFileSync(`docs/operating/${name}`, "utf8");
+const read = (name: string): string => readFileSync(`deploy/${name}`, "utf8");
 
 /** The options of the command line in a unit, or in a YAML list that begins with the command. */
 function optionsOf(file: string, command: string): string[] {
@@ -47,7 +47,9 @@ test("Kubernetes replaces replicas only through their disruption budget", () => 
   expect(objects.find((text) => text.includes("kind: PodDisruptionBudget"))).toContain(
     "maxUnavailable: 1",
   );
-  expect(read("kubernetes.md")).not.toMatch(/kubectl rollout .*statefulset\/pacioli\s/);
+  expect(readFileSync("docs/operating/kubernetes.md", "utf8")).not.toMatch(
+    /kubectl rollout .*statefulset\/pacioli\s/,
+  );
 });
 
 test("generated secrets reach neither git nor an image", () => {

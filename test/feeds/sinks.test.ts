@@ -285,7 +285,7 @@ describe("PostgreSQL", () => {
       const path = newPath();
       await succeeds(command(["format", "--cluster=0", "--development", path]));
       const server = await ServerProcess.start(path, {
-        args: [...tls, `--access=${process.cwd()}/docs/operating/access.json`],
+        args: [...tls, `--access=${process.cwd()}/deploy/access.json`],
       });
       writeCredentials(folder, "feed", {
         ca: authority.ca,
@@ -297,10 +297,7 @@ describe("PostgreSQL", () => {
         ADDRESSES: server.port,
         FEED_METRICS: port,
       };
-      const unit = readFileSync("docs/operating/pacioli-feed.service", "utf8").replaceAll(
-        "\\\n",
-        "",
-      );
+      const unit = readFileSync("deploy/pacioli-feed.service", "utf8").replaceAll("\\\n", "");
       const line = /(?<=pacioli\.mjs ).*/
         .exec(unit)![0]
         .replace(/\$\{(\w+)\}/g, (_, name) => String(variables[name]))

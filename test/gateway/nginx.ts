@@ -59,7 +59,7 @@ export async function startNginx(gatewayPort: number, edit = (config: string) =>
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ledger";
   const files = ["-out", certificate, "-keyout", join(folder, "https.key")];
   await run("openssl", [...request.split(" "), "-addext", "subjectAltName=IP:127.0.0.1", ...files]);
-  let recipe = edit(readFileSync(inProject("docs/operating/nginx.conf"), "utf8"));
+  let recipe = edit(readFileSync(inProject("deploy/nginx.conf"), "utf8"));
   for (const [shipped, local] of Object.entries({
     "127.0.0.1:8080": `127.0.0.1:${gatewayPort}`,
     "listen 443": `listen 127.0.0.1:${plain}; listen 127.0.0.1:${secure}`,

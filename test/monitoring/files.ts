@@ -1,14 +1,14 @@
-/** The monitoring files of docs/operating/, and the programs that check them. */
+/** The monitoring files of deploy/, and the programs that check them. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 const root = join(import.meta.dirname, "..", "..");
 
-export const operatingPath = (name: string): string => join(root, "docs", "operating", name);
-export const operatingText = (name: string): string => readFileSync(operatingPath(name), "utf8");
+export const deployPath = (name: string): string => join(root, "deploy", name);
+export const deployText = (name: string): string => readFileSync(deployPath(name), "utf8");
 
-export const rulesText = operatingText("alerts.yml");
+export const rulesText = deployText("alerts.yml");
 
 /** Each rule's text, by the name of its alert. */
 export const rules = new Map(
@@ -23,7 +23,7 @@ interface Dashboard {
 }
 
 export const dashboardQueries = (
-  JSON.parse(operatingText("dashboard.json")) as Dashboard
+  JSON.parse(deployText("dashboard.json")) as Dashboard
 ).panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
 
 /** Finds the programs that scripts/prometheus.mjs has unpacked, or those of the machine. */

@@ -1,12 +1,12 @@
 /** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { createFeedRegistry } from "../../src/edges/feeds/metrics.ts";
 import { FeedStatus } from "../../src/edges/feeds/runner.ts";
 import { createGatewayRegistry } from "../../src/edges/gateway/metrics.ts";
 import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
 import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
-import { dashboardQueries, operatingPath, operatingText, rules } from "./files.ts";
+import { dashboardQueries, deployPath, deployText, rules } from "./files.ts";
 
 const registries = [
   new ServerMetrics("none.pacioli").registry,
@@ -32,12 +32,14 @@ const series = new Set(
 );
 
 const namesIn = (text: string): string[] => text.match(/\b(?:pacioli|process)_[a-z_]+/g) ?? [];
-const page = operatingText("monitoring.md");
+const pageText = (name: string): string => readFileSync(`docs/operating/${name}`, "utf8");
+const page = pageText("monitoring.md");
 const rows = page.split("\n").flatMap((line) => (line.startsWith("| `") ? [line.split("|")] : []));
 
 test("every metric that a file of docs/operating/ names exists", () => {
-  const files = readdirSync(operatingPath("."), { withFileTypes: true }).filter((f) => f.isFile());
-  const named = files.flatMap(({ name }) => namesIn(operatingText(name)));
+  const pages = readdirSync("docs/operating").filter((name) => name.endsWith(".md"));
+  const texts = [...pages.map(pageText), ...readdirSync(deployPath(".")).map(deployText)];
+  const named = texts.flatMap(namesIn);
   expect(dashboardQueries.flatMap(namesIn).length).toBeGreaterThan(30);
   expect(named.filter((name) => !series.has(name))).toEqual([]);
 });

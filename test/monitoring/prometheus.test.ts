@@ -20,7 +20,7 @@ import {
   mainScript,
   temporaryFolder,
 } from "../support/processes/server.ts";
-import { dashboardQueries, operatingText, prometheusEnv, promtool, rulesText } from "./files.ts";
+import { dashboardQueries, deployText, prometheusEnv, promtool, rulesText } from "./files.ts";
 import { ask, startWithMetrics } from "./scrape.ts";
 
 afterAll(cleanUp);
@@ -53,7 +53,7 @@ async function startAlertmanager(port: number): Promise<Alert[]> {
 
 /** Throws unless every address is one of these ports, so that Prometheus connects to nothing else. */
 function localConfig(targets: number[], alertmanager: number): string {
-  const config = operatingText("prometheus.yml")
+  const config = deployText("prometheus.yml")
     .replace(/10\.0\.0\.(\d):9301/g, (_, machine) => `${host}:${targets[Number(machine) - 1]}`)
     .replace("10.0.0.1:9302", `${host}:${targets[4]}`)
     .replace(":9093", `:${alertmanager}`)

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { operatingPath, promtool, rules } from "./files.ts";
+import { deployPath, promtool, rules } from "./files.ts";
 
 afterAll(cleanUp);
 
@@ -301,15 +301,13 @@ test("every rule has a case in which it fires", () => {
 
 test("promtool accepts the rules and the configuration", () => {
   const found = `${rules.size} rules found`;
-  expect(promtool(["check", "rules", "--lint-fatal", operatingPath("alerts.yml")])).toContain(
-    found,
-  );
-  expect(promtool(["check", "config", operatingPath("prometheus.yml")])).toContain(found);
+  expect(promtool(["check", "rules", "--lint-fatal", deployPath("alerts.yml")])).toContain(found);
+  expect(promtool(["check", "config", deployPath("prometheus.yml")])).toContain(found);
 });
 
 nightlyTest("each problem fires its alerts and no others", () => {
   const path = join(temporaryFolder(), "cases.yml");
-  const file = { rule_files: [operatingPath("alerts.yml")], tests: cases.map(unitTest) };
+  const file = { rule_files: [deployPath("alerts.yml")], tests: cases.map(unitTest) };
   writeFileSync(path, JSON.stringify(file)); // JSON is YAML.
   expect(promtool(["test", "rules", path])).toContain("SUCCESS");
 });
@@ -328,7 +326,7 @@ test("restarts do not hide that no scrub pass has ended for three days", () => {
   });
   const checks = [firing(71, []), firing(73, [0]), firing(99, [0, 2])];
   const tests = [{ interval: "1h", input_series: inputs, promql_expr_test: checks }];
-  const file = { rule_files: [operatingPath("alerts.yml")], evaluation_interval: "1h", tests };
+  const file = { rule_files: [deployPath("alerts.yml")], evaluation_interval: "1h", tests };
   writeFileSync(path, JSON.stringify(file));
   expect(promtool(["test", "rules", path])).toContain("SUCCESS");
 });

@@ -38,6 +38,8 @@ beforeAll(() => {
   folder = temporaryFolder();
   // Packs the existing build: building again would rewrite dist/ under the other tests.
   execFileSync(process.execPath, [join("scripts", "prebuild.mjs")], { cwd: projectRoot });
+  const copies = join(projectRoot, "scripts", "deploy-copies.mjs");
+  run("node", copies);
   const packed = execFileSync(
     "npm",
     ["pack", "--ignore-scripts", "--silent", "--pack-destination", folder],
@@ -48,6 +50,7 @@ beforeAll(() => {
       encoding: "utf8",
     },
   );
+  run("node", copies, "--remove");
   writeFileSync(join(folder, "package.json"), '{ "private": true }');
   const tarball = packed.trim().split("\n").at(-1)!;
   run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${tarball}`);
@@ -83,6 +86,14 @@ test("holds every page of the manual, and whatever they and the README link to",
       .map((link) => `${relative(root, page.path)}: ${link}`),
   );
   expect(broken).toEqual([]);
+});
+
+test("holds the deployment files, also at their paths of 0.4.0", () => {
+  for (const name of readdirSync(join(projectRoot, "deploy"))) {
+    const text = readFileSync(join(projectRoot, "deploy", name), "utf8");
+    expect(readFileSync(installed("deploy", name), "utf8")).toBe(text);
+    expect(readFileSync(installed("docs", "operating", name), "utf8")).toBe(text);
+  }
 });
 
 test("its release files list the installed and bundled libraries, but no test tool", () => {

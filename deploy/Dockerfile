@@ -1,5 +1,5 @@
 # The image of a replica or the backup. From the project's folder:
-#   docker build -f docs/operating/Dockerfile -t pacioli .
+#   docker build -f deploy/Dockerfile -t pacioli .
 # docs/operating/containers.md and kubernetes.md say how to run it.
 FROM node:24-bookworm AS build
 WORKDIR /source

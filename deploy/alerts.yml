@@ -1,4 +1,4 @@
-# Prometheus alert rules for Pacioli. See monitoring.md.
+# Prometheus alert rules for Pacioli. See docs/operating/monitoring.md.
 # Replicas are scraped as job "pacioli", the backup as job "pacioli-backup". A target label "cluster" separates ledgers.
 groups:
   - name: pacioli-cluster

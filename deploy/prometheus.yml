@@ -1,4 +1,4 @@
-# Prometheus configuration for a cluster of three, its backup and a gateway. See monitoring.md.
+# Prometheus configuration for a cluster of three, its backup and a gateway. See docs/operating/monitoring.md.
 # Replace the addresses. Keep the job names, because alerts.yml and the dashboard use them.
 global:
   scrape_interval: 15s
