@@ -1,4 +1,4 @@
-# Runs the parts of .ci/run side by side.
+# Runs the parts of .ci/run side by side, `npm test` on other systems, and the image of deploy/Dockerfile.
 name: CI
 
 on:
@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, servers, long, matrix, simulator]
+        part: [quick, confined, servers, long, matrix, simulator]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -38,6 +38,55 @@ jobs:
       # Ubuntu restricts the namespaces in which tests mount small file systems.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.part }}
+
+  systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm test
+
+  # An ordinary user, the container's own file system, and Docker's default seccomp profile, which forbids io_uring.
+  container:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: >-
+          git archive HEAD | docker run --rm --interactive --user node node:24-bookworm
+          sh -c 'mkdir ~/pacioli && cd ~/pacioli && tar -xf - && npm test'
+
+  image:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: docker build -f deploy/Dockerfile -t pacioli .
+      - run: docker run --rm --volume data:/data pacioli format --cluster=1 /data/0.pacioli
+      - run: docker run --detach --name replica --volume data:/data --publish 127.0.0.1:3001:3001 pacioli
+      - name: Check that the replica answers on its published port
+        timeout-minutes: 3
+        run: until docker run --rm --network host pacioli status --cluster=1 --addresses=3001; do sleep 1; done
+      - name: Check that it stops cleanly
+        run: |
+          docker stop -t 60 replica
+          test "$(docker wait replica)" = 0
+      - if: failure()
+        run: docker logs replica
 
   workflows:
     runs-on: ubuntu-24.04

@@ -1,9 +1,11 @@
 # A tag becomes a draft release with the package, its bill of materials and checksums. CONTRIBUTING.md has the steps.
+# A run by hand builds and tries the same files, and drafts nothing.
 name: Release
 
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -24,6 +26,7 @@ jobs:
           node-version: "24"
       - uses: mamba-org/setup-micromamba@v2
       - name: Check that the tag names a finished version
+        if: github.event_name == 'push'
         run: |
           version=$(node -p 'require("./package.json").version')
           test "$GITHUB_REF_NAME" = "v$version"
@@ -93,6 +96,7 @@ jobs:
 
   # The only job that may write. It runs none of the project's code or dependencies.
   draft:
+    if: github.event_name == 'push'
     needs: [ci, systems, containers]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
