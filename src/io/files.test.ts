@@ -122,12 +122,10 @@ describe.each([
 
   test("a creation that fails leaves nothing", async () => {
     const path = join(folder, "file");
-    const create = { sizeBytes: 2 ** 52, zeroed: [] };
-    // The free space counts as exact, because a file system that compresses would take zeros without end.
+    const create = { sizeBytes: 2 * sizeBytes, zeroed: [] };
     const space = { availableBytes: sizeBytes, bytesMax: sizeBytes, isExact: true };
     vi.spyOn(await import("../native/free-space.ts"), "freeSpaceOf").mockReturnValue(space);
-    const codes = ["ERR_NO_SPACE", has.limits ? "ERR_FILE_SIZE" : "ERR_FILE_IO"];
-    expect(codes).toContain(refusal(path, { directIo: false, create }));
+    expect(refusal(path, { directIo: false, create })).toBe("ERR_NO_SPACE");
     expect(readdirSync(folder)).toEqual([]);
   });
 

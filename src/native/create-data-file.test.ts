@@ -1,3 +1,4 @@
+// @module-tag quick
 /** New files on a simulated disk: one that cannot fit is refused early, and one that can is never refused. */
 import * as fs from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
@@ -59,13 +60,13 @@ function create(deviceBytes: number | null = null): void {
   createDataFile("file", -1, { sizeBytes: 1000 * mebibyte }, deviceBytes);
 }
 
-test.each([ext4, tmpfs])("file system %d refuses before any write", needs("diskKinds"), (type) => {
+test.each([ext4, tmpfs])("file system %d refuses before any write", (type) => {
   const disk = diskWith({ type });
   expect(create).toThrow(refusal);
   expect(disk.written).toBe(0);
 });
 
-test("a file beyond the maximum size keeps its own error", needs("diskKinds"), () => {
+test("a file beyond the maximum size keeps its own error", () => {
   diskWith({ type: ext4 });
   vi.mocked(fs.ftruncateSync).mockImplementation(() => fail("EFBIG"));
   expect(create).toThrow(expect.objectContaining({ code: "ERR_FILE_SIZE" }));
@@ -97,7 +98,7 @@ test("neither a block device nor a failure of statfs is a reason to refuse", () 
   expect(create).not.toThrow();
 });
 
-test("reserved blocks count only for a process that may use them", needs("diskKinds"), () => {
+test("reserved blocks count only for a process that may use them", needs("proc"), () => {
   const createAs = (user: number, proc: string) => () => {
     diskWith({ type: ext4, reserved: 900 });
     vi.spyOn(process, "geteuid").mockReturnValue(user);

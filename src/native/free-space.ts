@@ -4,7 +4,7 @@
  */
 import { readFileSync, statfsSync } from "node:fs";
 
-/** From <linux/magic.h>: ext2 to ext4, and tmpfs. */
+/** From <linux/magic.h>: ext2 to ext4, and tmpfs. Other systems report small numbers. */
 const exactFileSystems = new Set([0xef53, 0x0102_1994]);
 
 export interface FreeSpace {
@@ -22,7 +22,7 @@ export function freeSpaceOf(path: string): FreeSpace | null {
     const { type, blocks, bavail, bfree, bsize } = statfsSync(path);
     // FUSE and an unlimited tmpfs may report no size.
     if (blocks * bsize === 0) return null;
-    const isExact = process.platform === "linux" && exactFileSystems.has(type);
+    const isExact = exactFileSystems.has(type);
     return {
       availableBytes: bavail * bsize,
       isExact,

@@ -1,3 +1,4 @@
+// @module-tag quick
 /** An imitated Mac recognizes its own lock under a new host name, and never takes another machine's for its own. */
 import * as fs from "node:fs";
 import { hostname, tmpdir } from "node:os";
