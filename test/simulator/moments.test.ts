@@ -41,11 +41,17 @@ const crashingSeed = seedWith(["crashUs", "powerShare", "ambushUs", "slowDiskUs"
 /** Only a single server is damaged after a clean stop. */
 const stoppingSeed = seedWith(["stopUs", "stopRotShare"], 1);
 
+/** A seed whose replicas seldom crash may fill its log before many faults have struck. */
+const eventful = candidates.filter((seed) => {
+  const { crashUs, ambushUs } = drawSwarm(seed, { replicas: 3 }).faults;
+  return crashUs > 0 && crashUs < 10_000_000 && ambushUs > 0;
+});
+
 // Each further seed adds the most faults that those before it lack.
 const seeds = [crashingSeed];
 while (seeds.length < 7) {
   const missing = seeds.reduce((rest, seed) => lacking(rest, seed, 3), kinds);
-  const unused = candidates.filter((seed) => !seeds.includes(seed));
+  const unused = eventful.filter((seed) => !seeds.includes(seed));
   seeds.push(seedWith(missing, 3, unused));
 }
 
