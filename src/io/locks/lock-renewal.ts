@@ -81,6 +81,8 @@ export class LockRenewal {
         transferList: [port2],
         execArgv: [],
         env: {},
+        // V8 ends the whole process if it cannot reserve this range, as under `ulimit -v`. Its default is 128 MiB or more.
+        resourceLimits: { codeRangeSizeMb: 16 },
       });
       worker.unref();
       worker.on("error", () => {
