@@ -1,4 +1,3 @@
-// @module-tag quick
 /**
  * biome.json and scripts/lint/ enforce the layers of docs/internals/architecture.md. A wrong rule passes silently, so
  * this test lints a small tree of violations with the real configuration.

@@ -28,6 +28,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  vi.restoreAllMocks();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -160,8 +161,9 @@ describe.each([
 
   test(
     "a lock is void after a restart of the machine, or when its number was given out again",
-    needs("proc"),
+    needs("proc", "localDisk"),
     () => {
+      vi.spyOn(process, "platform", "get").mockReturnValue("linux");
       const path = join(folder, "file");
       writeFileSync(path, new Uint8Array(4096));
       for (const change of [/^boot .*$/m, /^started .*$/m] as const) {

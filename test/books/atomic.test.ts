@@ -1,4 +1,3 @@
-// @module-tag quick
 /** `postMany` with `atomic`: all entries are booked or none, whatever happens to one of them. */
 import { expect, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";

@@ -1,4 +1,3 @@
-// @module-tag quick
 /** What the official client exports at run time is here as well, with the same numbers. */
 import { createRequire } from "node:module";
 import { expect, test } from "vitest";

@@ -1,4 +1,3 @@
-// @module-tag quick
 /** The generated reference of `pacioli/books` is current and complete. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -24,8 +24,6 @@ vi.mock("node:fs", async (importOriginal) => {
     }) as T;
   return {
     ...fs,
-    // As on ext4, wherever the temporary folder is.
-    statfsSync: (path: string) => ({ ...fs.statfsSync(path), type: 0xef53 }),
     writeFileSync: unless(() => disk.full, fs.writeFileSync),
     symlinkSync: unless(() => disk.full && !disk.links, fs.symlinkSync),
   };
@@ -82,7 +80,7 @@ test.each([{}, { PACIOLI_NO_ADDON: "1" }, withoutKernel])(
 
 test(
   "where not even a link has room, the kernel's lock is enough, and nothing is left behind",
-  needs("addon", "proc"),
+  needs("addon", "proc", "localDisk"),
   async () => {
     vi.spyOn(process, "platform", "get").mockReturnValue("linux");
     Object.assign(disk, { full: true, links: false });

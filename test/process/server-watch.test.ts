@@ -1,6 +1,7 @@
 /** A wait for a server that will never answer fails with the server's log, and an unasked exit is reported. */
 import { connect } from "node:net";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
+import { unexpectedDeaths } from "../support/children.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { watched, watchedClient } from "../support/processes/server-watch.ts";
@@ -55,4 +56,16 @@ test("servers that are stopped, killed or cleaned up are not reported", async ()
   await killed.server.kill();
   await cleanUp();
   expect(report).not.toHaveBeenCalled();
+});
+
+test("a server that dies fails the running test, whatever that waits for", async () => {
+  const { server } = await startFresh();
+  const failures = vi.spyOn(unexpectedDeaths, "publish").mockImplementation(() => {});
+  process.kill(server.processId, "SIGKILL");
+  await until(
+    () => server.crashed,
+    () => server.log,
+  );
+  expect(String(failures.mock.lastCall)).toMatch(/ended unasked .*SIGKILL/);
+  failures.mockRestore();
 });

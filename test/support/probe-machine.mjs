@@ -107,6 +107,14 @@ const probes = {
         return fs.fstatSync(fd).blocks * 512 >= sizeBytes;
       }),
   ],
+  localDisk: [
+    "the temporary folder is not on a common local file system of Linux",
+    // ext4, XFS, Btrfs, overlayfs and tmpfs, from <linux/magic.h>.
+    () =>
+      [0xef53, 0x5846_5342, 0x9123_683e, 0x794c_7630, 0x0102_1994].includes(
+        fs.statfsSync(tmpdir()).type,
+      ),
+  ],
   proc: [
     "/proc does not describe processes",
     () =>

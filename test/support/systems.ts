@@ -18,6 +18,7 @@ type Feature =
   | "uncachedReads"
   | "alignedReads"
   | "storedZeros"
+  | "localDisk"
   | "proc"
   | "devices"
   | "symbolicLinks"
