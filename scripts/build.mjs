@@ -105,7 +105,7 @@ function runScript(name, args, whatFailed) {
 const say = (text) => process.stderr.write(`${text}\n`);
 
 /**
- * A part's stamp holds the digest of the sources that it was built from. It exists only while the part is whole, and no
+ * A part's stamp holds digests of its sources and of its output. It exists only while the part is whole, and no
  * build leaves an outdated one behind.
  */
 const product = {
@@ -148,8 +148,16 @@ function digestOf({ folders }) {
   return hash.digest("hex");
 }
 
+/** The build of an older commit, or the compiler alone, replaces the output and leaves the stamp. */
+function outputOf({ stamp }) {
+  const record = join(dirname(stamp), ".tsbuildinfo");
+  return existsSync(record) ? createHash("sha256").update(readFileSync(record)).digest("hex") : "";
+}
+
 function isCurrent(part) {
-  return existsSync(part.stamp) && readFileSync(part.stamp, "utf8") === digestOf(part);
+  return (
+    existsSync(part.stamp) && readFileSync(part.stamp, "utf8") === digestOf(part) + outputOf(part)
+  );
 }
 
 function buildPart(part) {
@@ -158,7 +166,7 @@ function buildPart(part) {
   rmSync(part.stamp, { force: true });
   mkdirSync(dirname(part.stamp), { recursive: true });
   part.build();
-  writeFileSync(part.stamp, digest);
+  writeFileSync(part.stamp, digest + outputOf(part));
 }
 
 const buildAddon = (...args) => runScript("build-addon.mjs", args, "the addon could not be built");
