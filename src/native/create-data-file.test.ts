@@ -78,6 +78,12 @@ test("another file system refuses after a sample", () => {
   expect(disk.written).toBe(4);
 });
 
+test("beside another writer, it refuses after all samples", () => {
+  const disk = diskWith({ costs: 3 });
+  expect(create).toThrow(refusal);
+  expect(disk.written).toBe(16);
+});
+
 test.each([
   ["has just enough space", { type: tmpfs, free: 1000 }],
   ["reports no size", { type: tmpfs, blocks: 0, free: 0 }],

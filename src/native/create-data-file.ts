@@ -99,13 +99,18 @@ export function createDataFile(
  */
 export function cannotFit(path: string, fd: number, sizeBytes: number): boolean {
   let before = { free: Number.NaN, taken: Number.NaN };
+  let costlySamples = 0;
   for (let at = 0; ; at += sampleBytes) {
     const space = freeSpaceOf(path);
     const taken = fstatSync(fd).blocks * 512;
     if (space === null || sizeBytes <= taken + space.bytesMax) return false;
     if (space.isExact) return true;
-    const shrank = Math.abs(before.free - space.bytesMax - sampleBytes) <= sampleBytes / 8;
-    if (shrank && taken - before.taken >= sampleBytes / 2) return true;
+    const excess = before.free - space.bytesMax - sampleBytes;
+    if (excess >= -sampleBytes / 8 && taken - before.taken >= sampleBytes / 2) {
+      // An excess is the work of another writer, so one such sample proves little.
+      costlySamples += 1;
+      if (excess <= sampleBytes / 8 || costlySamples === samplesMax) return true;
+    }
     if (at + sampleBytes > Math.min(sizeBytes, samplesMax * sampleBytes)) return false;
     if (space.availableBytes < 2 * sampleBytes) return false;
     before = { free: space.bytesMax, taken };
