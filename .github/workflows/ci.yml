@@ -55,6 +55,9 @@ jobs:
           node-version: 24
           cache: npm
       - run: npm test
+      # An addon that does not compile would only have its tests left out.
+      - if: runner.os == 'macOS'
+        run: test -f build/pacioli.node
 
   # An ordinary user, the container's own file system, and Docker's default seccomp profile, which forbids io_uring.
   container:
@@ -66,7 +69,7 @@ jobs:
           persist-credentials: false
       - run: >-
           git archive HEAD | docker run --rm --interactive --user node node:24-bookworm
-          sh -c 'mkdir ~/pacioli && cd ~/pacioli && tar -xf - && npm test'
+          sh -c 'mkdir ~/pacioli && cd ~/pacioli && tar -xf - && npm test && test -f build/pacioli.node'
 
   image:
     runs-on: ubuntu-24.04

@@ -12,9 +12,9 @@ import { prepareTar, prepareWine } from "./wine.mjs";
 
 const testFiles = process.argv.slice(2);
 const root = join(import.meta.dirname, "..", "..");
-// The settings of an npm that runs this script name paths of Linux.
+// The settings of an npm that runs this script name paths of Linux, and a release run demands all features of Linux.
 const env = Object.fromEntries(
-  Object.entries(prepareWine().env).filter(([name]) => !/^npm_/i.test(name)),
+  Object.entries(prepareWine().env).filter(([name]) => !/^(npm_|PACIOLI_MAY_LACK$)/i.test(name)),
 );
 env.WINEPATH += `;${prepareTar()}`;
 // On drive Z:, programs would find /proc and /dev. The space is there because many users' folders have one.

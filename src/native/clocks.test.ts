@@ -34,13 +34,14 @@ test.each([
 });
 
 test("both implementations measure the same time", () => {
-  const words = new Uint32Array(4);
+  const words = new Uint32Array(6);
   const native = systemTime();
   const portable = systemTime(true);
   native.wallNs(words, 0);
   portable.wallNs(words, 2);
-  const difference = asBigint(words, 2) - asBigint(words, 0);
-  expect(difference > -1_000_000_000n && difference < 1_000_000_000n).toBe(true);
+  native.wallNs(words, 4);
+  expect(asBigint(words, 2)).toBeGreaterThan(asBigint(words, 0) - 1_000_000_000n);
+  expect(asBigint(words, 2)).toBeLessThan(asBigint(words, 4) + 1_000_000_000n);
 });
 
 test("products are exact beyond 2^53", () => {

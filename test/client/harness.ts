@@ -75,6 +75,8 @@ export async function pass(ms: number, until: () => boolean = () => false): Prom
   for (let passed = 0; passed < ms && !until(); passed += 10) {
     vi.advanceTimersByTime(10);
     for (let turns = 0; turns < 3; turns += 1) await turn();
+    // Only Linux accepts or refuses a local connection at once.
+    while (process.getActiveResourcesInfo().includes("ConnectWrap")) await turn();
   }
 }
 

@@ -4,6 +4,6 @@ import { test } from "vitest";
 import { needs } from "../support/systems.ts";
 import { expectProgramPasses } from "./run-program.ts";
 
-test("on XFS, growth needs room for the added part only", needs("root"), (context) => {
+test("on XFS, growth needs room for the added part only", needs("loopDevices"), (context) => {
   expectProgramPasses(context, "tight-growth.mjs");
 });

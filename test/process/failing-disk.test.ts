@@ -68,6 +68,6 @@ test("after a failed write the disk is believed, not memory", async () => {
   await last.stop();
 });
 
-test("the same over ext4 on a disk that fails", needs("root"), (context) => {
+test("the same over ext4 on a disk that fails", needs("loopDevices"), (context) => {
   expectProgramPasses(context, "failing-disk.mjs", "uring");
 });

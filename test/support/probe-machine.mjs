@@ -148,6 +148,10 @@ const probes = {
         "process.on('SIGTERM', () => process.exit(0)).kill(process.pid); setTimeout(process.exit, 60_000, 1)",
       ),
   ],
+  loopDevices: [
+    "no loop device can be mounted",
+    () => runs("unshare", "--mount", "losetup", "--find"),
+  ],
   root: [
     "this user is not root",
     (path) =>

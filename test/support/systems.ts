@@ -26,6 +26,7 @@ type Feature =
   | "freedPages"
   | "memoryLimit"
   | "signals"
+  | "loopDevices"
   | "root";
 
 declare module "vitest" {

@@ -14,6 +14,7 @@ export function tlsArguments(paths: Credentials): string[] {
 export class ConnectorProcess {
   log = "";
   private over = false;
+  private isStopping = false;
   private readonly ended: Promise<number | null>;
 
   private constructor(
@@ -30,7 +31,8 @@ export class ConnectorProcess {
     this.ended = new Promise((resolve) => {
       child.on("close", (code) => {
         this.over = true;
-        if (!child.killed) unexpectedDeaths.publish(new Error(`the connector ended:\n${this.log}`));
+        if (!this.isStopping && !(child.killed && child.signalCode === "SIGKILL"))
+          unexpectedDeaths.publish(new Error(`the connector ended:\n${this.log}`));
         resolve(code);
       });
     });
@@ -68,6 +70,7 @@ export class ConnectorProcess {
   }
 
   signal(signal: NodeJS.Signals): void {
+    if (signal === "SIGTERM" || signal === "SIGINT") this.isStopping = true;
     this.child.kill(signal);
   }
 
