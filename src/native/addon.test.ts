@@ -127,7 +127,9 @@ test(
     if (addon === null || !hasRing(addon)) throw new Error("the addon has the ring here");
     const ring = addon.ringOpen(8, 16, 8, 2, 0);
     if (typeof ring === "number") throw new Error(`no ring: ${ring}`);
-    const { id } = addon.allocate(8192, false)!;
+    // Whole pages on every system, so that the buffer ends where it says.
+    const sizeBytes = 64 * 1024;
+    const { id } = addon.allocate(sizeBytes, false)!;
     const done = (): boolean => false;
     const wrong = [undefined, null, {}, -2, 0.5, 2 ** 32, 2 ** 53, Number.NaN];
     const calls: [keyof RingAddon, readonly unknown[]][] = [
@@ -156,8 +158,8 @@ test(
     }
     for (const [name, list] of [
       ["touch", [id + 1000, 0, 4096, done]],
-      ["touch", [id, 8192, 1, done]],
-      ["touch", [id, 4096, 4097, done]],
+      ["touch", [id, sizeBytes, 1, done]],
+      ["touch", [id, sizeBytes - 4096, 4097, done]],
       ["ringOpen", [7, 16, 8, 2, 0]],
       ["ringOpen", [8, 2 ** 31, 8, 2, 0]],
       ["ringOpen", [8, 16, 0, 2, 0]],

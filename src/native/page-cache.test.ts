@@ -55,7 +55,7 @@ function systemError(code: string): Error {
 
 test.each([true, false])(
   "no page of an opened file is in memory (Direct I/O %s)",
-  needs("addon", "uncachedReads"),
+  needs("addon", "uncachedReads", "cachedPages"),
   async (direct) => {
     const { files, addon } = await load(true);
     const fd = openSync(path, "r");

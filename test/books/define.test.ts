@@ -1,6 +1,6 @@
 // @module-tag quick
 /** `define`, `update` and `lock` change what they are told to, and nothing else. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { ada, all, bob, chart, codeOf, line, openShop } from "./shop.ts";
 
@@ -81,7 +81,10 @@ test("a dry run shows the changes and the names that lose a limit, and stores no
     unlimited: [{ ...lost, names: [guests[0]] }],
   });
   expect(await books.chart()).toEqual(chart);
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   expect(await books.define(part)).toEqual({ changes, unlimited: [lost] });
+  expect(String(warn.mock.lastCall)).toContain("wallets:guests:* does not get the min");
+  warn.mockRestore();
 });
 
 test("what chart() returns can be passed back, but locks nothing", async () => {

@@ -62,6 +62,15 @@ function freesPages() {
   return before - process.memoryUsage.rss() > sizeBytes / 2;
 }
 
+function countsCachedPages(path) {
+  if (!fs.existsSync(addonPath)) return false;
+  return withFile(
+    path,
+    0,
+    (fd) => fs.writeSync(fd, new Uint8Array(64 * 1024)) === require(addonPath).fileCached(fd),
+  );
+}
+
 function throws(code, action) {
   try {
     action();
@@ -90,6 +99,7 @@ const probes = {
     "no read in the temporary folder is seen to reach a disk",
     (path) => writesDirectly(path) && withFile(path, O_DIRECT, readsFromDisk),
   ],
+  cachedPages: ["the cached pages of a file cannot be counted", countsCachedPages],
   alignedReads: [
     "the temporary folder does not demand aligned memory",
     (path) =>

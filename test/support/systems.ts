@@ -16,6 +16,7 @@ type Feature =
   | "linuxAbi"
   | "directIo"
   | "uncachedReads"
+  | "cachedPages"
   | "alignedReads"
   | "storedZeros"
   | "localDisk"
@@ -58,6 +59,9 @@ export const has = Object.fromEntries(
 
 /** Options for a test, or a group of tests, that is skipped without one of these. */
 export function needs(...features: Feature[]): Pick<TestOptions, "skip" | "meta"> {
+  const unknown = features.find((feature) => !(feature in lacks));
+  if (unknown !== undefined)
+    throw new Error(`there is no feature '${unknown}'; they are: ${Object.keys(lacks).join(" ")}`);
   const lack = features.map((feature) => lacks[feature]).find((each) => each !== null);
   return lack === undefined ? {} : { skip: true, meta: { lack } };
 }
