@@ -10,9 +10,9 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import { csvCell } from "../../src/formats/sheets/text-forms.ts";
 import { formatTimestamp } from "../../src/formats/timestamps.ts";
 import { exportFile } from "../../src/tools/copy/export/export-file.ts";
-import { csvText } from "../../src/tools/copy/export/text-encoders.ts";
 import { balanceNames } from "../../src/tools/copy/history/balances.ts";
 import { latestTimestamp, type Source } from "../../src/tools/copy/history/snapshot.ts";
 import * as ledgers from "./ledgers.ts";
@@ -210,8 +210,8 @@ test("a failed export leaves nothing, and a file that appears meanwhile is kept"
 });
 
 test("text that a spreadsheet would run is escaped, and a negative balance stays a number", async () => {
-  expect(["=1+1", "+a", "-a", "@a", " =a", "\ta", '=f("a",b)', "a=b"].map(csvText)).toEqual([
-    ...["'=1+1", "'+a", "'-a", "'@a", "' =a", `"'\ta"`, `"'=f(""a"",b)"`, "a=b"],
+  expect(["=1+1", "+a", "-a", "@a", " =a", "\t=a", '=f("a",b)', "a=b"].map(csvCell)).toEqual([
+    ...["'=1+1", "'+a", "'-a", "'@a", "' =a", `"\t'=a"`, `"'=f(""a"",b)"`, "a=b"],
   ]);
   const { path } = await exported(ledger, "balances", { format: "csv", until: await timeOf(100n) });
   expect(readFileSync(path, "utf8")).toContain(",1,1,1,open,0,100,0,0,-100,\n");

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { eventJson } from "../../src/edges/feeds/event-json.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { ChangeList } from "../../src/tools/restore/undo/change-list.ts";
 import { readIds } from "../../src/tools/restore/undo/ids-file.ts";
 import { bob, chart, line } from "../books/shop.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
@@ -60,6 +61,15 @@ test.each([
   const whole = { named: keys, transfers: 0, warnings: [] };
   expect(await read(text)).toEqual(whole);
   expect(await read(text.slice(text.indexOf("\n") + 1))).toEqual(whole);
+});
+
+test("reads an undo's own list, in which no text can become a formula", async () => {
+  const list = new ChangeList(fresh());
+  const content = "\u200b=a;@b\t＝c\r+d";
+  for (const key of keys) list.add({ change: "removed", book: "shop", key, content });
+  const text = readFileSync(await list.save(fresh()), "utf8");
+  expect(text).toContain(`,"'-a, ""b"";' =c","'\u200b=a;'@b\t'＝c\ufffd+d",`);
+  expect((await read(text)).named.sort()).toEqual(keys.toSorted());
 });
 
 test("reads a row of the user's whose type is expiry", async () => {

@@ -16,7 +16,8 @@ const withoutControls = (text: string): string =>
 
 export const oneLine = (text: string): string => withoutControls(text).replace(/[\t\n]/g, " ");
 
-function csvCell(text: string): string {
+/** A text as a cell of any CSV file that we write. Not for numbers: a negative amount must stay a number. */
+export function csvCell(text: string): string {
   const inert = withoutControls(text).replace(formulaStart, "$1'");
   return /[",;\t\n]|^ | $/.test(inert) ? `"${inert.replaceAll('"', '""')}"` : inert;
 }

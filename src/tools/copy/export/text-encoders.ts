@@ -1,19 +1,11 @@
 /** CSV (RFC 4180, with LF line ends) and JSON Lines. Both write integers of more than 32 bits as decimal text. */
 import { assert } from "../../../core/assert.ts";
 import { putAscii, putDecimal, putTime } from "../../../formats/digits.ts";
+import { csvCell } from "../../../formats/sheets/text-forms.ts";
 import { summaryColumn } from "../../../formats/tables/summary.ts";
 import { type Column, cellSizeMax, type PutCell } from "../columns.ts";
 import { recordWords } from "../history/page.ts";
 import type { Encoder } from "./formats.ts";
-
-/**
- * A text cell. An apostrophe keeps a spreadsheet from running it as a formula. Numbers do not pass through here: a
- * negative balance must stay a number.
- */
-export function csvText(text: string): string {
-  const inert = /^\s*[=+\-@]|^[\t\r]/.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]/.test(inert) ? `"${inert.replaceAll('"', '""')}"` : inert;
-}
 
 /** @param escapeText - Its results are cached: text columns have few distinct values. */
 function cellWriter(column: Column, escapeText: (text: string) => string): PutCell {
@@ -100,10 +92,10 @@ function lineEncoder(
 
 export function csvEncoder(columns: readonly Column[]): Encoder {
   return lineEncoder(
-    `${[...columns.map(({ name }) => name), summaryColumn].map(csvText).join(",")}\n`,
+    `${[...columns.map(({ name }) => name), summaryColumn].map(csvCell).join(",")}\n`,
     columns.map((_, at) => (at === 0 ? "" : ",")),
-    columns.map((column) => cellWriter(column, csvText)),
-    (summary) => `,${csvText(summary)}\n`,
+    columns.map((column) => cellWriter(column, csvCell)),
+    (summary) => `,${csvCell(summary)}\n`,
   );
 }
 

@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { writeOutput } from "../../../formats/output-file.ts";
+import { csvCell } from "../../../formats/sheets/text-forms.ts";
 import { formatTimestamp } from "../../../formats/timestamps.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
 import type { TurnedGroup } from "./group-sides.ts";
@@ -75,10 +76,8 @@ const columns = [
   "user_data_32",
 ] as const;
 
-/** Keys and names are free text, which a spreadsheet must not run as a formula. */
 function cellOf(value: bigint | number | string = ""): string {
-  if (typeof value !== "string" || /^\w[\w.:-]*$|^$/.test(value)) return String(value);
-  return `"${/^[\s=+@-]/.test(value) ? "'" : ""}${value.replaceAll('"', '""')}"`;
+  return typeof value === "string" ? csvCell(value) : String(value);
 }
 
 const examplesMax = 5;
