@@ -61,6 +61,7 @@ test.each([
   ["1797797040", "like seconds since 1970; append 9 zeros for 2026-12-20T20:04"],
   ["1797797040000", "like milliseconds"],
   ["1797797040000000", "like microseconds"],
+  ["3 lis 2025", "depends on the language"],
   ["46376.5", "count of days"],
   ["1969-12-31", "before 1970"],
   ...[

@@ -6,6 +6,7 @@
  * is an error. Date libraries do guess, and keep only milliseconds.
  */
 import { formatTimestamp } from "../core/format-timestamp.ts";
+import { monthsNamed } from "./date-languages.ts";
 import { dayMs, formatOffset, offsetsNamed, readOffset, readZone, type Zone } from "./zones.ts";
 
 export { formatTimestamp };
@@ -21,7 +22,7 @@ export interface TimeRules {
   /** For times that name none. */
   readonly zone?: Zone | undefined;
   /** For dates such as 01/02/2026. */
-  readonly dateOrder?: "dmy" | "mdy" | undefined;
+  readonly dateOrder?: "dmy" | "mdy" | "ymd" | undefined;
   /** The time is an inclusive upper bound, so a date alone means the end of that day. */
   readonly isEnd?: boolean;
 }
@@ -140,34 +141,11 @@ function readCalendarTime(whole: string, rules: TimeRules): bigint {
   return BigInt(wallMs - offset) * nsPerMs + BigInt(fraction.padEnd(9, "0"));
 }
 
-const months =
-  "january february march april may june july august september october november december".split(
-    " ",
-  );
-
-const locales = "de de-AT fr es it pt nl sv da nb pl ru tr".split(" ");
-let otherMonths: Map<string, number> | undefined;
-
-/** From 0. A name that is not English must be a whole name or a usual abbreviation. */
+/** From 0. */
 function monthNamed(name: string): number {
-  const english = months.findIndex((each) => each.startsWith(name));
-  if (english >= 0) return english;
-  otherMonths ??= new Map(
-    locales.flatMap((locale) =>
-      (["long", "short"] as const).flatMap((month) => {
-        const format = new Intl.DateTimeFormat(locale, { day: "numeric", month, timeZone: "UTC" });
-        return months.map((_, at): [string, number] => {
-          const { value } = format
-            .formatToParts(Date.UTC(2000, at))
-            .find(({ type }) => type === "month")!;
-          return [value.toLowerCase().replace(".", ""), at];
-        });
-      }),
-    ),
-  )
-    .set("mär", 2)
-    .set("mrz", 2);
-  return otherMonths.get(name) ?? -1;
+  const [month = -1, other] = monthsNamed(name);
+  if (other === undefined) return month;
+  throw new TimeError("has a month that depends on the language; write it as YYYY-MM-DD");
 }
 
 /** The wall time of the day's midnight. */
@@ -199,12 +177,14 @@ function dateParts(
   const yearFirst =
     /^(\d{4})[-/.](\d\d?|[a-z]{3})[-/.](\d\d?)$/.exec(text) ?? /^(\d{4})(\d\d)(\d\d)$/.exec(text);
   if (yearFirst !== null) return [yearFirst[1]!, yearFirst[2]!, yearFirst[3]!];
+  const short = /^(\d\d)[-/.](\d\d?|\p{L}{3,})[-/.](\d\d?)$/u.exec(text);
+  if (short !== null && dateOrder === "ymd") return [short[1]!, short[2]!, short[3]!];
   const yearLast = /^(\d\d?|\p{L}{3,})([-/. ]+)(\d\d?|\p{L}{3,})[-/., ]+(\d\d|\d{4})$/u.exec(text);
   if (yearLast === null) throw unreadable();
   const [first, separator, second, year] = yearLast.slice(1) as [string, string, string, string];
   if (first.length > 2) return [year, first, second];
   if (second.length > 2) return [year, second, first];
-  let order = dateOrder;
+  let order = dateOrder === "ymd" ? undefined : dateOrder;
   // With two digits, the year could also come first.
   if (year.length === 4) {
     if (separator.startsWith(".") || Number(first) > 12 || Number(first) === Number(second))

@@ -50,6 +50,14 @@ test("every spelling of a file has the same entries", async () => {
     [spelt("2/1/2024 0:00", "2/29/2024 11:30 PM", "$1,234", "$3.50"), { currency: undefined }],
     [spelt("1-Feb-24", "Thursday, February 29, 2024", "1\u202f234,00 USD", "3,5000")],
     [spelt("2024-02-01T00:00:00Z", "20240229", "+1234", "'3.50")],
+    [spelt("1. veljače 2024.", "29. veljače 2024.", "1234", "3,5")],
+    [spelt("2024. február 1.", "2024. febr. 29.", "1234", "3,5"), { dateLanguage: "hu" }],
+    [spelt("01/02", "29/02", "1234 dolar", "Dolar 3,5"), { year: "2024", words: ["USD=dolar"] }],
+    [spelt("Feb 1", "Feb 29", "1234", "3,5"), { year: "2023-12" }],
+    [
+      sample.replace(/^(?=\d)/gm, "Wn,").replace("date", "way,date"),
+      { columns: ["side=way"], words: ["debit=Wn,credit=bank"] },
+    ],
     [spelt("1/2/24", "29/2/24", "1.234", "3,500"), { dateOrder: "dmy", decimalMark: "comma" }],
   ];
   for (const [content, options] of forms) {
@@ -99,6 +107,10 @@ test("what is unclear is named, and nothing is booked", async () => {
     [date("01/02/2024"), "--date-order"],
     [date("24/02/01"), "--date-order"],
     [date("2023-02-29"), "no valid date"],
+    [date("3. listopada 2024."), "--date-language=hr for Croatian"],
+    [date("17/02"), "--year=YYYY"],
+    ["date,account,amount\n17 Agustus 2024,,\n,bank,5\n,fees,-5", "--date-language=id"],
+    ["date,account,amount\nOct 17,,\n,bank,5\n,fees,-5", "--year=YYYY"],
     [date("45323"), "count of days"],
     [date("2024-02-01T23:30Z"), "another day in Europe/Berlin"],
     [spelt("13/02/2024", "02/29/2024", "1", "1"), "write all dates alike"],

@@ -116,8 +116,6 @@ const details: Partial<Record<Action, Details>> = {
       currency: "Of amounts that name none. Rows in other currencies are left out",
       columns:
         "Roles: date, amount, debit, credit, side, status, fee, balance, currency, reference, id, memo, skip",
-      "date-order": "How to read dates such as 01/02/2026",
-      "decimal-mark": "How to read amounts such as 1,234",
       encoding: "Of the statement, such as windows-1252",
     },
   },

@@ -16,6 +16,7 @@ import type { ProposedChart } from "../../tools/journal-import/proposed-chart.ts
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
+import { readingRules } from "./statement-reading.ts";
 import type { BooksValues } from "./syntax.ts";
 import { forCommand } from "./with-books.ts";
 
@@ -29,17 +30,14 @@ const moreText = ({ length }: readonly unknown[]): string =>
   `and ${formatCount(length - listedMax)} more (--json lists all)`;
 
 function optionsOf(values: BooksValues, progress: Progress): ImportOptions {
-  const { source, currency, encoding, columns, statuses } = values;
+  const { source, currency, encoding } = values;
   let drawn = "";
   return {
     source,
     currency,
     encoding,
-    columns,
-    statuses,
+    ...readingRules(values),
     dryRun: values["dry-run"],
-    dateOrder: values["date-order"],
-    decimalMark: values["decimal-mark"],
     skipUnknownColumns: values["skip-unknown-columns"],
     bookSimilar: values["book-similar"],
     onProgress(step, share) {

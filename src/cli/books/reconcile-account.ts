@@ -6,7 +6,7 @@ import { type Finding, type Reconciliation, reconcile } from "../../tools/reconc
 import { CommandError } from "../command-error.ts";
 import { quoted, userPath } from "../paths.ts";
 import { type BookRun, periodOf } from "./option-values.ts";
-import { setApartNote, setApartText } from "./statement-reading.ts";
+import { readingRules, setApartNote, setApartText } from "./statement-reading.ts";
 
 const titles: Record<keyof Reconciliation["explanation"], string> = {
   earlier: "Difference from before the period",
@@ -57,18 +57,15 @@ const findingSheet: Sheet<[number, Finding]> = {
 
 export async function reconcileAccount(run: BookRun, account: string, file: string): Promise<void> {
   const { books, chart, values, terminal } = run;
-  const { currency, columns, encoding, days, invert } = values;
+  const { currency, encoding, days, invert } = values;
   const written = values["write-matches"];
   const result = await reconcile(books, chart, account, userPath(file), {
     ...periodOf(run),
     currency,
-    columns,
     encoding,
     days,
     invert,
-    statuses: values.statuses,
-    dateOrder: values["date-order"],
-    decimalMark: values["decimal-mark"],
+    ...readingRules(values),
     closingBalance: values["closing-balance"],
     matches: values.matches === undefined ? undefined : userPath(values.matches),
     writeMatches: written === undefined ? undefined : userPath(written),

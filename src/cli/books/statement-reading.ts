@@ -1,12 +1,39 @@
-/** The option that explains statuses, and the list of a statement's rows that are no payments. */
+/** The options that say how to read a statement or a journal, and the list of rows that are no payments. */
 import { oneLine } from "../../formats/sheets/text-forms.ts";
 import { formatCount, formatTable } from "../../formats/terminal/output.ts";
 import type { ApartRow } from "../../tools/reconcile/read-statement.ts";
-import { texts } from "../options.ts";
+import { choice, type OptionValues, text, texts } from "../options.ts";
 
-export const statusesOption = texts({
-  help: "What the words of a status column mean: posted, pending, failed or memo",
-  valueName: "MEANING=WORD",
+export const readingOptions = {
+  columns: texts({
+    help: "What the columns of the file mean, such as date=Day,skip=Checked",
+    valueName: "ROLE=NAME",
+  }),
+  statuses: texts({
+    help: "What the words of a status column mean: posted, pending, failed or memo",
+    valueName: "MEANING=WORD",
+  }),
+  words: texts({
+    help: "The file's words for currencies and sides, such as CNY=RMB,debit=Keluar",
+    valueName: "MEANING=WORD",
+  }),
+  "date-order": choice(["dmy", "mdy", "ymd"], { help: "How to read dates such as 01/02/2026" }),
+  "date-language": text({ help: "Of the names of months, such as hr or pt-BR", valueName: "CODE" }),
+  year: text({
+    help: "Of dates without one. Across New Year, the earliest month, such as 2025-12",
+    valueName: "YEAR",
+  }),
+  "decimal-mark": choice(["point", "comma"], { help: "How to read amounts such as 1,234" }),
+};
+
+export const readingRules = (values: OptionValues<typeof readingOptions>) => ({
+  columns: values.columns,
+  statuses: values.statuses,
+  words: values.words,
+  dateOrder: values["date-order"],
+  dateLanguage: values["date-language"],
+  year: values.year,
+  decimalMark: values["decimal-mark"],
 });
 
 const reasons: Record<ApartRow["kind"], string> = {

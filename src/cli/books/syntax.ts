@@ -6,7 +6,7 @@ import { choice, flag, integer, type OptionValues, text, texts } from "../option
 import { fileOption, refuseWithFile } from "../with-file.ts";
 import { changeOptions } from "./change-options.ts";
 import { importOptions } from "./import-options.ts";
-import { statusesOption } from "./statement-reading.ts";
+import { readingOptions } from "./statement-reading.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
 
@@ -39,18 +39,12 @@ export const booksOptions = {
   titles: flag("Look up titles even for more than 10,000 rows"),
   held: flag("Only open holds"),
   "dry-run": flag("Only show what would be changed or refused"),
-  "date-order": choice(["dmy", "mdy"], { help: "How to import dates such as 01/02/2026" }),
-  "decimal-mark": choice(["point", "comma"], { help: "How to import amounts such as 1,234" }),
   encoding: text({
     help: "Of the chart or the imported file, such as windows-1252",
     valueName: "NAME",
     defaultText: "UTF-8 or UTF-16",
   }),
-  columns: texts({
-    help: "What the columns of the file mean, such as date=Day,skip=Checked",
-    valueName: "ROLE=NAME",
-  }),
-  statuses: statusesOption,
+  ...readingOptions,
   ...importOptions,
   days: integer({
     help: "How far apart the dates of equal amounts may be",
@@ -173,7 +167,10 @@ export const actions = {
     "invert",
     "columns",
     "statuses",
+    "words",
     "date-order",
+    "date-language",
+    "year",
     "decimal-mark",
     "encoding",
   ]),
@@ -184,10 +181,13 @@ export const actions = {
     "dry-run",
     "source",
     "date-order",
+    "date-language",
+    "year",
     "decimal-mark",
     "encoding",
     "columns",
     "statuses",
+    "words",
     "skip-unknown-columns",
     "write-chart",
     "book-similar",

@@ -1,6 +1,6 @@
 /**
  * Tells what a cell looks like: a date, a figure, a side or a currency. That finds the first row of a file, and columns
- * that must not be left out. The exact readers of dates and amounts are in journal-values.ts.
+ * that must not be left out. The exact readers are in file-dates.ts and journal-values.ts.
  */
 
 export type Side = "debit" | "credit";

@@ -9,8 +9,9 @@ import type { UserError } from "../../core/user-error.ts";
 import { textOf } from "../../formats/tables/cells.ts";
 import { errorAt, type RawRow, shown, type Table } from "../../formats/tables/table.ts";
 import { delimiters } from "../../formats/tables/text-tables.ts";
-import { isDateLike } from "./cell-kinds.ts";
+import type { DateRules } from "./file-dates.ts";
 import { plain, type Start } from "./find-start.ts";
+import type { Words } from "./words.ts";
 
 export interface FileKind<Role extends string> {
   readonly noun: "journal" | "statement";
@@ -32,13 +33,15 @@ export interface FileKind<Role extends string> {
   readonly example: string;
 }
 
-export interface FileRules {
+export interface FileRules extends DateRules {
   /** For a file that is neither UTF-8 nor UTF-16. */
   readonly encoding?: string | undefined;
   /** Each is `ROLE=NAME`, or several with commas between. `#3` is the third column. The role `skip` leaves one out. */
   readonly columns?: readonly string[] | undefined;
   /** Each is `MEANING=WORD`, or several with commas between. */
   readonly statuses?: readonly string[] | undefined;
+  /** The same, for currencies and sides. */
+  readonly words?: readonly string[] | undefined;
 }
 
 export interface Column<Role extends string> {
@@ -73,13 +76,22 @@ export class ColumnFile<Role extends string> {
     private readonly table: Table,
     readonly kind: FileKind<Role>,
     readonly columns: readonly Column<Role>[],
+    readonly words: Words,
     private readonly start: Start,
     private readonly refuseIfChanged: () => void,
   ) {}
 
   /** The cells of the first rows that have a date. */
   get sample(): Start["sample"] {
-    return this.start.sample.filter((cells) => cells.some(isDateLike));
+    const at = this.columns.findIndex(({ role }) => role === "date");
+    // Only its column tells the date `03.10` from an amount.
+    return this.start.sample.filter(
+      (cells) => cells.some(this.isDate) || /^\d\d?\.\d\d(?: |$)/.test(cells[at] ?? ""),
+    );
+  }
+
+  get isDate(): Start["isDate"] {
+    return this.start.isDate;
   }
 
   /** What the user needs to name the columns: a clause. */

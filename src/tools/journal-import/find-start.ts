@@ -14,12 +14,16 @@ export interface Line {
   readonly cells: readonly string[];
 }
 
+type IsDate = (cell: string) => boolean;
+
 export interface Start {
   /** Of the header, or of the first row. */
   readonly line: number;
   readonly delimiter: string;
   /** Undefined if the file has no header. */
   readonly names: readonly string[] | undefined;
+  /** Whether a cell looks like a date of this file. */
+  readonly isDate: IsDate;
   readonly titles: readonly Line[];
   /** The cells of the first rows. */
   readonly sample: readonly (readonly string[])[];
@@ -71,16 +75,28 @@ export function mostFrequent(values: readonly number[]): number {
   return [...counts].reduce((best, each) => (each[1] > best[1] ? each : best), [0, 0])[0];
 }
 
-const hasDate = ({ cells }: Line): boolean => cells.length > 1 && cells.some(isDateLike);
-const hasValue = ({ cells }: Line): boolean =>
-  cells.some((cell) => isDateLike(cell) || isMoneyLike(cell));
+const datedIn = (lines: readonly Line[], isDate: IsDate): Line[] =>
+  lines.filter(({ cells }) => cells.length > 1 && cells.some(isDate));
+const hasValue = ({ cells }: Line, isDate: IsDate): boolean =>
+  cells.some((cell) => isDate(cell) || isMoneyLike(cell));
+
+/** Beside usual dates, `1/12` is a page or an installment. So other dates count only if most rows have no usual one. */
+function dateTest(splits: readonly { lines: readonly Line[] }[], isOtherDate: IsDate): IsDate {
+  const count = (isDate: IsDate): number =>
+    Math.max(0, ...splits.map(({ lines }) => datedIn(lines.slice(0, sampleMax), isDate).length));
+  const isAnyDate: IsDate = (cell) => isDateLike(cell) || isOtherDate(cell);
+  const usual = count(isDateLike);
+  return 2 * usual > count((cell) => /\p{Nd}/u.test(cell)) || 2 * usual > count(isAnyDate)
+    ? isDateLike
+    : isAnyDate;
+}
 
 /** The line above the rows, if it has a word wherever the first has a date or a figure, and no value of theirs. */
-function headerAbove(lines: readonly Line[]): Line | undefined {
-  const dated = lines.filter(hasDate);
+function headerAbove(lines: readonly Line[], isDate: IsDate): Line | undefined {
+  const dated = datedIn(lines, isDate);
   const width = mostFrequent(dated.map(({ cells }) => cells.length));
-  const dateAt = mostFrequent(dated.map(({ cells }) => cells.findIndex(isDateLike)));
-  const rows = dated.filter(({ cells }) => isDateLike(cells[dateAt] ?? ""));
+  const dateAt = mostFrequent(dated.map(({ cells }) => cells.findIndex(isDate)));
+  const rows = dated.filter(({ cells }) => isDate(cells[dateAt] ?? ""));
   const first = rows.find(({ cells }) => cells.some(isFigureLike)) ?? rows[0]!;
   const isName = (text = ""): boolean => /^\D*\p{L}/u.test(text) && !isFigureLike(text);
   const fits = (cells: readonly string[]): boolean =>
@@ -92,13 +108,13 @@ function headerAbove(lines: readonly Line[]): Line | undefined {
     (each) =>
       each.line < first.line &&
       each.cells.length >= width - 1 &&
-      !hasValue(each) &&
+      !hasValue(each, isDate) &&
       fits(each.cells),
   );
 }
 
 /** Undefined if the text has neither a header nor a row with a date. */
-export function findStart(head: string, judge: Judge): Start | undefined {
+export function findStart(head: string, judge: Judge, isOtherDate: IsDate): Start | undefined {
   const texts = head.split(lineEnd);
   const splits = delimiters
     .filter((delimiter) => head.includes(delimiter))
@@ -106,11 +122,13 @@ export function findStart(head: string, judge: Judge): Start | undefined {
       const all = linesOf(texts, delimiter);
       return { delimiter, all, lines: all.filter(({ isInner }) => !isInner) };
     });
+  const isDate = dateTest(splits, isOtherDate);
   type Split = (typeof splits)[number];
   const startAt = ({ delimiter, lines }: Split, { line, cells }: Line, isHeader = true): Start => ({
     line,
     delimiter,
     names: isHeader ? cells : undefined,
+    isDate,
     titles: lines.filter((each) => each.line < line),
     sample: lines
       .filter((each) => each.line >= line + (isHeader ? 1 : 0))
@@ -119,7 +137,7 @@ export function findStart(head: string, judge: Judge): Start | undefined {
   });
   const named = (verdict: ReturnType<Judge>): Start | undefined => {
     const fits = (each: Line): boolean =>
-      each.cells.length > 1 && !hasValue(each) && judge(each.cells) === verdict;
+      each.cells.length > 1 && !hasValue(each, isDate) && judge(each.cells) === verdict;
     const starts = splits.flatMap((split) => {
       const header = split.all.find(fits);
       return header === undefined ? [] : startAt(split, header);
@@ -129,17 +147,17 @@ export function findStart(head: string, judge: Judge): Start | undefined {
 
   const whole = named("whole");
   if (whole !== undefined) return whole;
-  const counts = splits.map(({ lines }) => lines.filter(hasDate).length);
+  const counts = splits.map(({ lines }) => datedIn(lines, isDate).length);
   const split = splits[counts.indexOf(Math.max(1, ...counts))];
-  const header = split && headerAbove(split.lines);
+  const header = split && headerAbove(split.lines, isDate);
   if (header !== undefined) return startAt(split!, header);
   const isRow = (each: Line): boolean =>
-    hasValue(each) ||
+    hasValue(each, isDate) ||
     each.cells.some((cell) => /^\d/.test(cell) || isFigureLike(cell)) ||
     each.cells.filter((cell) => cell !== "").length > 2;
   const first = split?.lines.find(isRow);
   const partial = named("partial");
-  if (first === undefined || (partial && partial.line < split!.lines.find(hasDate)!.line))
+  if (first === undefined || (partial && partial.line < datedIn(split!.lines, isDate)[0]!.line))
     return partial;
   return startAt(split!, first, false);
 }

@@ -55,6 +55,8 @@ export class Grouping {
   private readonly marks = new Map<FileCurrency, Sums>();
   private readonly subtotals = new Map<FileCurrency, Sums>();
   private characters = 0;
+  /** What stood in place of a date in the last heading, if no voucher has followed. */
+  private unreadDate = "";
   /** The status of the voucher above, if that was left out. */
   private unposted: string | undefined;
 
@@ -143,6 +145,7 @@ export class Grouping {
     } else if (/\d/.test(row.date)) {
       // If this is a heading with an unreadable date, its rows must not join the voucher above.
       this.current = null;
+      this.unreadDate = row.date;
     }
   }
 
@@ -164,11 +167,14 @@ export class Grouping {
     const id = row.group || row.key || (row.voucher && `${row.journal}\n${row.voucher}`);
     if (row.date === "") {
       const isSame = id === "" || id === this.id || id === `\n${current?.details.number}`;
+      // The fault of that date names the option that reads it.
+      if (this.unreadDate !== "") this.dateOf(this.unreadDate);
       if (current === null || !isSame) throw missing("date");
       this.isContinued = true;
       return current;
     }
     const date = this.dateOf(row.date);
+    this.unreadDate = "";
     // Where only first rows have a date, a number such as "ACH" may be that of several vouchers.
     if (current?.date === date && !this.isContinued) {
       if (id === "" ? this.continues(current, row) : id === this.id) return current;

@@ -111,6 +111,10 @@ export class JournalFile {
       .filter(({ role }, at) => role !== "unused" || this.file.columns[at]!.name !== "");
   }
 
+  isDate(text: string): boolean {
+    return /^\d/.test(text) || this.file.isDate(text);
+  }
+
   /** Once the rows have been read. @throws {UserError} */
   refuseSpareColumns(skipsUnknown: boolean): void {
     this.spares.refuse(skipsUnknown);
@@ -158,16 +162,16 @@ export class JournalFile {
   private rowOf(raw: RawRow): WrittenRow {
     const { file, by } = this;
     const date = file.text(raw, by.date);
-    const currency = file.text(raw, by.currency);
+    const currency = file.words.of(file.text(raw, by.currency));
     const comment = file.text(raw, by.comment);
     return {
       line: raw.line,
       date: date.length > 10 ? date.replace(localClock, "").replace(/,$| at$/, "") : date,
       account: file.text(raw, by.account),
-      debit: file.text(raw, by.debit),
-      credit: file.text(raw, by.credit),
-      amount: file.text(raw, by.amount),
-      side: file.text(raw, by.side),
+      debit: this.figureOf(raw, "debit"),
+      credit: this.figureOf(raw, "credit"),
+      amount: this.figureOf(raw, "amount"),
+      side: by.side ? file.words.inSide(file.text(raw, by.side)) : "",
       status: file.text(raw, by.status),
       currency: currency.length > 10 ? currency.replace(/^CURRENCY::/, "") : currency,
       voucher: file.text(raw, by.voucher ?? by.key),
@@ -186,6 +190,12 @@ export class JournalFile {
           : this.tagColumns.map((column) => file.text(raw, column)),
       stray: this.spares.note(raw),
     };
+  }
+
+  /** In a file of pairs, debit and credit are accounts. */
+  private figureOf(raw: RawRow, role: "debit" | "credit" | "amount"): string {
+    const text = this.file.text(raw, this.by[role]);
+    return this.isPaired && role !== "amount" ? text : this.file.words.inFigure(text, role);
   }
 
   private commentOf(raw: RawRow, cleaned: string): string {

@@ -1,16 +1,15 @@
 /**
- * Reads the dates and amounts of a bookkeeper's file. Nothing is rounded or guessed. `1,234` and `01/02/2026` are read
- * as an option says, or as other rows of the file prove. Otherwise they are errors.
+ * Reads the amounts of a bookkeeper's file. Nothing is rounded or guessed. `1,234` is read as an option says, or as
+ * other rows of the file prove. Otherwise it is an error.
  */
 
 import { CellError, shown } from "../../formats/tables/table.ts";
-import { readDay, TimeError, type TimeRules } from "../../formats/timestamps.ts";
-import { readZone } from "../../formats/zones.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
-import type { Day } from "../../protocol/books/values.ts";
+import { isCurrencyLike } from "./cell-kinds.ts";
+import type { DateRules } from "./file-dates.ts";
+import { wordsOption } from "./words.ts";
 
-export interface ValueRules {
-  readonly dateOrder?: TimeRules["dateOrder"];
+export interface ValueRules extends DateRules {
   readonly decimalMark?: "point" | "comma" | undefined;
   /** For amounts that name none. */
   readonly currency?: string | undefined;
@@ -18,63 +17,12 @@ export interface ValueRules {
   readonly positive?: "debit" | "credit" | undefined;
 }
 
-/** The styles that are the only way to read one of the texts. */
-function provenStyles<Style>(
-  styles: readonly Style[],
-  texts: Iterable<string>,
-  fits: (text: string, style: Style) => boolean,
-): Style[] {
-  const proven = new Set<Style>();
-  for (const text of texts) {
-    const fitting = styles.filter((style) => fits(text, style));
-    if (fitting.length === 1) proven.add(fitting[0]!);
-  }
-  return [...proven];
-}
-
-/** The written dates settle the order of day and month. The reader throws `CellError`. */
-export function dateReader(
-  written: Iterable<string>,
-  chart: Pick<Chart, "zone">,
-  rules: ValueRules,
-): (date: string) => Day {
-  const zone = readZone(chart.zone);
-  const read = (text: string, dateOrder?: TimeRules["dateOrder"]): Day | { fault: string } => {
-    try {
-      return readDay(text, { zone, dateOrder });
-    } catch (error) {
-      if (error instanceof TimeError) return { fault: error.message };
-      throw error;
-    }
-  };
-  const texts = [...new Set(written)];
-  // A date that needs an order proves none: in 26/01/02, the year may come first.
-  const orders = provenStyles(
-    ["dmy", "mdy"] as const,
-    texts,
-    (text, order) => typeof read(text) === "string" && typeof read(text, order) === "string",
-  );
-  const order = rules.dateOrder ?? orders[0];
-  const days = new Map<string, ReturnType<typeof read>>();
-  return (date) => {
-    let day = days.get(date);
-    if (day === undefined) {
-      day = read(date, order);
-      days.set(date, day);
-    }
-    if (typeof day === "string") return day;
-    const fault =
-      typeof read(date) === "string"
-        ? `does not have the order ${order} of ${rules.dateOrder ? "--date-order" : "other rows"}; write all dates alike`
-        : day.fault;
-    throw new CellError("date", `${shown(date)} ${fault}.`);
-  };
-}
-
 /** Characters. It bounds the work of the patterns. */
 const amountMax = 100;
 const unitLast = /^(?<digits>[\d.,'’ ]+?) ?(?<unit>[\p{L}\p{Sc}][\p{L}\p{Sc}\w.-]*)?$/u;
-const unitFirst = /^(?<unit>[\p{L}\p{Sc}]\S* |[\p{L}\p{Sc}]+)(?<digits>[\d.,'’ ]+)$/u;
+/** The dot in `Rs.500` is no decimal mark. */
+const unitFirst =
+  /^(?<unit>[\p{L}\p{Sc}]\S* |\p{L}*\p{Ll}\.|[\p{L}\p{Sc}]+)(?<digits>[\d.,'’ ]+)$/u;
 /** Groups have three digits. In India, all but the last have two. */
 const numbers = {
   point: /^(\d*|[1-9]\d{0,2}(?:[,'’ ]\d{3})+|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.(\d+))?$/,
@@ -162,9 +110,13 @@ function currencyReader(
   return (units) => {
     const unknown = units.find((unit) => !meanings.has(unit));
     if (unknown !== undefined) {
+      // A known currency is hardly another word for the book's.
+      const likely = isCurrencyLike(unknown)
+        ? undefined
+        : (preferred ?? (all.length === 1 ? all[0] : undefined));
       throw new CellError(
         "amount",
-        `the chart has no currency ${shown(unknown)}; correct it, or add it with 'pacioli books define'.`,
+        `the chart has no currency ${shown(unknown)}; correct it, or add it with 'pacioli books define', or if it is a word for one of the chart's currencies, debit or credit, say which, as in ${wordsOption(likely ?? "CODE", unknown)}.`,
       );
     }
     const [first = all, second] = units.map((unit) => meanings.get(unit)!);
@@ -252,7 +204,13 @@ export class AmountReader {
       .filter((match) => match !== null);
     if (parts === null || reading === undefined) {
       const example = possible[0] === "point" ? "1234.50" : "1234,50";
-      throw faultOf(amount, `is no amount; write it like ${example}`);
+      const other = /^\P{L}*$|\de[-+]?\d/iu.test(amount)
+        ? ""
+        : ", explain a currency or side in it with --words=MEANING=WORD";
+      throw faultOf(
+        amount,
+        `is no amount; write it like ${example}${other}, or delete the row if it is a note`,
+      );
     }
     if (other !== undefined && other[2] !== reading[2]) {
       throw faultOf(

@@ -9,10 +9,13 @@ import { UserError } from "../../core/user-error.ts";
 import { openText } from "../../formats/tables/open-table.ts";
 import { shown } from "../../formats/tables/table.ts";
 import { csvTable, lineEnd, type TextFile } from "../../formats/tables/text-tables.ts";
-import { isCurrencyLike, isDateLike, isFigureLike, nameKey } from "./cell-kinds.ts";
+import { isCurrencyLike, isFigureLike, nameKey } from "./cell-kinds.ts";
 import { type Column, ColumnFile, type FileKind, type FileRules } from "./column-file.ts";
-import { findStart, mostFrequent, type Start } from "./find-start.ts";
+import { DateSpelling } from "./date-spelling.ts";
+import { findStart, type Judge, mostFrequent, type Start } from "./find-start.ts";
+import { checkYear } from "./missing-year.ts";
 import { otherFormatText } from "./other-formats.ts";
+import { Words } from "./words.ts";
 
 interface Choice<Role> {
   readonly role: Role | "skip";
@@ -47,6 +50,7 @@ const hasName = ({ name }: Choice<string>, written: string): boolean =>
 function nameReader<Role extends string>(
   kind: FileKind<Role>,
   choices: Choice<Role>[],
+  words: Words,
 ): NameReader<Role> {
   const table = new Map<string, { role: Role; rank: number }>();
   for (const role of Object.keys(kind.names) as Role[])
@@ -58,7 +62,7 @@ function nameReader<Role extends string>(
       const end = whole === undefined ? unitEnd.exec(name) : null;
       const start = end === null ? undefined : table.get(nameKey(name.slice(0, end.index)));
       const found = start !== undefined && kind.figures.includes(start.role) ? start : whole;
-      const unit = end?.[1] ?? end?.[2] ?? "";
+      const unit = words.of(end?.[1] ?? end?.[2] ?? "");
       const role = (
         choices.find((choice) => positionIn(choice) === at + 1) ??
         choices.find((choice) => hasName(choice, name))
@@ -143,7 +147,7 @@ function refuseRowsAbove(file: ColumnFile<string>, { titles, line }: Start): voi
   const figures = file.columns.filter(({ role }) => /^(?:amount|debit|credit)$/.test(role ?? ""));
   const row = titles.find(
     ({ cells }) =>
-      isDateLike(cells[date?.at ?? -1] ?? "") &&
+      file.isDate(cells[date?.at ?? -1] ?? "") &&
       figures.some(({ at }) => isFigureLike(cells[at] ?? "")),
   );
   if (row === undefined) return;
@@ -195,7 +199,7 @@ function decoded<Role extends string>(
 function noTableError({ path, head }: TextFile, { example }: FileKind<string>): UserError {
   const advice = head.split("\n", 10).some((line) => line.includes("\ufffd"))
     ? "name its encoding, such as --encoding=windows-1252"
-    : `give a file with a header such as '${example}', and dates such as 2026-03-31`;
+    : `give a file with a header such as '${example}', or name the language of its dates with --date-language=CODE`;
   return new UserError(`'${path}' has no CSV header, and no row with a date; ${advice}.`);
 }
 
@@ -206,13 +210,23 @@ export function openColumns<Role extends string>(
   rules: FileRules,
 ): ColumnFile<Role> {
   const choices = choicesOf(kind, rules);
-  const read = nameReader(kind, choices);
+  const words = new Words(rules.words);
+  const spelling = new DateSpelling(rules.dateLanguage);
+  if (rules.year !== undefined) checkYear(rules.year);
+  const read = nameReader(kind, choices, words);
   const guard = changeGuard(path);
   const text = decoded(path, kind, rules, read);
-  const start = findStart(text.head, (names) => {
+  const judge: Judge = (names) => {
     const roles = rolesIn(read(names), choices);
     return kind.isHeader(roles) ? "whole" : roles.size > 1 ? "partial" : undefined;
-  });
+  };
+  const found = findStart(text.head, judge, (cell) => spelling.isDate(cell));
+  const translated = (cell: string): string =>
+    found!.isDate(cell) ? cell : words.inFigure(words.of(cell));
+  const start =
+    found && rules.words?.length
+      ? { ...found, sample: found.sample.map((cells) => cells.map(translated)) }
+      : found;
   // A memo of several lines may look like another format.
   const hasHeader = start?.names && kind.isHeader(rolesIn(read(start.names), choices));
   const otherFormat = hasHeader ? undefined : otherFormatText(text.head, kind.noun);
@@ -220,7 +234,7 @@ export function openColumns<Role extends string>(
   if (start === undefined) throw noTableError(text, kind);
 
   const { line, delimiter, sample } = start;
-  const dated = sample.filter((cells) => cells.some(isDateLike));
+  const dated = sample.filter((cells) => cells.some(start.isDate));
   const widest = sample.reduce((most, { length }) => Math.max(most, length), 0);
   const length = Math.max(
     start.names?.length ?? mostFrequent(dated.map((cells) => cells.length)),
@@ -232,10 +246,10 @@ export function openColumns<Role extends string>(
   const columns = read(names);
   // A row may begin with a number such as `#1042`, and leave out its empty cells at the end.
   const isRow = (cells: readonly string[]): boolean =>
-    cells.length >= Math.min(4, length) || (cells.some(isDateLike) && cells.some(isFigureLike));
+    cells.length >= Math.min(4, length) || (cells.some(start.isDate) && cells.some(isFigureLike));
   const layout = { line, delimiter, isRow };
   const table = csvTable(text, start.names ? layout : { ...layout, names });
-  const file = new ColumnFile(table, kind, columns, start, guard);
+  const file = new ColumnFile(table, kind, columns, words, start, guard);
   checkChoices(file, choices);
   assignRoles(file, columns, start);
   refuseRowsAbove(file, start);

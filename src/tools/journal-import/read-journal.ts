@@ -8,9 +8,10 @@ import { shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
+import { dateReader, WrittenDates } from "./file-dates.ts";
 import { Grouping, voucherRowsMax } from "./grouping.ts";
 import type { JournalFile } from "./journal-file.ts";
-import { AmountReader, dateReader, ifReadable, type ValueRules } from "./journal-values.ts";
+import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
 import { pairUp } from "./pairing.ts";
 import type { FileCurrency, Posting } from "./posting.ts";
 import { RowAmounts } from "./row-amounts.ts";
@@ -40,18 +41,18 @@ async function group(
   const amounts = new AmountReader(chart, { ...rules, positive: "debit" });
   const observe = amounts.observe.bind(amounts);
   const rowAmounts = new RowAmounts(file, amounts);
-  const dates = new Set<string>();
+  const dates = new WrittenDates();
   let grouping = new Grouping(file, chart, dateReader([], chart, rules), rowAmounts);
   await file.read((row) => {
-    if (row.date !== "" && (row.account !== "" || row.debit !== "" || /^\d/.test(row.date)))
+    if (row.date !== "" && (row.account !== "" || row.debit !== "" || file.isDate(row.date)))
       dates.add(row.date);
     file.eachAmount(row, observe);
     if (grouping.problems.length === 0) grouping.add(row);
   }, onShare);
   file.refuseSpareColumns(rules.skipUnknownColumns ?? false);
-  const dateOf = dateReader(dates, chart, rules);
-  const datesAgree = [...dates].every(
-    (date) => !/^\d/.test(date) || ifReadable(() => dateOf(date)),
+  const dateOf = dateReader(dates.inOrder, chart, rules);
+  const datesAgree = [...dates.distinct].every(
+    (date) => !file.isDate(date) || ifReadable(() => dateOf(date)),
   );
   if (grouping.problems.length === 0 && datesAgree && !amounts.hasBothMarks) return grouping;
   grouping = new Grouping(file, chart, dateOf, rowAmounts);

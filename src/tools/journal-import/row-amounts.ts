@@ -3,6 +3,7 @@ import { CellError, shown } from "../../formats/tables/table.ts";
 import { type Side, sideOf } from "./cell-kinds.ts";
 import type { JournalFile, WrittenRow } from "./journal-file.ts";
 import { type Amount, type AmountReader, ifReadable } from "./journal-values.ts";
+import { unknownSideError } from "./words.ts";
 
 /** Either side may be negative. A signed amount is in `debit`. */
 export interface Sides {
@@ -15,7 +16,7 @@ export interface Sides {
 export function sideIn({ side }: WrittenRow): Side {
   const found = side === "+" ? "debit" : side === "-" ? "credit" : sideOf(side);
   if (found !== undefined) return found;
-  throw new CellError("side", `${shown(side)} is neither debit nor credit; write D or C.`);
+  throw unknownSideError(side);
 }
 
 export class RowAmounts {

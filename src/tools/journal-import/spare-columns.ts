@@ -62,10 +62,10 @@ export class SpareColumns {
       const { column, harmless, twin } = spare;
       const cell = cells[column.at] as string | undefined;
       if (cell === undefined || cell === "") continue;
-      const value = cell.trim();
+      const value = this.file.words.of(cell.trim());
       if (value === "") continue;
       if (this.needsSide) this.noteSide(spare, value, cells);
-      if (harmless?.test(value) || (twin && cells[twin.at] === cell)) continue;
+      if (harmless?.test(cell.trim()) || (twin && cells[twin.at] === cell)) continue;
       spare.isUnknown = true;
       // In small letters, "all" and "top" are more likely words.
       if (

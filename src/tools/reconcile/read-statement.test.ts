@@ -273,3 +273,128 @@ test.each<[string, string, StatementRules?]>([
 ])("%s is refused: %s", async (text, words, rules) => {
   await expect(read(text, rules)).rejects.toThrow(words);
 });
+
+/** `|` separates the dates. The days come back in the order of the rows. */
+async function daysOf(dates: string, rules: StatementRules = {}): Promise<string> {
+  writeFileSync(path, `Date;Amount\n${dates.replaceAll("|", ";1\n")};1`);
+  const { rows } = await readStatement(path, { chart, sign: 1n, usual: "EUR" }, rules);
+  return rows
+    .sort((a, b) => a.line - b.line)
+    .map(({ day }) => dateOf(day))
+    .join(" ");
+}
+
+test.each(
+  "hr pl cs es pt ca fi lt lv hu el tr uk bg sr-Latn he ar-EG hi th vi id ko ja zh".split(" "),
+)("every month is read as Intl writes it in %s", async (dateLanguage) => {
+  const days = Array.from(
+    { length: 12 },
+    (_, month) => new Date(Date.UTC(2025, month, 13 + month)),
+  );
+  const styles: Intl.DateTimeFormatOptions[] = [
+    { dateStyle: "full" },
+    { dateStyle: "long" },
+    { dateStyle: "medium" },
+    { month: "long", day: "numeric" },
+  ];
+  for (const style of styles) {
+    const { format } = new Intl.DateTimeFormat(dateLanguage, { ...style, timeZone: "UTC" });
+    expect(await daysOf(days.map(format).join("|"), { dateLanguage, year: "2025" })).toBe(
+      days.map((day) => day.toISOString().slice(0, 10)).join(" "),
+    );
+  }
+});
+
+const january = { from: "2026-01-01", through: "2026-01-31" };
+
+test.each<[string, string, StatementRules?]>([
+  ["3 listopada 2025|1 grudnia 2025", "2025-11-03 2025-12-01"],
+  ["3. listopada 2025.|1. prosinca 2025.", "2025-10-03 2025-12-01"],
+  ["17/10/2568", "2025-10-17", { dateLanguage: "th" }],
+  ["Fri Jan 3 20:04:00 UTC 2025", "2025-01-03", january],
+  ["03-LIS-25", "2025-10-03", { dateLanguage: "hr" }],
+  ["3 mar 2025", "2025-11-03", { dateLanguage: "fi" }],
+  ["3 Mrz 2025|3 MAYIS 2025", "2025-03-03 2025-05-03"],
+  ["25.03.14|25.03.15", "2025-03-14 2025-03-15", { dateOrder: "ymd" }],
+  ["'30/12|'02/01", "2025-12-30 2026-01-02", january],
+  ["Jan 2|Dec 30", "2026-01-02 2025-12-30", january],
+  ["02.01.|30.12.", "2026-01-02 2025-12-30", { year: "2025-12" }],
+  ["02.01|30.12", "2025-01-02 2025-12-30", { year: "2025-01" }],
+  ["12/30|2/29|2020-05-05", "2023-12-30 2024-02-29 2020-05-05", { year: "2023-12" }],
+  ["20/12|20/06|10/12", "2024-12-20 2025-06-20 2025-12-10", { year: "2024-12-15" }],
+])("the dates %s are %s", async (dates, days, rules) => {
+  expect(await daysOf(dates, rules)).toBe(days);
+});
+
+test.each<[string, string, StatementRules?]>([
+  ["3 lip 2025|3 lis 2025", "--date-language=pl for Polish or --date-language=hr for Croatian"],
+  ["3 lis 2025|3 gru 2025|3 ruj 2025", "depends on the language"],
+  ["3. lokakuuta 2025", "--date-language=fi"],
+  ["3 grudnia 2025", "--date-language=pl", { dateLanguage: "hr" }],
+  ["3 jui 2025", "no valid date", { dateLanguage: "fr" }],
+  ["25/03/14", "--date-order=ymd"],
+  ["03/01", "--date-order", january],
+  ["17/10", "--year=YYYY."],
+  ["17/01|17/05", "--year=2026.", january],
+  ["17/01", "--year=2025.", { ...january, from: "2025-01-01" }],
+  ["30/12|02/01", "--year=2025-12 or --year=2024-12", { year: "2025" }],
+  ["02/01|30/12|30/11", "--year=2025-11 or", { year: "2025" }],
+  ["15/01|15/06|15/12|15/01", "beyond the twelve months", { year: "2025-01" }],
+  ["29/02", "does not exist in 2025", { year: "2025" }],
+  ["17/10", "--year has", { year: "25" }],
+  ["17/10", "--year has", { year: "2025-02-30" }],
+  ["17/10", "--date-language has", { dateLanguage: "xx" }],
+  ["17/10", "--date-language has", { dateLanguage: "hr_HR!" }],
+  ["17/10", "MEANING=WORD", { words: ["元"] }],
+  ["17/10", "at most 60", { words: [`EUR=${"x".repeat(61)}`] }],
+  ["17/10", "more than 100", { words: Array(101).fill("EUR=x") }],
+  ["17/10", "two meanings", { words: ["debit=x,credit=X"] }],
+])("the dates %s are refused: %s", async (dates, words, rules) => {
+  await expect(daysOf(dates, rules)).rejects.toThrow(words);
+});
+
+test.each([
+  "14/03,900.00,Deposit / 27/03,-20.50,Grocer",
+  "Tgl,Nilai / 14-Mar,900.00 / 27-Mar,-20.50",
+  "Date,Valuta,Amount,Debit,Credit / 14.03,14.03,900.00,,900.00 / 27.03,27.03,20.50,20.50,",
+  "Date,Amount,Type,Memo / Mar 14,900.00,Credit,x / Mar 27,20.50,Debit,Total",
+])("dates without a year do not hide the columns of %s", async (text) => {
+  expect(await read(text, { year: "2025" })).toMatchObject({ payments });
+});
+
+const withAmounts = (first: string, second: string) =>
+  `Date;Amount / 2025-03-14;${first} / 2025-03-27;${second}`;
+
+test.each<[string, string, string, StatementRules?]>([
+  [usual.replace("Amount", "Amount(欧元)"), "--words=EUR=欧元", "EUR=欧元"],
+  [withColumn("Currency", "evr", "EVR"), "--words=EUR=evr", "EUR=evr"],
+  [withColumn("Currency", "evr", "evr"), "--words=EUR=evr", "EUR=evr", { currency: "EUR" }],
+  [withColumn("Currency", "978", "978"), "--words=EUR=978", "EUR=978"],
+  [withAmounts("Ev.900", "(20,50 ev.)"), "--words=EUR=Ev.", "EUR=Ev"],
+  [withAmounts("E/900", "-E/.20.50"), "--words=MEANING=WORD", "EUR=E/"],
+  [withAmounts("900 Ma", "20,50 Wn"), "debit or credit", "credit=Ma,debit=Wn"],
+  [withAmounts("900 CR", "20,50"), "--words=debit= ", "debit="],
+  [withAmounts("+900", "20,50"), "--words=debit= ", "debit="],
+  [
+    withColumn("D/C", "Uang masuk", "", "20.50"),
+    "--words='credit=Uang masuk'",
+    "credit=Uang masuk,debit=",
+  ],
+  [
+    withColumn("Way", "2", "1", "20.50"),
+    "--words=credit=2",
+    "debit=1,credit=2",
+    { columns: ["side=Way"] },
+  ],
+])("%s asks for %s", async (text, advice, words, rules) => {
+  await expect(read(text, rules)).rejects.toThrow(advice);
+  expect(await read(text, { ...rules, words: [words] })).toMatchObject({ payments });
+});
+
+test("a stated word overrides a known one, and is noticed in an unused column", async () => {
+  const rules = { words: ["credit=D,debit=K"] };
+  expect(await read(withColumn("D/C", "D", "K", "20.50"), rules)).toMatchObject({ payments });
+  await expect(read(withColumn("Way", "M", "X", "20.50"), { words: ["debit=X"] })).rejects.toThrow(
+    "--columns=side=#3",
+  );
+});

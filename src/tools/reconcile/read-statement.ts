@@ -5,7 +5,7 @@
  */
 import { withoutGuards } from "../../formats/sheets/text-forms.ts";
 import { CellError, type RawRow } from "../../formats/tables/table.ts";
-import { isDateLike, isMoneyLike } from "../journal-import/cell-kinds.ts";
+import { isMoneyLike } from "../journal-import/cell-kinds.ts";
 import {
   type Column,
   type FileRules,
@@ -93,8 +93,8 @@ class RowReader {
     this.usage.add("rows", 1);
     const date = dayText(this.text(row, "date"));
     this.dates.observe(date);
-    this.figures.observe(row, beginsLikeDate(date));
-    if (this.figures.hasFigure(row) && (isDateLike(date) || this.text(row, "status") !== ""))
+    this.figures.observe(row, beginsLikeDate(date) || this.file.isDate(date));
+    if (this.figures.hasFigure(row) && (this.file.isDate(date) || this.text(row, "status") !== ""))
       this.kinds.observe(row);
   }
 
@@ -111,7 +111,7 @@ class RowReader {
     const date = dayText(this.text(row, "date"));
     const hasFigure = figures.hasFigure(row);
     const isDated =
-      isDateLike(date) || (/^\d/.test(date) && (hasFigure || texts.some(isMoneyLike)));
+      this.file.isDate(date) || (/^\d/.test(date) && (hasFigure || texts.some(isMoneyLike)));
     const label = this.kinds.labelOf(texts, isDated);
     if (!isDated && (!hasFigure || label === "total" || label === "other"))
       this.readNote(row, texts, label);
@@ -126,6 +126,7 @@ class RowReader {
   /** @throws {UserError} */
   finish(): Statement {
     const { figures, file, firstDay, lastDay } = this;
+    if (this.rows.length === 0) figures.refuseUnknownCurrency();
     this.unused.refuse(figures.direction * this.account.sign > 0n);
     const { rows, opening } = this.settle();
     const counted = new Set(
@@ -231,7 +232,7 @@ class RowReader {
       if (hasMoney || this.figures.hasFigure(row))
         this.setApart(row, label === "total" || label === "turnover" ? "total" : "balance");
     } else if (
-      (hasMoney && texts.some(isDateLike)) ||
+      (hasMoney && texts.some(this.file.isDate)) ||
       (row.cells.length === 1 && looksLikeRow(texts[0]!, texts.length))
     ) {
       throw new CellError(
@@ -246,7 +247,7 @@ class RowReader {
   private readMemo(row: RawRow, texts: readonly string[]): void {
     const isCut = row.cells.length <= (this.by.amount ?? this.by.debit)!.at;
     const isStray = ({ at, role }: Column<Role>): boolean =>
-      role !== "skip" && isMoneyLike(texts[at]!);
+      role !== "skip" && role !== "date" && isMoneyLike(texts[at]!);
     const stray = this.file.columns.find(isStray);
     if (isCut || !this.by.balance || this.text(row, "memo") === "" || stray !== undefined) {
       const other = stray
@@ -325,7 +326,7 @@ class RowReader {
   private setApart(row: RawRow, kind: ApartRow["kind"]): void {
     const cells = (row.cells as string[]).map((cell) => cell.trim());
     const written = this.text(row, "date");
-    const date = /^\d/.test(written) || isDateLike(written) ? dayText(written) : "";
+    const date = /^\d/.test(written) || this.file.isDate(written) ? dayText(written) : "";
     const amount = shortened(this.figures.written(row) || (cells.find(isMoneyLike) ?? ""));
     const memo = shortened(
       withoutGuards(this.text(row, "memo")) || (cells.find((cell) => /\p{L}{3}/u.test(cell)) ?? ""),

@@ -3,13 +3,7 @@
  *
  * Invariant: a result is certain only if no other column could be the amount. Any other is only advice.
  */
-import {
-  bankSideOf,
-  isDateLike,
-  isFigureLike,
-  isMoneyLike,
-  isNegative,
-} from "../journal-import/cell-kinds.ts";
+import { bankSideOf, isFigureLike, isMoneyLike, isNegative } from "../journal-import/cell-kinds.ts";
 import type { Column, ColumnFile } from "../journal-import/column-file.ts";
 import type { Role } from "./statement-names.ts";
 
@@ -62,9 +56,9 @@ export class RolesByValues {
 
   /** Of several, the first is the day of booking or of the payment. Neither changes an amount. */
   date(): Proposal {
-    const first = this.free.find((values) => most(values, isDateLike));
+    const first = this.free.find((values) => most(values, this.file.isDate));
     if (first === undefined) return nothing;
-    return { roles: { date: first.column }, isCertain: first.texts.every(isDateLike) };
+    return { roles: { date: first.column }, isCertain: first.texts.every(this.file.isDate) };
   }
 
   /** The column with the most letters. */
@@ -78,7 +72,7 @@ export class RolesByValues {
     const figures = this.all.filter(
       ({ column, texts }) =>
         [undefined, "debit", "credit", "balance", "skip"].includes(column.role) &&
-        texts.some(isMoneyLike) &&
+        texts.some((text) => isMoneyLike(text) && !this.file.isDate(text)) &&
         texts.every((text) => text === "" || isFigureLike(text)),
     );
     const amounts = figures.filter(({ column }) => !["balance", "skip"].includes(column.role!));

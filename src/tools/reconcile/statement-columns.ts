@@ -33,8 +33,9 @@ function fits(role: Role, name: string, values: readonly string[]): boolean {
   if (role === "status" && !/stat[uo]/i.test(name))
     return isImpactName(name) || values.some((text) => new Statuses().ofWord(text, name));
   if (values.length === 0) return true;
-  if (role === "date") return values.some((text) => /\d/.test(text));
-  if (role === "currency") return !values.some(isDateLike);
+  if (role === "date") return values.some((text) => /\p{Nd}/u.test(text));
+  if (role === "currency")
+    return !values.some((text) => isDateLike(text) || /\d[-/. ]|[-/. ]\d/.test(text));
   if (role === "side") return !values.every(isFigureLike);
   return !figures.includes(role) || !values.every((text) => isDateLike(text) || isWord(text));
 }

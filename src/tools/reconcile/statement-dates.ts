@@ -1,15 +1,22 @@
 /** Reads the dates of a statement. A provider cuts its days in its own zone, so a day counts as it is written. */
 import { CellError } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
-import { dateReader, type ValueRules } from "../journal-import/journal-values.ts";
+import { type DateRules, dateReader, WrittenDates } from "../journal-import/file-dates.ts";
 import { dayNumber, shortened } from "./items.ts";
 
 const time = /(?<=\d\.?|日)(?:(?:T|,? (?:at |- )?)\d\d?:\d\d|-\d\d\.\d\d\.\d\d| as of ).*/;
+/** As in `Dec 20 20:04:00 UTC 2026`. */
+const lateYear = /^(\D+ \d\d?) \d\d?:\d\d.*( \d{4})$/;
 const shortYear = /^(\d\d?)([-/.])(\d\d?)\2(\d\d)$/;
 
 /** Without the time of day. */
 export const dayText = (text: string): string =>
-  shortened(text.replace(time, "").replace(/^(\d{8})\d{6}(?!\d).*/, "$1"));
+  shortened(
+    text
+      .replace(lateYear, "$1$2")
+      .replace(time, "")
+      .replace(/^(\d{8})\d{6}(?!\d).*/, "$1"),
+  );
 
 /** In `22/03/25`, the year could come first. A statement's dates show that it does not, since it covers few years. */
 function hasYearLast(texts: Iterable<string>): boolean {
@@ -26,12 +33,12 @@ function hasYearLast(texts: Iterable<string>): boolean {
 
 /** Show it all dates with `observe`, since any of them may settle the order of day and month. */
 export class StatementDates {
-  private readonly texts = new Set<string>();
+  private readonly texts = new WrittenDates();
   private read: ((text: string) => string) | undefined;
 
   constructor(
     private readonly chart: Chart,
-    private readonly rules: ValueRules,
+    private readonly rules: DateRules,
   ) {}
 
   observe(text: string): void {
@@ -45,19 +52,19 @@ export class StatementDates {
         "date",
         "the row has no date; fill it in, or delete the row if it is no payment.",
       );
-    if (!this.texts.has(text))
+    if (!this.texts.distinct.has(text))
       throw new CellError("date", "the file has changed meanwhile; repeat the command.");
     this.read ??= this.reader();
     return dayNumber(this.read(text));
   }
 
   private reader(): (text: string) => string {
-    const isYearLast = hasYearLast(this.texts);
+    const isYearLast = this.rules.dateOrder !== "ymd" && hasYearLast(this.texts.distinct);
     const whole = (text: string): string =>
       isYearLast && shortYear.test(text)
         ? text.replace(/\d\d$/, (year) => (year < "70" ? "20" : "19") + year)
         : text;
-    const read = dateReader([...this.texts].map(whole), this.chart, this.rules);
+    const read = dateReader(this.texts.inOrder.map(whole), this.chart, this.rules);
     return (text) => read(whole(text));
   }
 }

@@ -15,6 +15,7 @@ import {
 } from "../journal-import/cell-kinds.ts";
 import { type Column, positionOf } from "../journal-import/column-file.ts";
 import { AmountReader, ifReadable, type ValueRules } from "../journal-import/journal-values.ts";
+import { unknownSideError, wordsOption } from "../journal-import/words.ts";
 import { shortened } from "./items.ts";
 import { type StatementFile, statementKind } from "./statement-columns.ts";
 import type { Role } from "./statement-names.ts";
@@ -56,6 +57,8 @@ export class StatementFigures {
   /** Of the fees on money received, and on all rows. */
   private readonly feeSigns = { received: 0, all: 0 };
   private markedCredits = 0;
+  /** The first word, such as `RMB`, that set a row apart although it is no known currency. */
+  private unknownCurrency: string | undefined;
   /** The answers of `isForeign`, since a refused currency costs an exception. */
   private readonly foreign = new Map<string, boolean>();
 
@@ -100,9 +103,10 @@ export class StatementFigures {
 
   /** Some credit cards mark only their credits, so that every amount would be read as one. @throws {UserError} */
   refuseHalfSigned(): void {
+    if (this.file.words.has("")) return;
     if (!this.isUnsigned || [0, this.signs.unsided[0]].includes(this.markedCredits)) return;
     throw this.file.error(
-      "some amounts are marked as credits, but none as a debit; write a minus before the amounts that were paid, or a plus before all.",
+      "some amounts are marked as credits, but none as a debit; add --words=debit= if those without a mark are debits, or else --words=credit= for credits.",
       "amount",
     );
   }
@@ -179,14 +183,27 @@ export class StatementFigures {
   isInOtherCurrency(row: RawRow): boolean {
     const role = this.by.amount ? "amount" : "debit";
     const [wanted, written] = [this.rules.currency, this.currencyOf(row, role)];
-    return (
-      wanted !== undefined && written !== this.by[role]!.unit && this.isForeign(written, wanted)
+    if (wanted === undefined || written === this.by[role]!.unit || !this.isForeign(written, wanted))
+      return false;
+    const isStated = this.file.words.has(this.file.text(row, this.by.currency));
+    if (!isStated && !isCurrencyLike(written) && !this.isInChart(written))
+      this.unknownCurrency ??= written;
+    return true;
+  }
+
+  /** For a statement without a payment. @throws {UserError} */
+  refuseUnknownCurrency(): void {
+    const [wanted, word] = [this.rules.currency, this.unknownCurrency];
+    if (wanted === undefined || word === undefined) return;
+    throw this.file.error(
+      `no payment is in ${wanted}; add ${wordsOption(wanted, word)} if ${shown(word)} means that, or ${wordsOption(word, word)} if it is another currency.`,
+      "currency",
     );
   }
 
   /** The row's first figure that is not zero, as it is written. */
   written(row: RawRow): string {
-    const texts = statementKind.figures.map((role) => this.text(row, role));
+    const texts = statementKind.figures.map((role) => this.file.text(row, this.by[role]));
     return texts.find((text) => /[1-9]/.test(text)) ?? texts.find((text) => text !== "") ?? "";
   }
 
@@ -201,9 +218,13 @@ export class StatementFigures {
       currency === undefined
         ? "with a currency column and --currency"
         : `as with --currency=${wanted}, or if the bank has converted all amounts, add --columns=skip=${positionOf(currency)}`;
+    const same =
+      isCurrencyLike(code) || this.isInChart(code)
+        ? ""
+        : `add ${wordsOption(wanted, code)} if they are the same, or `;
     return new CellError(
       role,
-      `${shown(text)} is in ${code}, not ${wanted}; reconcile one currency at a time, ${advice}.`,
+      `${shown(text)} is in ${code}, not ${wanted}; ${same}reconcile one currency at a time, ${advice}.`,
     );
   }
 
@@ -225,7 +246,7 @@ export class StatementFigures {
     if (side !== undefined) return side;
     const unused = (["debit", "credit"] as const).filter((each) => !this.signs[each].some(Boolean));
     if (text === "" && this.by.side!.isChosen && unused.length === 1) return unused[0]!;
-    throw new CellError("side", `${shown(text)} is neither debit nor credit; write D or C.`);
+    throw unknownSideError(text);
   }
 
   private sideOf(row: RawRow, role: Role): Side | undefined {
@@ -253,7 +274,16 @@ export class StatementFigures {
     return shortened(this.text(row, "currency")) || unit;
   }
 
+  /** With the user's words translated. */
   private text(row: RawRow, role: Role): string {
-    return this.file.text(row, this.by[role]);
+    const { words } = this.file;
+    const cell = this.file.text(row, this.by[role]);
+    if (role === "side") return words.inSide(cell);
+    if (role === "currency") return words.of(cell);
+    const text = words.inFigure(cell);
+    const unmarked = role === "amount" && !this.hasSides ? words.inSide("") : "";
+    if (unmarked === "" || !/\d/.test(text) || isNegative(text) || sideMark.test(shortened(text)))
+      return text;
+    return `${text} ${unmarked === "credit" || text.includes("+") ? "CR" : "DR"}`;
   }
 }

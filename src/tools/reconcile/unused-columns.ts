@@ -96,7 +96,7 @@ export class UnusedColumns {
     this.hasNegative ||= !isPositive;
     this.sum += units;
     for (const tally of this.tallies) {
-      const text = this.file.text(row, tally.column);
+      const text = this.file.words.inFigure(this.file.words.of(this.file.text(row, tally.column)));
       if (text === "") continue;
       tally.filled += 1;
       const isFree = tally.column.role === undefined;
