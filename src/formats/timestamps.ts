@@ -177,7 +177,7 @@ function dateParts(
   const yearFirst =
     /^(\d{4})[-/.](\d\d?|[a-z]{3})[-/.](\d\d?)$/.exec(text) ?? /^(\d{4})(\d\d)(\d\d)$/.exec(text);
   if (yearFirst !== null) return [yearFirst[1]!, yearFirst[2]!, yearFirst[3]!];
-  const short = /^(\d\d)[-/.](\d\d?|\p{L}{3,})[-/.](\d\d?)$/u.exec(text);
+  const short = /^(\d\d)[-/. ]+(\d\d?|\p{L}{3,})[-/., ]+(\d\d?)$/u.exec(text);
   if (short !== null && dateOrder === "ymd") return [short[1]!, short[2]!, short[3]!];
   const yearLast = /^(\d\d?|\p{L}{3,})([-/. ]+)(\d\d?|\p{L}{3,})[-/., ]+(\d\d|\d{4})$/u.exec(text);
   if (yearLast === null) throw unreadable();

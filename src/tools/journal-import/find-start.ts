@@ -86,7 +86,19 @@ function dateTest(splits: readonly { lines: readonly Line[] }[], isOtherDate: Is
     Math.max(0, ...splits.map(({ lines }) => datedIn(lines.slice(0, sampleMax), isDate).length));
   const isAnyDate: IsDate = (cell) => isDateLike(cell) || isOtherDate(cell);
   const usual = count(isDateLike);
-  return 2 * usual > count((cell) => /\p{Nd}/u.test(cell)) || 2 * usual > count(isAnyDate)
+  // Each payment may have a heading such as `Mar 25`, so usual dates win a tie if no other has a figure.
+  const winsTie =
+    usual > 0 &&
+    !splits.some(({ lines }) =>
+      lines
+        .slice(0, sampleMax)
+        .some(
+          ({ cells }) =>
+            !cells.some(isDateLike) && cells.some(isFigureLike) && cells.some(isOtherDate),
+        ),
+    );
+  const weight = 2 * usual + (winsTie ? 1 : 0);
+  return weight > count((cell) => /\p{Nd}/u.test(cell)) || weight > count(isAnyDate)
     ? isDateLike
     : isAnyDate;
 }

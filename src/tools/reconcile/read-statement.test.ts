@@ -312,6 +312,9 @@ test.each<[string, string, StatementRules?]>([
   ["3. listopada 2025.|1. prosinca 2025.", "2025-10-03 2025-12-01"],
   ["17/10/2568", "2025-10-17", { dateLanguage: "th" }],
   ["Fri Jan 3 20:04:00 UTC 2025", "2025-01-03", january],
+  ["Fri Jan 3 20:04:00 2025 +0100", "2025-01-03", january],
+  ["25 Mar 14", "2025-03-14", { dateOrder: "ymd" }],
+  ["25-Mar-14", "2025-03-14", { dateOrder: "ymd", dateLanguage: "en" }],
   ["03-LIS-25", "2025-10-03", { dateLanguage: "hr" }],
   ["3 mar 2025", "2025-11-03", { dateLanguage: "fi" }],
   ["3 Mrz 2025|3 MAYIS 2025", "2025-03-03 2025-05-03"],
@@ -397,4 +400,17 @@ test("a stated word overrides a known one, and is noticed in an unused column", 
   await expect(read(withColumn("Way", "M", "X", "20.50"), { words: ["debit=X"] })).rejects.toThrow(
     "--columns=side=#3",
   );
+});
+
+test.each([
+  ["Currency", "756 CHF"],
+  ["Valuta", "756 CHF"],
+  ["Currency", "USDT-20"],
+])("a column %s with %s is not taken for dates", async (name, code) => {
+  await expect(read(withColumn(name, code, code))).rejects.toThrow(`no currency '${code}'`);
+});
+
+test("a heading above each payment is no row", async () => {
+  const text = "Date,Amount / Mar 14, / 2025-03-14,900.00 / Mar 27, / 2025-03-27,-20.50";
+  expect(await read(text)).toMatchObject({ payments });
 });

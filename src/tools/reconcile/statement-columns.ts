@@ -26,6 +26,8 @@ export type StatementFile = ColumnFile<Role>;
 const figures: readonly Role[] = ["amount", "debit", "credit", "fee", "balance"];
 /** Such a column gives the side only if it has nothing else, and the amounts have no sign. */
 const typeNames = /^(?:transaction)?(?:type|direction)$/;
+/** "Valuta" names a currency or a value date, which may lack its year. `756 CHF` has no day. */
+const dayInDate = /(?<!\d)\d\d?[-/. ]|[-/. ]\d\d?(?!\d)/;
 
 function fits(role: Role, name: string, values: readonly string[]): boolean {
   const isWord = (text: string): boolean => /^[\p{L} ]+$/u.test(text);
@@ -35,7 +37,9 @@ function fits(role: Role, name: string, values: readonly string[]): boolean {
   if (values.length === 0) return true;
   if (role === "date") return values.some((text) => /\p{Nd}/u.test(text));
   if (role === "currency")
-    return !values.some((text) => isDateLike(text) || /\d[-/. ]|[-/. ]\d/.test(text));
+    return !values.some(
+      (text) => isDateLike(text) || (/valuta/i.test(name) && dayInDate.test(text)),
+    );
   if (role === "side") return !values.every(isFigureLike);
   return !figures.includes(role) || !values.every((text) => isDateLike(text) || isWord(text));
 }

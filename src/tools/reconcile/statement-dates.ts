@@ -5,8 +5,8 @@ import { type DateRules, dateReader, WrittenDates } from "../journal-import/file
 import { dayNumber, shortened } from "./items.ts";
 
 const time = /(?<=\d\.?|日)(?:(?:T|,? (?:at |- )?)\d\d?:\d\d|-\d\d\.\d\d\.\d\d| as of ).*/;
-/** As in `Dec 20 20:04:00 UTC 2026`. */
-const lateYear = /^(\D+ \d\d?) \d\d?:\d\d.*( \d{4})$/;
+/** As in `Dec 20 20:04:00 UTC 2026` and `Dec 20 20:04:00 2026 +0100`. */
+const lateYear = /^(\D+ \d\d?) \d\d?:\d\d.*( \d{4})(?: \S+)?$/;
 const shortYear = /^(\d\d?)([-/.])(\d\d?)\2(\d\d)$/;
 
 /** Without the time of day. */
