@@ -31,7 +31,7 @@ export class DateLanguage {
   /** Weekdays, and words such as `de`. */
   private readonly fillers = new Set<string>();
   private readonly isYearFirst: boolean;
-  private readonly isBuddhist: boolean;
+  readonly isBuddhist: boolean;
 
   /** @param tag - One that passes `isLanguage`. */
   constructor(readonly tag: string) {

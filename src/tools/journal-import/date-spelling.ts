@@ -15,6 +15,7 @@ const textMax = 100;
 const examplesMax = 100;
 /** With spaces and punctuation. */
 const onlyNumbers = /^[ -@]*$/;
+const threeShortNumbers = /^\P{Nd}*\p{Nd}{1,2}(?:\P{Nd}+\p{Nd}{1,2}){2}\P{Nd}*$/u;
 const clock = /(?:T|,? )\d\d?:\d\d.*/;
 
 const wordsOf = (text: string): string => text.replace(clock, "").replace(/[^\p{L}]/gu, "");
@@ -77,6 +78,8 @@ export class DateSpelling {
   translate(text: string): [date: string, time: string] {
     if (!hasDay(text)) return [text, ""];
     const [date, time] = [text.replace(clock, ""), clock.exec(text)?.[0] ?? ""];
+    if (this.stated?.[0]?.isBuddhist && threeShortNumbers.test(date))
+      throw new TimeError("has a year that may be Buddhist or Gregorian; write its four digits");
     if (onlyNumbers.test(date)) return [this.stated?.[0]?.translate(date, false) ?? date, time];
     let readings = this.readings(text);
     if (readings.size > 1) {

@@ -335,6 +335,7 @@ test.each<[string, string, StatementRules?]>([
   ["3. lokakuuta 2025", "--date-language=fi"],
   ["3 grudnia 2025", "--date-language=pl", { dateLanguage: "hr" }],
   ["3 jui 2025", "no valid date", { dateLanguage: "fr" }],
+  ["17/10/68", "Buddhist or Gregorian", { dateLanguage: "th", dateOrder: "dmy" }],
   ["25/03/14", "--date-order=ymd"],
   ["03/01", "--date-order", january],
   ["17/10", "--year=YYYY."],
