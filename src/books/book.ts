@@ -46,9 +46,10 @@ import { statementFields, statementPage } from "./reports/statement.ts";
 import { StoppableChannel } from "./stoppable-channel.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Nullable, Period, WriteOptions } from "./types.ts";
+import { Strictness } from "./warnings.ts";
 import { lock, update } from "./writes/change.ts";
 import { define } from "./writes/define.ts";
-import { type Warning, warnOnce } from "./writes/dropped-limits.ts";
+import { type Warning, warnOfLimits } from "./writes/dropped-limits.ts";
 import { post } from "./writes/post.ts";
 import { postMany } from "./writes/post-many.ts";
 
@@ -62,11 +63,15 @@ export function bookOf(options: BooksOptions): { book: string; by: string } {
   return { book, by: textOf("by", options.by ?? "", bookLimits.posterBytes) };
 }
 
-/** @param release - Called once, when the book is closed or fails to open. */
+/**
+ * @param release - Called once, when the book is closed or fails to open.
+ * @param strictness - The default is for our own tools.
+ */
 export async function openBook(
   client: object,
   options: BooksOptions,
   release = async (): Promise<void> => {},
+  strictness = Strictness.silent,
 ): Promise<Books> {
   const { book, by } = bookOf(options);
   const send = senderOf(client);
@@ -76,7 +81,7 @@ export async function openBook(
       "a path, or a client or ledger of pacioli (not of pacioli/client-0.16)",
       client,
     );
-  const channel = new Channel(send, book, by);
+  const channel = new Channel(send, book, by, strictness);
   const books = booksOver(channel, client as ExtendedClient, release);
   channels.set(books, channel);
   try {
@@ -101,7 +106,7 @@ export function stoppable(books: Books, check: () => void): Books {
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
   const closing = new AbortController();
   let closed: Promise<void> | null = null;
-  const warn = (warning: Warning): void => warnOnce(channel.book, warning);
+  const warn = (warning: Warning): void => warnOfLimits(channel.book, warning);
   const viewFor = (options: unknown): WriteChannel =>
     hasLimits(options)
       ? new StoppableChannel(channel, new CallLimits(channel, [options]))

@@ -49,6 +49,7 @@ import {
 } from "./lane.ts";
 import { type Calls, OpenCalls } from "./open-calls.ts";
 import { isTimeout, timedOut } from "./timeouts.ts";
+import { Strictness } from "./warnings.ts";
 
 export interface Page {
   readonly next: Position;
@@ -87,6 +88,7 @@ export type ReadChannel = Readonly<
   Pick<
     Channel,
     | "book"
+    | "strictness"
     | "chart"
     | "read"
     | "readChart"
@@ -133,6 +135,7 @@ export class Channel {
     readonly send: SendRequest,
     readonly book: string,
     private readonly by: string,
+    readonly strictness = Strictness.silent,
   ) {
     this.level = new KnownLevel(send);
     this.writes = new Lane(send);

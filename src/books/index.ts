@@ -10,8 +10,9 @@ import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { bookOf, openBook } from "./book.ts";
 import type { ChartNames } from "./chart-names.ts";
-import { checkFields, copyOf } from "./input.ts";
+import { checkFields, copyOf, flagOf } from "./input.ts";
 import type { Books, BooksOptions, Nullable, NullableChart } from "./types.ts";
+import { Strictness } from "./warnings.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
@@ -30,6 +31,11 @@ export interface OpenBooksOptions<
     LedgerOptions {
   /** It is given to `define`, and its names and currencies become the types of the books. */
   chart?: NullableChart<Pattern, Code> | undefined;
+  /**
+   * Refuses an ambiguous call, such as one with `lines: null`, as `malformed`. The retry of a booked entry is still
+   * answered. Default: such a call works, and the first of each kind emits a process warning.
+   */
+  strict?: boolean | undefined;
 }
 
 /**
@@ -44,10 +50,11 @@ export async function openBooks<
   where: string | URL | object,
   options: Nullable<OpenBooksOptions<Pattern, Code>> = {},
 ): Promise<Books<ChartNames<Pattern, Code>>> {
-  const fields = ["book", "by", "chart"];
+  const fields = ["book", "by", "chart", "strict"];
   checkFields("the options", options, [...fields, ...ledgerOptionNames]);
-  const { book, by, chart, ...ofLedger } = copyOf(options, fields) as OpenBooksOptions;
-  const books = await openAt(where, bookOf({ book, by }), ofLedger);
+  const { book, by, chart, strict, ...ofLedger } = copyOf(options, fields) as OpenBooksOptions;
+  const strictness = flagOf("strict", strict) ? Strictness.strict : Strictness.warning;
+  const books = await openAt(where, bookOf({ book, by }), strictness, ofLedger);
   try {
     if (chart !== undefined) await books.define(chart);
   } catch (error) {
@@ -60,16 +67,17 @@ export async function openBooks<
 async function openAt(
   where: string | URL | object,
   book: BooksOptions,
+  strictness: Strictness,
   options: LedgerOptions,
 ): Promise<Books> {
   const isPath =
     typeof where === "string" || (typeof where === "object" && where !== null && "href" in where);
   if (isPath) {
     const { ledger, release } = await shareLedger(where as string | URL, options);
-    return openBook(ledger, book, release);
+    return openBook(ledger, book, release, strictness);
   }
   const stray = ledgerOptionNames.find((name) => options[name] !== undefined);
-  if (stray === undefined) return openBook(where, book);
+  if (stray === undefined) return openBook(where, book, undefined, strictness);
   throw new Refused(
     "malformed",
     `${stray} is only for a path or ":memory:"; a client or ledger keeps the options that it was created with`,

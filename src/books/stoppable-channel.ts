@@ -12,6 +12,7 @@ import type { KnownChart } from "./known-chart.ts";
 import type { KnownLevel } from "./known-level.ts";
 import { type Item, PromiseWaiter, type Result, type Waiter } from "./lane.ts";
 import type { Calls } from "./open-calls.ts";
+import type { Strictness } from "./warnings.ts";
 
 export class StoppableChannel implements WriteChannel {
   readonly book: string;
@@ -64,6 +65,10 @@ export class StoppableChannel implements WriteChannel {
 
   async askLevel(): Promise<boolean> {
     return this.share(() => this.shared.askLevel());
+  }
+
+  get strictness(): Strictness {
+    return this.shared.strictness;
   }
 
   get poster(): Poster {

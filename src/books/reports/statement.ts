@@ -44,10 +44,17 @@ import type {
   StatementRow,
   StatementSummary,
 } from "../types.ts";
+import { type Notice, Strictness } from "../warnings.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
 export const statementFields = [...periodFields, "order", "exact", "counterAccounts"];
+
+const ownOrGroup = (name: string): Notice => ({
+  code: "PACIOLI_STATEMENT_OF_GROUP",
+  kind: "statement",
+  text: `${name} has postings of its own and accounts below it, and its statement covers them all; pass \`exact: false\` to mean that, or \`exact: true\` for its own postings`,
+});
 
 interface Form {
   readonly exact: boolean;
@@ -108,6 +115,7 @@ class Statement {
 
   async begun(): Promise<{ source: Source<StatementRow>; summary: StatementSummary }> {
     const { sum, knownAt, firstType, hasAccountsBelow } = await this.readTotals();
+    if (hasAccountsBelow && this.options.exact === undefined) await this.judgeDefault(knownAt);
     // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
     const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
     const type = leadingType(this.channel, this.name, firstType);
@@ -146,6 +154,15 @@ class Statement {
     const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
     const net = await netBefore(channel, this.query, { ...cursor, row });
     return this.source({ exact: true, sign }, sign * net);
+  }
+
+  /** Up to 0.3.0, a name with postings of its own showed only those. */
+  private async judgeDefault(knownAt: bigint): Promise<void> {
+    const { channel, name } = this;
+    if (channel.strictness === Strictness.silent || channel.chart!.rules.of(name) === null) return;
+    const own = { text: name, currency: this.currency.number, knownAt, limit: 1 };
+    const { count } = await channel.read({ kind: ItemKind.listPostings, ...own });
+    if (count > 0) channel.strictness.check(ownOrGroup(name));
   }
 
   private async readTotals(): Promise<Totals> {

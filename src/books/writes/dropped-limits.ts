@@ -9,6 +9,7 @@ import { fixedPrefixOf, type Rules } from "../../protocol/books/rules.ts";
 import type { ReadChannel } from "../channel.ts";
 import { namesSource, pagesOf } from "../lists.ts";
 import type { ChartPart, Unlimited } from "../types.ts";
+import { warn, warnOnce } from "../warnings.ts";
 
 /** The names that a dry run shows for one pattern. */
 const namesShownMax = 100;
@@ -103,12 +104,7 @@ export class DroppedLimits {
   }
 }
 
-const warned = new Set<string>();
-
 /** A program that defines its chart again and again gets each warning once. */
-export function warnOnce(book: string, { text, isNew }: Warning): void {
-  const message = `book ${book}: ${text}`;
-  if (warned.has(message) && !isNew) return;
-  warned.add(message);
-  process.emitWarning(message, "PacioliWarning", "PACIOLI_LIMIT_DROPPED");
+export function warnOfLimits(book: string, { text, isNew }: Warning): void {
+  (isNew ? warn : warnOnce)({ code: "PACIOLI_LIMIT_DROPPED", text: `book ${book}: ${text}` });
 }

@@ -38,11 +38,12 @@ const branchAccountsMax = bookLimits.expectations + 1;
 const emptyCapture =
   'the lines of a "capture" must not be empty; use "release" to take nothing, or omit lines to take the whole hold';
 
-/** Returns the entry to send. */
+/** Returns the entry to send. @param ambiguous - The refusal of a strict book (../warnings.ts). */
 export async function checkEntry(
   channel: ReadChannel,
   entry: NewEntry,
   encoded: EncodedEntry,
+  ambiguous: Error | null,
 ): Promise<EncodedEntry> {
   const guards = encoded.isMarked ? [] : encoded.guards;
   const [faults, branches] = await Promise.all([
@@ -57,6 +58,7 @@ export async function checkEntry(
   if (encoded.branchLines > 0 && !encoded.isMarked)
     fault = levelTooLow(branchLineNeeds, levelOfMarks);
   if (encoded.isEmptyCapture) fault = new Refused("malformed", emptyCapture);
+  if (ambiguous !== null) fault = ambiguous;
   const spreads = guards.some(({ isBound }, at) => !isBound && branches[at] !== null);
   if (fault === undefined && !spreads) return encoded;
 

@@ -6,6 +6,7 @@
  */
 import { ErrorCodes, type RequestError } from "../../core/request-error.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
+import { judgeEntry } from "../ambiguous.ts";
 import { hasCode, type WriteChannel } from "../channel.ts";
 import type { NullableEntry } from "../nullable.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
@@ -29,10 +30,12 @@ export function prepareEntry(
   entry: NullableEntry,
   booked?: readonly Line[],
 ): EncodedEntry | Promise<EncodedEntry> {
-  const { chart, level } = how.channel;
+  const { chart, level, strictness } = how.channel;
+  // A copy of the entry has no nulls, so this comes first.
+  const refusal = judgeEntry(strictness, entry);
   try {
     const encoded = chart && encodeEntry(key, entry, chart, booked, true);
-    if (encoded !== null && (booked !== undefined || !needsChecks(encoded))) {
+    if (encoded !== null && refusal === null && (booked !== undefined || !needsChecks(encoded))) {
       if (!encoded.isMarked) return encoded;
       if (how.isInList || level.hasMarks)
         return Object.assign(encoded, { source: { entry: copyOfEntry(entry), booked } });
@@ -40,18 +43,22 @@ export function prepareEntry(
   } catch (error) {
     if (!hasCode(error, "unknown_currency")) throw error;
   }
-  return prepareLater(how, key, copyOfEntry(entry), booked);
+  return prepareLater(how, key, copyOfEntry(entry), booked, refusal);
 }
 
 const lacksLevel = (error: unknown): boolean =>
   hasCode(error, "accounts_below") || (error as RequestError).code === ErrorCodes.ERR_FORMAT_LEVEL;
 
-/** @param entry - Nobody changes it. */
+/**
+ * @param entry - Nobody changes it.
+ * @param refusal - Of a strict book. It is thrown unless the key is booked.
+ */
 export function prepareLater(
   how: Preparing,
   key: string,
   entry: NewEntry,
   booked: readonly Line[] | undefined,
+  refusal: Error | null = null,
 ): Promise<EncodedEntry> {
   const { channel } = how;
   const encode = async (marks: boolean): Promise<EncodedEntry> => {
@@ -61,7 +68,7 @@ export function prepareLater(
     return Object.assign(encoded, { source: { entry, booked } });
   };
   const check = (encoded: EncodedEntry): EncodedEntry | Promise<EncodedEntry> =>
-    booked === undefined ? checkEntry(channel, entry, encoded) : encoded;
+    booked === undefined ? checkEntry(channel, entry, encoded, refusal) : encoded;
   return channel.inOneHistory(async () => {
     const marked = await encode(true);
     if (!marked.isMarked || how.isInList || (channel.level.hasMarks ?? (await channel.askLevel())))

@@ -1,6 +1,7 @@
 /** Opens the book that the options name, and turns its failures into sentences. */
 import { existsSync } from "node:fs";
-import { type Books, openBooks, Refused } from "../../books/index.ts";
+import { openBook } from "../../books/book.ts";
+import { type Books, Refused } from "../../books/index.ts";
 import { openLedger } from "../../embedded/open-ledger.ts";
 import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
@@ -21,7 +22,7 @@ export async function withBooks(
   const consequence = writes ? "It is safe to repeat the command." : "Nothing was changed.";
   const over = async (ledger: object): Promise<void> => {
     try {
-      await use(await openBooks(ledger, { book: values.book, by: values.by }));
+      await use(await openBook(ledger, { book: values.book, by: values.by }));
     } catch (error) {
       throw error instanceof Refused ? new CommandError(`${forCommand(error.message)}.`) : error;
     }

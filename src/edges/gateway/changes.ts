@@ -10,7 +10,7 @@ import { namedAccount } from "../../books/lists.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
-import { warnOnce } from "../../books/writes/dropped-limits.ts";
+import { warnOfLimits } from "../../books/writes/dropped-limits.ts";
 import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
@@ -29,7 +29,7 @@ export async function defineChart(
   return channel.calls.during(() =>
     define(channel, part, options, {
       check: (known) => checkState(request, shownChart(known)),
-      warn: (warning) => options.dryRun || warnOnce(channel.book, warning),
+      warn: (warning) => options.dryRun || warnOfLimits(channel.book, warning),
     }),
   );
 }
