@@ -229,11 +229,13 @@ class Booking {
     if (place >= moves_.account_count) return false;
     const uint32_t* account = places_[place].account;
     const uint64_t term = term_of(account, list_accounts + account[account_currency]);
-    const Wide available = after_[place].available(grows_by_debit(account));
+    const bool by_debit = grows_by_debit(account);
+    const Wide available = after_[place].available(by_debit);
+    const Wide highest = *work_.all_holds != 0 ? after_[place].highest(by_debit) : available;
     return ((flags & flag_branch) == 0 || work_.lone_terms[term % lone_term_slots] == static_cast<double>(term)) &&
            ((flags & flag_version) == 0 || load_64(account + account_version) == load_64(words + expect_version)) &&
            ((flags & flag_min) == 0 || !is_below(available, load(words + expect_min))) &&
-           ((flags & flag_max) == 0 || !is_below(load(words + expect_max), available));
+           ((flags & flag_max) == 0 || !is_below(load(words + expect_max), highest));
   }
 
   [[gnu::cold]] bool report(std::string_view invariant) const {

@@ -51,7 +51,7 @@ struct IndexEntry {
   X(uint32_t, item_keys, items_max) X(uint32_t, item_accounts, items_max) X(uint32_t, item_lines, items_max)         \
   X(uint32_t, item_voids, items_max) X(uint32_t, item_account, items_max) X(uint32_t, item_places, items_max)        \
   X(uint32_t, item_term, items_max) X(uint32_t, item_terms, items_max) X(uint32_t, item_settlement, items_max)       \
-  X(uint64_t, item_time, items_max) X(uint32_t, item_branches, items_max)                                            \
+  X(uint64_t, item_time, items_max) X(uint32_t, item_branches, items_max) X(uint32_t, all_holds, 1)                  \
   X(uint32_t, marks, 1) X(double, lone_terms, lone_term_slots) X(uint32_t, account_currencies, rows_max)             \
   X(uint32_t, keys, keys_max * key_words) X(double, key_rows, keys_max) X(uint8_t, repeated, keys_max)               \
   X(uint32_t, seen, 2 * keys_max)                                                                                    \

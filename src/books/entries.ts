@@ -34,7 +34,7 @@ export async function findEntry(
   return endIfDue(readEntry(page.items(), channel.chart!), page.next.knownAt);
 }
 
-async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {
+export async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {
   const page = await channel.read({ kind: ItemKind.readEntry, text: key });
   if (page.count === 0) return null;
   const reader = page.items();

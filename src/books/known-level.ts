@@ -10,7 +10,7 @@
  */
 import { nodePlatform } from "../client/platform.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
-import { levelOfMarks } from "../core/format-level.ts";
+import { levelOfMarks, levelOfSides } from "../core/format-level.ts";
 import { expectWords } from "../protocol/books/entry.ts";
 import {
   BookStatus,
@@ -64,6 +64,11 @@ export class KnownLevel {
     }
     const isStale = this.marks === false && nodePlatform.nowMs() >= this.learntAtMs! + lackingMs;
     return isStale || this.session !== this.send.firstEpoch?.() ? undefined : this.marks;
+  }
+
+  /** Whether guards may miss holds. A pong has shown that, which is sure enough for a warning. */
+  get missesHolds(): boolean {
+    return (this.send.levelSeen?.() ?? levelOfSides.number) < levelOfSides.number;
   }
 
   /** After a sign that the ledger may have been restored. */

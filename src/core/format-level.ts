@@ -55,6 +55,10 @@ export interface FormatLevel {
   readonly marksEntries: boolean;
   /** One request may carry several requests to books. */
   readonly takesBundles: boolean;
+  /** Guards and `upTo` may state the side on which they count. Without one, a guard passes no entry backwards. */
+  readonly statesSides: boolean;
+  /** Guards and `upTo` count every hold that moves towards their bound. */
+  readonly countsAllHolds: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -83,6 +87,8 @@ const level1: FormatLevel = Object.freeze({
   padsIndexes: false,
   marksEntries: false,
   takesBundles: false,
+  statesSides: false,
+  countsAllHolds: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -111,6 +117,8 @@ const level2: FormatLevel = Object.freeze({
   padsIndexes: false,
   marksEntries: false,
   takesBundles: false,
+  statesSides: false,
+  countsAllHolds: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -151,6 +159,14 @@ const level6: FormatLevel = Object.freeze({
   takesBundles: true,
 });
 
+const level7: FormatLevel = Object.freeze({
+  ...level6,
+  number: 7,
+  fileVersion: 7,
+  statesSides: true,
+  countsAllHolds: true,
+});
+
 /** The levels that this release can run, lowest first. */
 export const formatLevels: readonly FormatLevel[] = [
   level1,
@@ -159,9 +175,10 @@ export const formatLevels: readonly FormatLevel[] = [
   level4,
   level5,
   level6,
+  level7,
 ];
 export const levelFirst = level1;
-export const levelLatest = level6;
+export const levelLatest = level7;
 /** The first that `keepsBooks`. */
 export const levelOfBooks = level4;
 /** The first that `extendsEntries`. */
@@ -170,6 +187,8 @@ export const levelOfExtensions = level5;
 export const levelOfMarks = level6;
 /** The first that `takesBundles`. */
 export const levelOfBundles = level6;
+/** The first that `statesSides` and `countsAllHolds`. */
+export const levelOfSides = level7;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

@@ -57,6 +57,8 @@ export interface EncodedEntry {
   readonly branchLines: number;
   /** It has marks, so a level below 6 does not take it. */
   readonly isMarked: boolean;
+  /** One of them is a side. Only level 7 takes it, and it has no form for a lower level. */
+  readonly marksSides: boolean;
   /** To encode it again, without marks. Nobody changes it. */
   readonly source?: { readonly entry: NewEntry; readonly booked: readonly Line[] | undefined };
   readonly oddNames: readonly OddName[];
@@ -101,9 +103,14 @@ function flagsOf({ lines, hold, settles, reverses }: NullableEntry, action: numb
 const isUnguarded = ({ expect }: NullableEntry): boolean =>
   expect?.some(({ exact }) => exact == null) ?? false;
 
-function marksOf(entry: NullableEntry, branchLines: number, isCopy: boolean): number {
+function marksOf(
+  entry: NullableEntry,
+  extensions: EntryExtensions | null,
+  isCopy: boolean,
+): number {
   if (isCopy) return isUnguarded(entry) ? Mark.unguarded : 0;
-  return branchLines > 0 ? Mark.onBranches : 0;
+  if (extensions === null || extensions.branches === 0) return 0;
+  return Mark.onBranches | (extensions.hasBranchSide ? Mark.onSides : 0);
 }
 
 /**
@@ -126,7 +133,7 @@ export function encodeEntry(
     moves.addExpectation(each);
   const extensions =
     moves.isExtended || entry.action != null || entry.force != null
-      ? new EntryExtensions(entry, moves.askedOfLines, moves.namesOfLines)
+      ? new EntryExtensions(entry, moves.askedOfLines, moves.namesOfLines, moves.statedSides)
       : null;
   const flags =
     flagsOf(entry, extensions?.action ?? Action.none) |
@@ -154,8 +161,9 @@ export function encodeEntry(
       bookLimits.branches,
       "limits over a branch, in expect and upTo together",
     );
-  const marks = mayMark ? marksOf(entry, branchLines, booked !== undefined) : 0;
-  const guardsBranches = mayMark && marks !== Mark.unguarded && guards.length > 0;
+  const marks = mayMark ? marksOf(entry, extensions, booked !== undefined) : 0;
+  const marksGuards = mayMark && marks !== Mark.unguarded;
+  const marksSides = (marksGuards && moves.hasSides) || (marks & Mark.onSides) !== 0;
   const content = contentOf(bookLimits.entryBytes, (writer) => {
     writer.word(flags | marks);
     writer.word(date);
@@ -166,7 +174,7 @@ export function encodeEntry(
     writer.text(booked === undoneLines ? undoneData : data);
     writer.word(tags.length / 2);
     for (let at = 0; at < tags.length; at += 2) writer.text(tagText(tags[at]!, tags[at + 1]!));
-    moves.write(writer, guardsBranches);
+    moves.write(writer, marksGuards);
     extensions?.write(writer);
   });
   if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
@@ -179,7 +187,8 @@ export function encodeEntry(
     chart,
     guards,
     branchLines,
-    isMarked: guardsBranches || marks !== 0,
+    isMarked: marks !== 0 || marksSides || (marksGuards && guards.length > 0),
+    marksSides,
     oddNames,
     isEmptyCapture,
     key,

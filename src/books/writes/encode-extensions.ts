@@ -8,6 +8,7 @@ import {
   actionNames,
   ExtensionKind,
   Past,
+  SideCode,
   upToFlags,
   writeExtension,
 } from "../../protocol/books/extensions.ts";
@@ -32,12 +33,30 @@ export interface Asked {
   readonly floor: bigint;
   /** The parts of the name in `upTo`, if that is a branch above the line's account. Otherwise 0. */
   readonly branch: number;
+  /** A `SideCode`. */
+  readonly side: number;
   readonly memo: string;
 }
 
 const refuse = (message: string): never => {
   throw new Refused("malformed", message);
 };
+
+export function sideCodeOf(side: unknown): number {
+  if (side == null) return SideCode.none;
+  if (side === "debit" || side === "credit") return SideCode[side];
+  throw malformed("side", '"debit" or "credit"', side);
+}
+
+/** A line can only lower its `upTo`, so its `side` leaves no choice. It overrules the side that the branch would have. */
+function sideOfLine({ side, upTo }: Nullable<NewLine>, flags: number): number {
+  const code = sideCodeOf(side);
+  if (code === SideCode.none) return code;
+  if (upTo == null) refuse("side needs upTo");
+  const lowered = (flags & Ask.upToDebit) !== 0 ? "credit" : "debit";
+  if (side !== lowered) refuse(`the line must lower ${upTo}, so its side must be "${lowered}"`);
+  return code;
+}
 
 function branchOf(name: string, debit: string, credit: string): number {
   if (!isUnder(debit, name) && !isUnder(credit, name))
@@ -87,7 +106,8 @@ export function askedOf(
   if (floor !== null && upTo == null) refuse("floor needs upTo");
   if (floor !== null && floor.currency !== currency) refuse(`floor must be in ${currency.code}`);
   const memo = line.memo == null ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
-  return { flags, currency, units, floor: floor?.units ?? 0n, branch, memo };
+  const side = sideOfLine(line, flags);
+  return { flags, currency, units, floor: floor?.units ?? 0n, branch, side, memo };
 }
 
 function actionOf({ action, settles, hold }: NullableEntry, lines: number): number {
@@ -122,15 +142,20 @@ export class EntryExtensions {
   readonly action: number;
   /** The lines whose `upTo` is a branch. */
   readonly branches: number;
+  /** One of those states its side. */
+  readonly hasBranchSide: boolean;
+  /** The `SideCode`s of the lines and expectations, or none if no side is stated. */
+  private readonly sides: readonly number[];
   private readonly forces: readonly [string, number][];
   private readonly asks: boolean;
   private readonly hasMemos: boolean;
 
-  /** @param names - Of the entry's lines. */
+  /** @param names - Of the entry's lines. @param guardSides - The `SideCode` of each expectation. */
   constructor(
     entry: NullableEntry,
     private readonly lines: readonly Asked[],
     names: readonly string[],
+    guardSides: readonly number[],
   ) {
     this.action = actionOf(entry, lines.length);
     const isLinked = entry.settles != null || entry.reverses != null;
@@ -138,6 +163,9 @@ export class EntryExtensions {
     const line = lines.findIndex(({ flags }) => flags !== 0);
     this.asks = line !== -1;
     this.branches = lines.filter(({ branch }) => branch > 0).length;
+    this.hasBranchSide = lines.some(({ branch, side }) => branch > 0 && side !== SideCode.none);
+    const sides = [...lines.map(({ side }) => side), ...guardSides];
+    this.sides = sides.some((side) => side !== SideCode.none) ? sides : none;
     this.hasMemos = lines.some(({ memo }) => memo !== "");
     if (!this.asks || (entry.reverses == null && this.action < Action.capturePart)) return;
     const what = entry.reverses == null ? `"${entry.action}"` : "a reversal";
@@ -147,7 +175,9 @@ export class EntryExtensions {
   /** Its `EntryFlag`s. */
   get flags(): number {
     if (this.forces.length > 0) return EntryFlag.extended | EntryFlag.forces;
-    return this.action !== Action.none || this.asks || this.hasMemos ? EntryFlag.extended : 0;
+    const isEmpty =
+      this.action === Action.none && !this.asks && !this.hasMemos && this.sides.length === 0;
+    return isEmpty ? 0 : EntryFlag.extended;
   }
 
   write(writer: WordWriter): void {
@@ -175,9 +205,15 @@ export class EntryExtensions {
         for (const { memo } of this.lines) writer.text(memo);
       });
     }
-    if (this.branches === 0) return;
-    writeExtension(writer, ExtensionKind.lineBranches, () => {
-      for (const { branch } of this.lines) writer.word(branch);
-    });
+    if (this.branches > 0) {
+      writeExtension(writer, ExtensionKind.lineBranches, () => {
+        for (const { branch } of this.lines) writer.word(branch);
+      });
+    }
+    if (this.sides.length > 0) {
+      writeExtension(writer, ExtensionKind.sides, () => {
+        for (const side of this.sides) writer.word(side);
+      });
+    }
   }
 }

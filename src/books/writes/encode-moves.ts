@@ -4,22 +4,27 @@
  * One instance serves many entries, so that its lists are not allocated for each. They hold older entries' elements
  * beyond their counts.
  */
+import { SideCode } from "../../protocol/books/extensions.ts";
 import { ExpectFlag } from "../../protocol/books/format.ts";
 import { writeInteger } from "../../protocol/books/integers.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
-import type { Expectation, Line, NewLine } from "../../protocol/books/values.ts";
+import type { Expectation, Line, NewLine, Side } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { momentOf } from "../calendar.ts";
 import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { amountOf, writeUnits } from "../money.ts";
 import type { Nullable } from "../nullable.ts";
-import { type Asked, askedOf } from "./encode-extensions.ts";
+import { type Asked, askedOf, sideCodeOf } from "./encode-extensions.ts";
 import { unseenIn } from "./names.ts";
 
-export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "memo"];
-export const expectFields = ["account", "min", "max", "version", "currency", "exact"];
+export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "side", "memo"];
+export const expectFields = ["account", "min", "max", "version", "currency", "exact", "side"];
+const copiedExpectFields = [...expectFields, "hadSide"];
+
+/** In a copy. `hadSide` is the side on which the original was judged. Unlike `side`, it is no part of the content. */
+export type CopiedExpectation = Expectation & { hadSide?: Side | undefined };
 
 /** An expectation that is not `exact`, and so is about a branch. */
 export interface Guard {
@@ -28,6 +33,7 @@ export interface Guard {
   readonly name: string;
   readonly currency: Currency;
   readonly isBound: boolean;
+  readonly hasSide: boolean;
   readonly version: bigint;
   /** The accounts of the entry's lines in that currency. */
   readonly named: readonly string[];
@@ -43,6 +49,9 @@ interface Expected {
   readonly place: number;
   readonly flags: number;
   readonly isExact: boolean;
+  /** `SideCode`s. */
+  readonly statedSide: number;
+  readonly judgedSide: number;
   readonly version: bigint;
   readonly min: bigint;
   readonly max: bigint;
@@ -53,8 +62,10 @@ export class Moves {
   oddNames: readonly OddName[] = none;
   accounts = 0;
   lines = 0;
-  /** A line needs an extension. */
+  /** A line or expectation needs an extension. */
   isExtended = false;
+  /** An expectation is to be judged on a given side. */
+  hasSides = false;
   /** No name so far can have a character that names.ts looks for. */
   private hasPlainNames = true;
   private chart!: KnownChart;
@@ -76,7 +87,7 @@ export class Moves {
     this.booked = booked;
     this.guards = this.oddNames = this.expectations = none;
     this.accounts = this.named = this.lines = 0;
-    this.isExtended = false;
+    this.isExtended = this.hasSides = false;
     this.hasPlainNames = true;
     return this;
   }
@@ -87,6 +98,10 @@ export class Moves {
 
   get askedOfLines(): Asked[] {
     return this.asked.slice(0, this.lines);
+  }
+
+  get statedSides(): number[] {
+    return this.expectations.map(({ statedSide }) => statedSide);
   }
 
   /** Null unless all accounts have the same, and nothing is expected of them. */
@@ -138,8 +153,8 @@ export class Moves {
     throw new Refused("malformed", "the booked amount does not fit the line");
   }
 
-  addExpectation(expectation: Nullable<Expectation>): void {
-    checkFields("an expectation", expectation, expectFields);
+  addExpectation(expectation: Nullable<CopiedExpectation>): void {
+    checkFields("an expectation", expectation, this.booked ? copiedExpectFields : expectFields);
     const { chart } = this;
     const name = this.nameOf("the account of an expectation", expectation.account);
     const min = expectation.min == null ? null : amountOf("min", expectation.min, chart);
@@ -170,19 +185,32 @@ export class Moves {
     const currency = meant[0]!;
     const place = this.placeOf(name, currency);
     const isExact = flagOf("exact", expectation.exact);
+    const statedSide = sideCodeOf(expectation.side);
+    const judgedSide = statedSide || sideCodeOf(expectation.hadSide);
+    const hasSide = judgedSide !== SideCode.none;
+    this.isExtended ||= statedSide !== SideCode.none;
+    this.hasSides ||= hasSide;
     if (!isExact) {
       const named = ofLines.filter((each) => each.currency === currency).map((each) => each.name);
       const index = this.expectations.length;
       const isBound = flags !== ExpectFlag.version;
       this.guards = [
         ...this.guards,
-        { index, name, currency, isBound, version: version ?? 0n, named },
+        {
+          index,
+          name,
+          currency,
+          isBound,
+          hasSide,
+          version: version ?? 0n,
+          named,
+        },
       ];
     }
     const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };
     this.expectations = [
       ...this.expectations,
-      { place, flags, isExact, version: version ?? 0n, ...bounds },
+      { place, flags, isExact, statedSide, judgedSide, version: version ?? 0n, ...bounds },
     ];
   }
 
@@ -199,8 +227,8 @@ export class Moves {
     return accounts;
   }
 
-  /** @param guardsBranches - Marks the expectations that are not `exact`. */
-  write(writer: WordWriter, guardsBranches: boolean): void {
+  /** @param marks - Gives the expectations their marks: a branch unless they are `exact`, and their side. */
+  write(writer: WordWriter, marks: boolean): void {
     writer.word(this.accounts);
     for (let place = 0; place < this.accounts; place += 1) {
       writer.word(this.currencies[place]!.number);
@@ -212,9 +240,10 @@ export class Moves {
       writeUnits(writer, this.units[line]!);
     }
     writer.word(this.expectations.length);
-    for (const { place, flags, isExact, version, min, max } of this.expectations) {
+    for (const { place, flags, isExact, judgedSide, version, min, max } of this.expectations) {
       writer.word(place);
-      writer.word(guardsBranches && !isExact ? flags | ExpectFlag.branch : flags);
+      const own = (isExact ? 0 : ExpectFlag.branch) | (judgedSide * ExpectFlag.debit);
+      writer.word(marks ? flags | own : flags);
       writeInteger(writer, version, 2);
       writeInteger(writer, min, 4);
       writeInteger(writer, max, 4);

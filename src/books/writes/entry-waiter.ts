@@ -8,7 +8,7 @@ import type { NullableEntry } from "../nullable.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { type Preparing, prepareEntry, prepareLater } from "./prepare-entry.ts";
-import { levelTooLow, refusalOf } from "./refusals.ts";
+import { levelTooLow, refusalOf, sideTooEarly } from "./refusals.ts";
 import { isReplay } from "./replays.ts";
 
 /** Subclasses turn the result into what their caller gets. */
@@ -56,7 +56,7 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
 
   protected enter(encoded: EncodedEntry, dryRun: boolean): void {
     this.item = new EntryItem(encoded, dryRun, this.by);
-    if (encoded.isMarked) this.marks = "set";
+    if (encoded.isMarked && !encoded.marksSides) this.marks = "set";
     this.channel.startWrite(this);
   }
 
@@ -79,6 +79,7 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
     const { channel, item } = this;
     if (result.status === BookStatus.exists) return;
     if (result.status === BookStatus.unknownBook) throw channel.unknownBook();
+    if (result.status === BookStatus.malformed && item.marked?.marksSides) throw sideTooEarly();
     if (result.status === BookStatus.malformed && (item.flags & EntryFlag.extended) !== 0)
       throw levelTooLow("action, force, upTo and the memo of a line need");
     if (result.status === BookStatus.keyReused && (await isReplay(channel, item, this.data)))

@@ -18,7 +18,7 @@ import type { NullableEntry, PostResult } from "../types.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { prepareEntry } from "./prepare-entry.ts";
-import { levelTooLow, ownRefusal, type Refusal, refusalOf } from "./refusals.ts";
+import { levelTooLow, ownRefusal, type Refusal, refusalOf, sideTooEarly } from "./refusals.ts";
 import { isReplay } from "./replays.ts";
 
 type Prepared = EncodedEntry | Refusal;
@@ -63,7 +63,8 @@ export async function postAtomic(
   const all = (status: number): boolean => results.every((result) => result.status === status);
   if (all(BookStatus.ok)) return given.map(({ key }) => ({ key, status: "booked" }));
   if (all(BookStatus.unknownBook)) throw channel.unknownBook();
-  if (all(BookStatus.malformed)) throw levelTooLow("atomic: true needs", levelOfMarks);
+  if (all(BookStatus.malformed) && !parts.every(({ marked }) => marked?.marksSides))
+    throw levelTooLow("atomic: true needs", levelOfMarks);
   const exists = await Promise.all(
     results.map(({ status }, at) =>
       status === BookStatus.keyReused
@@ -143,6 +144,8 @@ function refusalIn(result: Result, item: EntryItem, exists: boolean): Refusal | 
   }
   if (result.status === BookStatus.otherRefused) return null;
   if (result.status === BookStatus.tooLarge) return listTooLarge;
+  if (result.status === BookStatus.malformed && item.marked?.marksSides)
+    return ownRefusal(sideTooEarly(), item.flags);
   return ownRefusal(refusalOf(result, item, item.chart), 0);
 }
 

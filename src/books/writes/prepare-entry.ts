@@ -10,6 +10,7 @@ import { judgeEntry } from "../ambiguous.ts";
 import { hasCode, type WriteChannel } from "../channel.ts";
 import type { NullableEntry } from "../nullable.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
+import { judgeGuards } from "./guard-notices.ts";
 import { checkEntry } from "./guards.ts";
 
 export interface Preparing {
@@ -35,9 +36,14 @@ export function prepareEntry(
   const refusal = judgeEntry(strictness, entry);
   try {
     const encoded = chart && encodeEntry(key, entry, chart, booked, true);
-    if (encoded !== null && refusal === null && (booked !== undefined || !needsChecks(encoded))) {
+    const isReady =
+      encoded !== null &&
+      refusal === null &&
+      (booked !== undefined ||
+        (!needsChecks(encoded) && judgeGuards(how.channel, entry, encoded) === null));
+    if (isReady) {
       if (!encoded.isMarked) return encoded;
-      if (how.isInList || level.hasMarks)
+      if (how.isInList || encoded.marksSides || level.hasMarks)
         return Object.assign(encoded, { source: { entry: copyOfEntry(entry), booked } });
     }
   } catch (error) {
@@ -68,11 +74,13 @@ export function prepareLater(
     return Object.assign(encoded, { source: { entry, booked } });
   };
   const check = (encoded: EncodedEntry): EncodedEntry | Promise<EncodedEntry> =>
-    booked === undefined ? checkEntry(channel, entry, encoded, refusal) : encoded;
+    booked === undefined
+      ? checkEntry(channel, entry, encoded, refusal ?? judgeGuards(channel, entry, encoded))
+      : encoded;
   return channel.inOneHistory(async () => {
     const marked = await encode(true);
-    if (!marked.isMarked || how.isInList || (channel.level.hasMarks ?? (await channel.askLevel())))
-      return check(marked);
+    const hasOneForm = !marked.isMarked || marked.marksSides || how.isInList;
+    if (hasOneForm || (channel.level.hasMarks ?? (await channel.askLevel()))) return check(marked);
     await how.beforeChecks?.();
     try {
       return await check(await encode(false));

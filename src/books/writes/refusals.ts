@@ -1,5 +1,5 @@
 /** Says in a sentence why the ledger refused an entry. */
-import { type FormatLevel, levelOfExtensions } from "../../core/format-level.ts";
+import { type FormatLevel, levelOfExtensions, levelOfSides } from "../../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
@@ -7,6 +7,7 @@ import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
 import { refusalHead, refusedAccount } from "../../protocol/books/items.ts";
 import { type RefusalCode, Refused } from "../../protocol/books/refused.ts";
 import { dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
+import type { Side } from "../../protocol/books/values.ts";
 import { textAt } from "../../protocol/books/words.ts";
 import { isUnder, unknownAccount } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
@@ -28,6 +29,12 @@ export function levelTooLow(whatNeeds: string, level = levelOfExtensions): Reque
   const detail = `${whatNeeds} level ${level.number}; ${howToRaise(level)}`;
   return new RequestError(ErrorCodes.ERR_FORMAT_LEVEL, "none", detail);
 }
+
+export const sideTooEarly = (): RequestError =>
+  levelTooLow("the side of a guard or upTo needs", levelOfSides);
+
+export const addSide =
+  'add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does';
 
 export const guardAlone = (name: string): string =>
   `to guard ${name} alone, pass exact: true to expect and to balance()`;
@@ -153,6 +160,11 @@ function accountRefusal(
   const [version, expected] = [wideAt(words, amountAt), wideAt(words, boundAt)];
   const isBranch = marked !== null && isShownAsBranch(account, marked, chart);
   const lineBranch = line === undefined ? null : branchOfLine(marked, line, account, chart);
+  const lacksSide = marked?.guards.some(
+    ({ name, isBound, hasSide }) => name === account && isBound && !hasSide,
+  );
+  const unclear =
+    lacksSide && chart.rules.isMixed(account) ? `; their types have both sides, so ${addSide}` : "";
   const tooMany = `has more than ${bookLimits.branchAccounts} accounts in ${currency.code}, which is too many for a limit over a branch`;
   const sentences: Sentences = {
     [BookStatus.accountsBelow]: [
@@ -174,7 +186,7 @@ function accountRefusal(
     [BookStatus.notLowered]: [
       "malformed",
       lineBranch?.lowersAccount
-        ? `upTo must name a branch that the line lowers, but ${lineBranch.name} counts the other side than ${account} as positive, so the line raises it`
+        ? `upTo must name a branch that the line lowers, but ${lineBranch.name} counts the other side than ${account} as positive, so the line raises it; to count the same side, add side: "${lineBranch.side}" to the line`
         : `upTo must name an account that the line lowers, but it raises ${account}`,
     ],
     [BookStatus.accountFrozen]: [
@@ -203,7 +215,7 @@ function accountRefusal(
     ],
     [BookStatus.expectationFailed]: [
       "expectation_failed",
-      `${account}${isBranch ? " and the accounts below it" : ""} would have ${amount}, not at ${side} ${bound}`,
+      `${account}${isBranch ? " and the accounts below it" : ""} would have ${amount}, not at ${side} ${bound}${unclear}`,
     ],
   };
   checkReply(result.status in sentences);
@@ -233,11 +245,11 @@ function branchOfLine(
   line: number,
   account: string,
   { rules }: KnownChart,
-): { name: string; lowersAccount: boolean } | null {
+): { name: string; lowersAccount: boolean; side: Side } | null {
   const given = marked?.source?.entry.lines?.[line];
   const name = given?.upTo?.normalize();
   if (name === undefined || name === account || !isUnder(account, name)) return null;
   const type = rules.of(account)?.type;
-  const side = given!.debit.normalize() === account ? "debit" : "credit";
-  return { name, lowersAccount: type !== undefined && sideOf(type) !== side };
+  const side = given!.debit.normalize() === account ? "credit" : "debit";
+  return { name, lowersAccount: type !== undefined && sideOf(type) === side, side };
 }

@@ -6,7 +6,7 @@
  */
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { fixedPrefixOf, lineageOf, overlap, Rules } from "../../protocol/books/rules.ts";
+import { fixedPrefixOf, lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { ReadChannel } from "../channel.ts";
 import { isUnder } from "../input.ts";
 import { forEachAccount, sideOf } from "../totals.ts";
@@ -17,11 +17,7 @@ export async function checkGroupSides(
   after: Rules,
 ): Promise<void> {
   const old = before.chart.accounts;
-  const rulesOn = (side: string): Rules => {
-    const rules = Object.entries(old).filter(([, { type }]) => sideOf(type) === side);
-    return new Rules({ ...before.chart, accounts: Object.fromEntries(rules) });
-  };
-  const otherSide = { debit: rulesOn("credit"), credit: rulesOn("debit") };
+  const otherSide = { debit: before.onSide("credit"), credit: before.onSide("debit") };
   for (const [pattern, { type }] of Object.entries(after.chart.accounts)) {
     if (Object.hasOwn(old, pattern) || before.widerThan(pattern).length > 0) continue;
     if (!hasRuleBelow(otherSide[sideOf(type)], pattern)) continue;

@@ -5,13 +5,20 @@
 import { assert } from "../../core/assert.ts";
 import { u128Add, u128Compare, u128Subtract } from "../../core/u128.ts";
 import { limitPattern } from "../../protocol/books/chart.ts";
-import { growsByDebit } from "../../protocol/books/format.ts";
+import { accountTypes, growsByDebit } from "../../protocol/books/format.ts";
 
 /** Words within an account's four totals. */
 export const Total = { debitsHeld: 0, debits: 4, creditsHeld: 8, credits: 12 } as const;
 
 /** Words within a figure set: see `writeFigures`. */
 export const Figure = { posted: 0, held: 4, available: 8, highest: 12 } as const;
+
+/** By `SideCode`: a type that the side raises, or 0. */
+export const typeOfSide = Uint8Array.of(
+  0,
+  accountTypes.indexOf("asset") + 1,
+  accountTypes.indexOf("liability") + 1,
+);
 
 export function signedCompare(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): number {
   const aNegative = a[aAt + 3]! >>> 31;

@@ -8,17 +8,13 @@
 import { assert } from "../../core/assert.ts";
 import { u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
 import type { EntryView } from "../../protocol/books/entry.ts";
-import { Ask, askLayout, upToFlags } from "../../protocol/books/extensions.ts";
-import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
+import { Ask, askLayout, SideCode, upToFlags } from "../../protocol/books/extensions.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
 import { balanceWords } from "../../protocol/records.ts";
-import { Figure, signedCompare, writeFigures } from "./amounts.ts";
+import { Figure, signedCompare, typeOfSide, writeFigures } from "./amounts.ts";
 import type { Branch } from "./branch.ts";
 
 const largest = Uint32Array.of(-1, -1, -1, 2 ** (bookLimits.amountBits - 96) - 1);
-
-/** A type that each side lowers. The rules check later that the account has such a type. */
-const loweredByDebit = accountTypes.indexOf("liability") + 1;
-const loweredByCredit = accountTypes.indexOf("asset") + 1;
 
 export class AskedAmounts {
   /** What the last line asked for and did not get. */
@@ -62,14 +58,16 @@ export class AskedAmounts {
     const { spare, figures } = this;
     const debits = (extensions.askOf(line) & Ask.upToDebit) !== 0;
     const place = debits ? moves.debit(line) : moves.credit(line);
-    writeFigures(figures, debits ? loweredByDebit : loweredByCredit, totals, place * balanceWords);
+    // The rules check later that the line lowers the account.
+    const type = typeOfSide[debits ? SideCode.credit : SideCode.debit]!;
+    writeFigures(figures, type, totals, place * balanceWords);
     const floorAt = extensions.askAt(line) + askLayout.floor;
     const { available } = Figure;
     if (branch !== null && memory.words[floorAt + 3]! >>> 31 === 0)
       u128Copy(spare, 0, figures, available);
     else u128Subtract(spare, 0, figures, available, memory.words, floorAt);
     if (branch !== null) {
-      branch.writeAvailable(figures, available, !debits, totals);
+      branch.writeFigure(figures, available, available, !debits, totals);
       u128Subtract(figures, available, figures, available, memory.words, floorAt);
       if (signedCompare(figures, available, spare, 0) < 0) u128Copy(spare, 0, figures, available);
     }

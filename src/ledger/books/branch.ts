@@ -2,14 +2,14 @@
  * The accounts of one currency at and below a name, for an entry that is limited by their sum. Those that the entry names
  * are read from the draft whenever a figure is needed. The *others* cannot change meanwhile, and are added up once.
  *
- * The figures are those of the library's `balance`: the branch has one side, and counts the holds of the accounts that
- * have this side.
+ * The branch has one side. Its figures count the holds of all its accounts, as the library's `balance` does with a stated
+ * side. Below level 7, they count only the holds that would lower an account of the branch's side.
  */
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, wordRange } from "../../core/u128.ts";
 import { bookLimits, growsByDebit } from "../../protocol/books/format.ts";
 import { balanceWords } from "../../protocol/records.ts";
-import { heldTotal, Total } from "./amounts.ts";
+import { Figure, heldTotal, incomingTotal, Total } from "./amounts.ts";
 import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
 
 const field = bookAccountLayout.word;
@@ -17,19 +17,12 @@ const field = bookAccountLayout.word;
 /** A sum is cut to ±2^126, which is beyond any single account. This is its upper word. */
 const topMax = 2 ** 30;
 
-/** Adds an account's totals word by word, without carries, and without the holds that would raise it. */
-function addTotals(lanes: Float64Array, type: number, totals: Uint32Array, at: number): void {
-  const held = heldTotal(type);
-  for (let word = 0; word < 4; word += 1) {
-    lanes[Total.debits + word]! += totals[at + Total.debits + word]!;
-    lanes[Total.credits + word]! += totals[at + Total.credits + word]!;
-    lanes[held + word]! += totals[at + held + word]!;
-  }
-}
-
 export class Branch {
-  /** Of the name's rule, or else of its oldest open account. 0 if it has neither. */
+  /** Of the stated side, or else of the name's rule, or else of its oldest open account. 0 if it has none of these. */
   type = 0;
+  /** It has neither a stated side nor a rule. */
+  followsFirstAccount = false;
+  private countsAllHolds = false;
   /** Its accounts in the draft. */
   count = 0;
   readonly places = new Int32Array(bookLimits.branchAccounts);
@@ -38,8 +31,10 @@ export class Branch {
   private readonly othersVersion = new Uint32Array(2);
   private readonly lanes = new Float64Array(balanceWords);
 
-  begin(type: number): void {
+  begin(type: number, countsAllHolds: boolean): void {
     this.type = type;
+    this.followsFirstAccount = type === 0;
+    this.countsAllHolds = countsAllHolds;
     this.count = 0;
     this.others.fill(0);
     this.othersVersion.fill(0);
@@ -58,7 +53,7 @@ export class Branch {
   }
 
   addOther(account: Uint32Array, at: number, totals: Uint32Array, totalsAt: number): void {
-    addTotals(this.others, account[at + field.type]!, totals, totalsAt);
+    this.addTotals(this.others, account[at + field.type]!, totals, totalsAt);
     keepNewer(this.othersVersion, account, at + field.version);
   }
 
@@ -77,25 +72,69 @@ export class Branch {
       keepNewer(into, accounts, this.places[index]! * bookAccountWords + field.version);
   }
 
-  /** Writes its available balance as a signed amount. @param totals - Of the draft's accounts. */
-  writeAvailable(into: Uint32Array, at: number, byDebit: boolean, totals: Uint32Array): void {
+  /** Writes `Figure.available` or `Figure.highest` as a signed amount. @param totals - Of the draft's accounts. */
+  writeFigure(
+    into: Uint32Array,
+    at: number,
+    figure: number,
+    byDebit: boolean,
+    totals: Uint32Array,
+  ): void {
     const { lanes } = this;
     lanes.set(this.others);
     for (let index = 0; index < this.count; index += 1)
-      addTotals(lanes, this.types[index]!, totals, this.places[index]! * balanceWords);
+      this.addTotals(lanes, this.types[index]!, totals, this.places[index]! * balanceWords);
     const raised = byDebit ? Total.debits : Total.credits;
     const lowered = byDebit ? Total.credits : Total.debits;
-    const held = byDebit ? Total.creditsHeld : Total.debitsHeld;
+    const heldSign = figure === Figure.available ? -1 : 1;
+    const held = byDebit === heldSign < 0 ? Total.creditsHeld : Total.debitsHeld;
     let sum = 0;
     for (let word = 0; word < 4; word += 1) {
       const carry = Math.floor(sum / wordRange);
-      sum = lanes[raised + word]! - lanes[lowered + word]! - lanes[held + word]! + carry;
+      sum = lanes[raised + word]! - lanes[lowered + word]! + heldSign * lanes[held + word]! + carry;
       into[at + word] = sum;
     }
     if (sum >= -topMax && sum < topMax) return;
     into.fill(0, at, at + 3);
     into[at + 3] = Math.sign(sum) * topMax;
   }
+
+  /**
+   * 1 if the draft debits the branch more than it credits it, -1 if less, or else 0. A hold counts as if it were posted.
+   * @param byDebit - Counts only the accounts of this side.
+   */
+  movement(before: Uint32Array, after: Uint32Array, byDebit?: boolean): number {
+    let sum = 0;
+    let isZero = true;
+    for (let word = 0; word < 4; word += 1) {
+      sum = Math.floor(sum / wordRange);
+      for (let index = 0; index < this.count; index += 1) {
+        if (byDebit !== undefined && growsByDebit(this.types[index]!) !== byDebit) continue;
+        const at = this.places[index]! * balanceWords + word;
+        sum += netWord(after, at) - netWord(before, at);
+      }
+      isZero &&= sum % wordRange === 0;
+    }
+    return sum < 0 ? -1 : isZero ? 0 : 1;
+  }
+
+  /** Word by word, without carries. */
+  private addTotals(lanes: Float64Array, type: number, totals: Uint32Array, at: number): void {
+    const held = heldTotal(type);
+    const incoming = incomingTotal(type);
+    for (let word = 0; word < 4; word += 1) {
+      lanes[Total.debits + word]! += totals[at + Total.debits + word]!;
+      lanes[Total.credits + word]! += totals[at + Total.credits + word]!;
+      lanes[held + word]! += totals[at + held + word]!;
+      if (this.countsAllHolds) lanes[incoming + word]! += totals[at + incoming + word]!;
+    }
+  }
+}
+
+/** One word of an account's debits less its credits, posted and held. */
+function netWord(totals: Uint32Array, at: number): number {
+  const debits = totals[at + Total.debits]! + totals[at + Total.debitsHeld]!;
+  return debits - totals[at + Total.credits]! - totals[at + Total.creditsHeld]!;
 }
 
 function keepNewer(version: Uint32Array, other: Uint32Array, at: number): void {

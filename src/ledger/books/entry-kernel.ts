@@ -73,6 +73,7 @@ export class EntryKernel {
     memory.currencies[0] = book.ledgers.length;
     memory.extends[0] = extendsEntries ? 1 : 0;
     memory.marks[0] = marksEntries ? 1 : 0;
+    memory.allHolds[0] = this.parts.countsAllHolds ? 1 : 0;
     memory.seed[0] = accounts.search.table.seed;
     memory.today[0] = today;
     memory.lockedThrough[0] = book.lockedThrough;

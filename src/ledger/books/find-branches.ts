@@ -19,6 +19,7 @@ import {
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { recordConstants } from "../record-constants.ts";
+import { typeOfSide } from "./amounts.ts";
 import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
 import type { Branch } from "./branch.ts";
 import { BranchAccounts } from "./branch-accounts.ts";
@@ -74,7 +75,8 @@ export class FindBranches {
       if (!entry.guardsBranch(index)) continue;
       const at = entry.expectationsAt + index * expectWords;
       const place = entry.memory.words[at + expectLayout.word.account]!;
-      if (!(yield* this.find(book, draft.addGuardBranch(index), place, nameDepth)))
+      const side = entry.sideOfGuard(index);
+      if (!(yield* this.find(book, draft.addGuardBranch(index), place, nameDepth, side)))
         return this.refuse(place, none);
     }
     for (let line = 0; line < entry.moves.lines; line += 1) {
@@ -82,7 +84,8 @@ export class FindBranches {
       if (parts === 0) continue;
       const debits = (entry.extensions.askOf(line) & Ask.upToDebit) !== 0;
       const place = debits ? moves.debit(line) : moves.credit(line);
-      if (!(yield* this.find(book, draft.addLineBranch(line), place, parts)))
+      const side = entry.sideOfLine(line);
+      if (!(yield* this.find(book, draft.addLineBranch(line), place, parts, side)))
         return this.refuse(place, line);
     }
     return BookStatus.ok;
@@ -94,8 +97,17 @@ export class FindBranches {
     return BookStatus.accountsBelow;
   }
 
-  /** The branch is named by the first parts of the account in this place. Returns false if it has too many accounts. */
-  private *find(book: Book, branch: Branch, place: number, parts: number): Work<boolean> {
+  /**
+   * The branch is named by the first parts of the account in this place. Returns false if it has too many accounts.
+   * @param side - A `SideCode`.
+   */
+  private *find(
+    book: Book,
+    branch: Branch,
+    place: number,
+    parts: number,
+    side: number,
+  ): Work<boolean> {
     const { draft, walk } = this;
     const { moves, planned } = draft;
     const currency = moves.currency(place);
@@ -103,7 +115,7 @@ export class FindBranches {
     this.length = lengthOf(moves.memory, this.nameAt, parts);
     this.accounts = 0;
     const name = textAt(moves.memory, this.nameAt).split(":", parts).join(":");
-    branch.begin(typeOf(book, name));
+    branch.begin(typeOfSide[side] || typeOf(book, name), this.parts.countsAllHolds);
     this.addOwn(book, branch, currency);
     walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
     const records = yield* walk.load(0, planned.firstCell, recordsMax);

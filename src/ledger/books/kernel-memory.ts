@@ -40,6 +40,7 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     currencies: words("currencies"),
     extends: words("extends"),
     marks: words("marks"),
+    allHolds: words("all_holds"),
     seed: words("seed"),
     today: words("today"),
     lockedThrough: words("locked_through"),

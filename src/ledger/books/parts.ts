@@ -61,6 +61,14 @@ export class BookParts {
     return this.disk.store.settings.level.marksEntries;
   }
 
+  get statesSides(): boolean {
+    return this.disk.store.settings.level.statesSides;
+  }
+
+  get countsAllHolds(): boolean {
+    return this.disk.store.settings.level.countsAllHolds;
+  }
+
   /** The book that the request names. */
   findBook(): Book | null {
     return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));

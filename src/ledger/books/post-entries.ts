@@ -91,7 +91,7 @@ export class PostEntries {
     private readonly booking: Booking,
     kernels: EntryKernels | null,
   ) {
-    this.rules = new EntryRules(draft);
+    this.rules = new EntryRules(parts, draft);
     this.list = new EntryList(parts, draft, this.next);
     this.branches = new FindBranches(parts, draft);
     this.latePaths = new LatePaths(parts.loaded);
@@ -317,6 +317,7 @@ export class PostEntries {
     if (!entry.open(memory, entryAt(words, at), itemEnd(words, at))) return false;
     if (entry.has(EntryFlag.extended) && !extendsEntries) return false;
     if (entry.isMarked && !marksEntries) return false;
+    if (entry.marksSides && !this.parts.statesSides) return false;
     if (words[at] === ItemKind.entryBy && !(extendsEntries && envelope.hasSoundPoster(at)))
       return false;
     // Padding must not hide a link, for which the item's span is longer.

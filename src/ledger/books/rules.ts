@@ -22,7 +22,8 @@ import {
 } from "../../protocol/books/format.ts";
 import { isSameText, textAt, textWords } from "../../protocol/books/words.ts";
 import { balanceWords } from "../../protocol/records.ts";
-import { Figure, overflows, signedCompare, writeFigures } from "./amounts.ts";
+import { Figure, overflows, signedCompare, typeOfSide, writeFigures } from "./amounts.ts";
+import { Backwards } from "./backwards.ts";
 import {
   applyRule,
   BookAccountFlag,
@@ -34,6 +35,7 @@ import type { Book } from "./directory.ts";
 import { none } from "./disk.ts";
 import { type Draft, Stage, Use } from "./draft.ts";
 import { beforeDiverting } from "./forced-holds.ts";
+import type { BookParts } from "./parts.ts";
 
 const field = bookAccountLayout.word;
 const expect = expectLayout.word;
@@ -67,8 +69,14 @@ export class EntryRules {
   private readonly before = new Uint32Array(16);
   private readonly after = new Uint32Array(16);
   private readonly version = new Uint32Array(2);
+  private readonly backwards: Backwards;
 
-  constructor(private readonly draft: Draft) {}
+  constructor(
+    private readonly parts: BookParts,
+    private readonly draft: Draft,
+  ) {
+    this.backwards = new Backwards(draft);
+  }
 
   /** With `ok`, the draft is accepted. */
   check(book: Book): number {
@@ -85,8 +93,10 @@ export class EntryRules {
       status = this.checkVersion(at);
     for (let place = 0; place < count && status === ok; place += 1)
       status = this.checkLimits(place, earlier);
-    for (let at = expectationsAt; at < end && status === ok; at += expectWords)
-      status = this.checkBounds(at);
+    for (let at = expectationsAt; at < end && status === ok; at += expectWords) {
+      status = this.checkBound(book, at, true);
+      if (status === ok) status = this.checkBound(book, at, false);
+    }
     if (status === ok) draft.accept();
     return status;
   }
@@ -207,23 +217,29 @@ export class EntryRules {
     return ok;
   }
 
-  private checkBounds(at: number): number {
-    const { draft, after } = this;
-    const { words } = draft.entry.memory;
-    const { available } = Figure;
+  private checkBound(book: Book, at: number, isMin: boolean): number {
+    const { draft, after, backwards } = this;
+    const { entry } = draft;
+    const { words } = entry.memory;
+    if ((words[at + expect.flags]! & (isMin ? ExpectFlag.min : ExpectFlag.max)) === 0) return ok;
     const place = words[at + expect.account]!;
-    const flags = words[at + expect.flags]!;
+    const boundAt = at + (isMin ? expect.min : expect.max);
+    const figure = isMin || !this.parts.countsAllHolds ? Figure.available : Figure.highest;
+    const ownType = draft.field(place, field.type);
+    const type =
+      typeOfSide[entry.sideOfGuard((at - entry.expectationsAt) / expectWords)] || ownType;
     const branch = this.branchAt(at);
-    if (branch !== null)
-      branch.writeAvailable(after, available, branch.growsByDebit(draft.uses), draft.after);
-    else writeFigures(after, draft.field(place, field.type), draft.after, place * balanceWords);
-    const below =
-      (flags & ExpectFlag.min) !== 0 && signedCompare(after, available, words, at + expect.min) < 0;
-    const above =
-      (flags & ExpectFlag.max) !== 0 && signedCompare(after, available, words, at + expect.max) > 0;
-    if (!below && !above) return ok;
-    this.noteAmounts(available, words, at + (below ? expect.min : expect.max));
-    return this.refuse(BookStatus.expectationFailed, place, below);
+    if (branch === null) writeFigures(after, type, draft.after, place * balanceWords);
+    else branch.writeFigure(after, figure, figure, branch.growsByDebit(draft.uses), draft.after);
+    const order = signedCompare(after, figure, words, boundAt);
+    if (isMin ? order >= 0 : order <= 0) {
+      const mayBeTurned = branch?.followsFirstAccount && this.parts.statesSides;
+      if (!mayBeTurned || !backwards.passes(book, at, branch, isMin)) return ok;
+      u128Copy(after, figure, backwards.figure, 0);
+    }
+    this.noteAmounts(figure, words, boundAt);
+    const lowers = isMin === (growsByDebit(type) === growsByDebit(ownType));
+    return this.refuse(BookStatus.expectationFailed, place, lowers);
   }
 
   private noteAmounts(figure: number, bound: Uint32Array, boundAt: number): void {

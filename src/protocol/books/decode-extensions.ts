@@ -4,8 +4,11 @@ import { Action, Ask, absent, actionNames, askLayout, Past, upToFlags } from "./
 import { bookLimits } from "./format.ts";
 import { unitsAt } from "./integers.ts";
 import { type Currency, moneyText } from "./texts.ts";
-import type { Force, Line, NewEntry, NewLine } from "./values.ts";
+import type { Force, Line, NewEntry, NewLine, Side } from "./values.ts";
 import { textAt, textWords, WordReader } from "./words.ts";
+
+/** By `SideCode`. */
+export const sideNames: readonly (Side | undefined)[] = [undefined, "debit", "credit"];
 
 export function detailsOf({ extensions, memory }: EntryView): Pick<NewEntry, "action" | "force"> {
   const { action, forceAt, forceEnd } = extensions;
@@ -49,6 +52,8 @@ export function linesAsAsked(
     if ((flags & upToFlags) !== 0) {
       const account = flags & Ask.upToDebit ? plain.debit : plain.credit;
       line.upTo = account.split(":", extensions.branchOf(index) || undefined).join(":");
+      const side = sideNames[extensions.sideOf(index)];
+      if (side !== undefined) line.side = side;
     }
     const floor = unitsOf(askLayout.floor);
     if (floor !== 0n) line.floor = moneyText(floor, currency);

@@ -1,7 +1,7 @@
 /** Turns the records and results of the ledger into the objects that callers get. */
 
 import { type Content, checkReply, readerOf } from "./content.ts";
-import { detailsOf, linesAsAsked, withMemos } from "./decode-extensions.ts";
+import { detailsOf, linesAsAsked, sideNames, withMemos } from "./decode-extensions.ts";
 import { EntryView, expectWords, type Movements } from "./entry.ts";
 import {
   bookLimits,
@@ -19,7 +19,7 @@ import {
 } from "./format.ts";
 import { unitsAt, wideAt } from "./integers.ts";
 import { bookedHead, movedAccount, placeShift } from "./items.ts";
-import { listPosition, listSize } from "./marks.ts";
+import { expectMarks, listPosition, listSize } from "./marks.ts";
 import { accountNameAt, posterAt, settingsAt, statedChartAt } from "./records.ts";
 import type { Currency } from "./texts.ts";
 import {
@@ -81,10 +81,11 @@ function linesOf(moves: Movements, names: readonly string[], chart: Currencies):
   return lines;
 }
 
-function expectationAt(at: number, names: readonly string[], chart: Currencies): Expectation {
+function expectationOf(index: number, names: readonly string[], chart: Currencies): Expectation {
   const { words } = view.memory;
+  const at = view.expectationsAt + index * expectWords;
   const field = expectLayout.word;
-  const flags = words[at + field.flags]! & ~ExpectFlag.branch;
+  const flags = words[at + field.flags]! & ~expectMarks;
   const place = words[at + field.account]!;
   const currency = chart.numbered(view.moves.currency(place));
   const expectation: Expectation = { account: names[place]! };
@@ -95,6 +96,8 @@ function expectationAt(at: number, names: readonly string[], chart: Currencies):
   if ((flags & ExpectFlag.version) !== 0)
     expectation.version = momentText(wideAt(words, at + field.version));
   if (flags === ExpectFlag.version) expectation.currency = currency.code;
+  const side = sideNames[view.extensions.sideOf(view.ownLines + index)];
+  if (side !== undefined) expectation.side = side;
   return expectation;
 }
 
@@ -134,7 +137,7 @@ function addDetails(entry: NewEntry, names: readonly string[], chart: Currencies
   if (view.has(EntryFlag.extended)) Object.assign(entry, detailsOf(view));
   if (view.expectations === 0) return;
   entry.expect = Array.from({ length: view.expectations }, (_, index) =>
-    expectationAt(view.expectationsAt + index * expectWords, names, chart),
+    expectationOf(index, names, chart),
   );
 }
 

@@ -7,7 +7,7 @@
  * Each list begins with its length. A tag is one text: name, a zero byte, value. The content has no defaults filled in,
  * and one spelling only, so a repeated entry is recognised by its bytes.
  */
-import { Action, Ask, absent, Extensions, upToFlags } from "./extensions.ts";
+import { Action, Ask, absent, Extensions, SideCode, upToFlags } from "./extensions.ts";
 import {
   bookLimits,
   dayMax,
@@ -18,7 +18,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "./format.ts";
-import { listBits, Mark } from "./marks.ts";
+import { expectMarks, listBits, Mark, sideMarks } from "./marks.ts";
 import { noWords, textWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 /** One word with the positions of both accounts, then the amount. */
@@ -33,7 +33,7 @@ export const movedAccountsMax = 2 * bookLimits.accounts;
 
 export const colon = 0x3a;
 const flagBits = 2 * EntryFlag.forces - 1;
-const markBits = listBits | Mark.onBranches | Mark.unguarded;
+const markBits = listBits | Mark.onBranches | Mark.unguarded | Mark.onSides;
 const asterisk = 0x2a;
 const space = 0x20;
 
@@ -148,6 +148,8 @@ export class EntryView {
   marks = 0;
   /** Its expectations and lines that are limited by a branch. A record has none. */
   branches = 0;
+  /** It has a mark that needs level 7. A record has none. */
+  marksSides = false;
   /** 0: the day on which it is posted. */
   date = 0;
   /** Their word is 0 if the hold has no deadline. */
@@ -159,6 +161,8 @@ export class EntryView {
   dataAt = 0;
   tags = 0;
   tagsAt = 0;
+  /** Those of the content, also after `openRecord`. */
+  ownLines = 0;
   expectations = 0;
   expectationsAt = 0;
   expectationsEnd = 0;
@@ -178,6 +182,7 @@ export class EntryView {
     this.flags = first & flagBits;
     this.marks = first & ~flagBits;
     this.branches = 0;
+    this.marksSides = (first & Mark.onSides) !== 0;
     this.date = reader.word(dayMax);
     this.secondsAt = reader.skip(1);
     this.keyAt = reader.text(bookLimits.keyBytes);
@@ -188,11 +193,15 @@ export class EntryView {
     this.tagsAt = reader.at;
     for (let tag = 0; tag < this.tags; tag += 1) reader.text(bookLimits.tagBytes + 1);
     this.moves.read(reader, bookLimits.accounts);
+    this.ownLines = this.moves.lines;
     this.expectations = reader.word(bookLimits.expectations);
     this.expectationsAt = reader.at;
     for (let index = 0; index < this.expectations; index += 1) {
       reader.require(reader.word() < this.moves.accounts);
-      if (reader.word(2 * ExpectFlag.branch - 1) >= ExpectFlag.branch) this.branches += 1;
+      // The limit also excludes both sides at once.
+      const flags = reader.word(sideMarks - 1);
+      if ((flags & ExpectFlag.branch) !== 0) this.branches += 1;
+      this.marksSides ||= (flags & sideMarks) !== 0;
       reader.skip(expectWords - 2);
     }
     this.expectationsEnd = reader.at;
@@ -224,7 +233,7 @@ export class EntryView {
       const ours = words[this.at + word];
       const theirs = other[at + word];
       if (ours === theirs || this.isWorkedOut(this.at + word)) continue;
-      if (this.isExpectFlags(this.at + word) && (ours! & ~ExpectFlag.branch) === theirs) continue;
+      if (this.isExpectFlags(this.at + word) && (ours! & ~expectMarks) === theirs) continue;
       if (copied === 0 || word >= entryKeyWord || (ours !== 0 && theirs !== 0)) return false;
     }
     return (this.flags | copied) === (other[at]! | copied);
@@ -235,14 +244,14 @@ export class EntryView {
   }
 
   get isMarked(): boolean {
-    return this.marks !== 0 || this.branches > 0;
+    return this.marks !== 0 || this.branches > 0 || this.marksSides;
   }
 
   /** Clears the marks in the copy of its content at copy[at]. */
   unmark(copy: Uint32Array, at: number): void {
     copy[at] = this.flags;
     for (let from = this.expectationsAt; from < this.expectationsEnd; from += expectWords)
-      copy[at + from - this.at + expectLayout.word.flags]! &= ~ExpectFlag.branch;
+      copy[at + from - this.at + expectLayout.word.flags]! &= ~expectMarks;
   }
 
   /** Where the expectations end that the ledger judges. */
@@ -253,6 +262,17 @@ export class EntryView {
   guardsBranch(expectation: number): boolean {
     const at = this.expectationsAt + expectation * expectWords + expectLayout.word.flags;
     return (this.memory.words[at]! & ExpectFlag.branch) !== 0;
+  }
+
+  /** The `SideCode` by which the ledger judges the expectation. */
+  sideOfGuard(expectation: number): number {
+    const at = this.expectationsAt + expectation * expectWords + expectLayout.word.flags;
+    return (this.memory.words[at]! & sideMarks) / ExpectFlag.debit;
+  }
+
+  /** The same for the branch of a line. */
+  sideOfLine(line: number): number {
+    return (this.marks & Mark.onSides) === 0 ? SideCode.none : this.extensions.sideOf(line);
   }
 
   /** The parts that name the branch at whose floor the ledger stops this line, or 0. A copy books its amounts as they are. */
@@ -291,9 +311,10 @@ export class EntryView {
   private marksFit(): boolean {
     const { marks, extensions, moves } = this;
     if ((marks & ~markBits) !== 0) return false;
-    if ((marks & Mark.unguarded) !== 0 && (!this.has(EntryFlag.copied) || this.branches > 0))
+    const marksGuards = this.branches > 0 || this.marksSides;
+    if ((marks & Mark.unguarded) !== 0 && (!this.has(EntryFlag.copied) || marksGuards))
       return false;
-    if ((marks & Mark.onBranches) === 0) return true;
+    if ((marks & Mark.onBranches) === 0) return (marks & Mark.onSides) === 0;
     const guards = this.branches;
     for (let line = 0; line < moves.lines; line += 1) {
       const parts = extensions.branchOf(line);

@@ -27,7 +27,11 @@ export const ExtensionKind = {
    * earlier releases read such entries. The ledger heeds it only under `Mark.onBranches`.
    */
   lineBranches: freeKindsFirst + 1,
+  /** The stated `SideCode` of each line, then of each expectation. It is free for the same reason. Marks make it count. */
+  sides: freeKindsFirst + 2,
 } as const;
+
+export const SideCode = { none: 0, debit: 1, credit: 2 } as const;
 
 /** What an entry does to the hold that it settles. From `capturePart` on, it is a *part*, and the hold stays open. */
 export const Action = {
@@ -81,6 +85,8 @@ export class Extensions {
   lineMemosAt = absent;
   lineMemosEnd = absent;
   lineBranchesAt = absent;
+  sidesAt = absent;
+  sidesEnd = absent;
   private memory: Words = noWords;
   private readonly inner = new WordReader();
 
@@ -91,6 +97,8 @@ export class Extensions {
     this.forceEnd = absent;
     this.lineMemosAt = absent;
     this.lineBranchesAt = absent;
+    this.sidesAt = absent;
+    this.sidesEnd = absent;
   }
 
   /** After `clear`: reads at least one, and on to the reader's end. */
@@ -122,6 +130,13 @@ export class Extensions {
     return this.lineBranchesAt === absent ? 0 : this.memory.words[this.lineBranchesAt + line]!;
   }
 
+  /** A `SideCode`. Anything else in the extension counts as `none`. @param index - Expectations follow the lines. */
+  sideOf(index: number): number {
+    const code =
+      index < this.sidesEnd - this.sidesAt ? this.memory.words[this.sidesAt + index]! : 0;
+    return code <= SideCode.credit ? code : SideCode.none;
+  }
+
   private readOne(kind: number, at: number, end: number, lines: number): boolean {
     const reader = this.inner.open(this.memory, at, end);
     if (kind === ExtensionKind.action) {
@@ -147,6 +162,10 @@ export class Extensions {
       this.lineMemosEnd = end;
     }
     if (kind === ExtensionKind.lineBranches && end - at === lines) this.lineBranchesAt = at;
+    if (kind === ExtensionKind.sides) {
+      this.sidesAt = at;
+      this.sidesEnd = end;
+    }
     return kind >= freeKindsFirst;
   }
 

@@ -148,8 +148,11 @@ export const EntryFlag = {
 } as const;
 export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
 
-/** `branch` is a mark (marks.ts): the expectation is about the name and all below it. */
-export const ExpectFlag = { min: 1, max: 2, version: 4, branch: 8 } as const;
+/**
+ * The last three are marks (marks.ts). With `branch`, the expectation is about the name and all below it. From level 7,
+ * `debit` or `credit` is the side that its bounds count as positive.
+ */
+export const ExpectFlag = { min: 1, max: 2, version: 4, branch: 8, debit: 16, credit: 32 } as const;
 
 /** `account` is a position among the entry's accounts. Bounds are signed. */
 export const expectLayout = defineLayout("Expectation", 48, [

@@ -3,8 +3,9 @@
  * lower level refuses as malformed, so no ledger books an entry without the check that its sender has asked for.
  *
  * Marks are no part of the entry: the ledger clears them in the record, and ignores them when it compares a retry. So
- * retries match across a raise, and earlier releases read every record. `ExpectFlag.branch` is a mark too.
+ * retries match across a raise, and earlier releases read every record.
  */
+import { ExpectFlag } from "./format.ts";
 
 /** In an entry's flags. */
 export const Mark = {
@@ -12,7 +13,13 @@ export const Mark = {
   onBranches: 128,
   /** Only for a copy: its expectations were judged where it was first booked, and are not judged again. */
   unguarded: 256,
+  /** From level 7, with `onBranches`: a line's branch counts on the side that the extension `sides` gives that line. */
+  onSides: 512,
 } as const;
+
+/** In an expectation's flags. */
+export const sideMarks = ExpectFlag.debit | ExpectFlag.credit;
+export const expectMarks = ExpectFlag.branch | sideMarks;
 
 /**
  * The upper half of the flags says that the entry belongs to a *list*, which is booked whole or not at all. The records

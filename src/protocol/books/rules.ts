@@ -4,7 +4,9 @@
  *
  * Invariant: a name that has a type keeps it in every later chart. `conflict` refuses a chart that could change one.
  */
+import { sideOf } from "./account-types.ts";
 import type { Chart, Rule, Settings } from "./chart.ts";
+import type { Side } from "./values.ts";
 
 interface Pattern {
   readonly text: string;
@@ -58,6 +60,7 @@ export class Rules {
   private groups: ReadonlySet<string> | null = null;
   /** The names that the chart spells out: those at or above the fixed prefix of a rule. */
   private prefixes: ReadonlySet<string> | null = null;
+  private readonly sides: Partial<Record<Side, Rules>> = {};
 
   /**
    * @param chart - It has passed `chartFault`.
@@ -93,6 +96,23 @@ export class Rules {
       return true;
     this.groups ??= new Set(Object.keys(this.chart.accounts).flatMap(ancestorsOf));
     return this.groups.has(name);
+  }
+
+  /** Only the rules whose type this side raises. */
+  onSide(side: Side): Rules {
+    const rules = () =>
+      Object.entries(this.inForce).filter(([, { type }]) => sideOf(type) === side);
+    this.sides[side] ??= new Rules({ ...this.chart, accounts: Object.fromEntries(rules()) });
+    return this.sides[side];
+  }
+
+  hasBothSides(name: string): boolean {
+    return this.onSide("debit").hasBranch(name) && this.onSide("credit").hasBranch(name);
+  }
+
+  /** Whether the side of the name depends on which of its accounts is used first. */
+  isMixed(name: string): boolean {
+    return this.of(name) === null && this.hasBothSides(name);
   }
 
   /** The longest beginning of the name that the chart spells out, and at least its first part. */

@@ -30,6 +30,9 @@ export type Moment = string;
 /** Names and values by which entries and accounts can be listed, such as `{ order: "1042" }`. */
 export type Tags = Record<string, string>;
 
+/** The side that counts as positive: `"debit"` for what you have or are owed, `"credit"` for what you owe. */
+export type Side = "debit" | "credit";
+
 /** Debits one account and credits another by the same amount. */
 export interface Line<N extends Names = Names> {
   /** An account's name. A debit raises an asset or expense, and lowers the other types. */
@@ -55,6 +58,8 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
   upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
   floor?: Money<N> | undefined;
+  /** The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in `balance`. */
+  side?: Side | undefined;
 }
 
 /**
@@ -79,9 +84,12 @@ export interface Force<N extends Names = Names> {
 /** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
 export interface Expectation<N extends Names = Names> {
   account: GroupName<N>;
-  /** Bounds of the available balance after the entry. */
+  /** The least balance after the entry, less what open holds may take. */
   min?: Money<N> | undefined;
+  /** The greatest balance after the entry, plus what open holds may add. */
   max?: Money<N> | undefined;
+  /** The side that `min` and `max` count as positive. State it if the branch mixes types. Default: as in `balance`. */
+  side?: Side | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;
   /** Default: that of its bounds, else of the account's lines, else the one currency of all lines. */
@@ -173,7 +181,7 @@ export interface Balance<N extends Names = Names> {
   /** When an entry or an expiry last touched the account. */
   version: Moment;
   /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group that has no account yet. */
-  side?: "debit" | "credit";
+  side?: Side;
 }
 
 /** The result of `post`. */
