@@ -1,5 +1,5 @@
 /** Reads single entries, and gives all entries their true state. */
-import type { Content } from "../protocol/books/content.ts";
+import { type Content, checkReply } from "../protocol/books/content.ts";
 import { leftBy, readEntry, skipRecord } from "../protocol/books/decode.ts";
 import { EntryView, entryDateWord, entrySecondsWord } from "../protocol/books/entry.ts";
 import { EntryFlag, ItemKind, linkFlags } from "../protocol/books/format.ts";
@@ -32,6 +32,23 @@ export async function findEntry(
   const page = await channel.read({ kind: ItemKind.readEntry, text: key, knownAt });
   if (page.count === 0) return undefined;
   return endIfDue(readEntry(page.items(), channel.chart!), page.next.knownAt);
+}
+
+/** As many as share a request. More at once would only take memory. */
+const readsAtOnce = 256;
+
+/** As `findEntry`, in the order of the keys. @param keys - Of entries that the ledger has named. */
+export async function* entriesOf(
+  channel: ReadChannel,
+  keys: readonly string[],
+): AsyncGenerator<Entry> {
+  for (let at = 0; at < keys.length; at += readsAtOnce) {
+    const found = keys.slice(at, at + readsAtOnce).map((key) => findEntry(channel, key));
+    for (const entry of await Promise.all(found)) {
+      checkReply(entry !== undefined);
+      yield entry!;
+    }
+  }
 }
 
 export async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {

@@ -5,10 +5,11 @@ import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Result, type Series, Waiter } from "../lane.ts";
 import type { NullableEntry } from "../nullable.ts";
+import { refusalWithWay } from "./bounces.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
 import { type Preparing, prepareEntry, prepareLater } from "./prepare-entry.ts";
-import { levelTooLow, refusalOf, sideTooEarly } from "./refusals.ts";
+import { levelTooLow, sideTooEarly } from "./refusals.ts";
 import { isReplay } from "./replays.ts";
 
 /** Subclasses turn the result into what their caller gets. */
@@ -84,6 +85,6 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
       throw levelTooLow("action, force, upTo and the memo of a line need");
     if (result.status === BookStatus.keyReused && (await isReplay(channel, item, this.data)))
       return;
-    throw refusalOf(result, item, item.chart);
+    throw await refusalWithWay(channel, result, item);
   }
 }

@@ -15,21 +15,17 @@ import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Item, itemWordsMax, type Result } from "../lane.ts";
 import type { NullableEntry, PostResult } from "../types.ts";
+import { refusalWithWay } from "./bounces.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
+import { listTooLarge } from "./list-size.ts";
 import { prepareEntry } from "./prepare-entry.ts";
-import { levelTooLow, ownRefusal, type Refusal, refusalOf, sideTooEarly } from "./refusals.ts";
+import { levelTooLow, ownRefusal, type Refusal, sideTooEarly } from "./refusals.ts";
 import { isReplay } from "./replays.ts";
 
 type Prepared = EncodedEntry | Refusal;
 
 const isEncoded = (prepared: Prepared): prepared is EncodedEntry => "content" in prepared;
-
-const listTooLarge: Refusal = {
-  code: "too_large",
-  message:
-    "an atomic list must fit one request, and this one no longer does at this entry; divide it",
-};
 
 /** `booked` makes it a copy, as in `post`. */
 interface Given {
@@ -49,7 +45,8 @@ export async function postAtomic(
   const prepared = turn instanceof Promise ? await turn : turn;
   const faults = faultsOf(prepared);
   if (faults.some((fault) => fault !== null)) return refused(given, faults);
-  const parts = prepared.filter(isEncoded).map((entry) => new EntryItem(entry, false, by));
+  const entries = prepared.filter(isEncoded);
+  const parts = entries.map((entry) => new EntryItem(entry, false, by));
   let results: readonly Result[];
   try {
     results = (await channel.write(listItem(parts))).parts!;
@@ -73,10 +70,12 @@ export async function postAtomic(
     ),
   );
   if (!exists.includes(false)) return given.map(({ key }) => ({ key, status: "replayed" }));
-  return refused(
-    given,
-    results.map((result, at) => refusalIn(result, parts[at]!, exists[at]!)),
+  const refusals = results.map((result, at) =>
+    result.status === BookStatus.tooLarge
+      ? listTooLarge(entries)
+      : refusalIn(channel, result, parts[at]!, exists[at]!),
   );
+  return refused(given, await Promise.all(refusals));
 }
 
 function prepareAll(
@@ -109,7 +108,7 @@ function faultsOf(prepared: readonly Prepared[]): (Refusal | null)[] {
     const { key, link, content } = entry;
     const fitted = words <= itemWordsMax;
     words += itemHeadWords + content.end - content.at;
-    if (fitted && words > itemWordsMax) return listTooLarge;
+    if (fitted && words > itemWordsMax) return listTooLarge(entries);
     if (byKey.get(key) !== entry)
       return malformed(
         `the key ${JSON.stringify(key)} is twice in the list; give each entry its own`,
@@ -137,16 +136,20 @@ function listItem(parts: readonly EntryItem[]): Item {
   return { ...parts[0]!, parts, rows: sum("rows"), rowsMax: sum("rowsMax"), forces };
 }
 
-function refusalIn(result: Result, item: EntryItem, exists: boolean): Refusal | null {
+async function refusalIn(
+  channel: WriteChannel,
+  result: Result,
+  item: EntryItem,
+  exists: boolean,
+): Promise<Refusal | null> {
   if (exists) {
     const message = `the key ${JSON.stringify(item.key)} has this entry already, but the rest of the list was not booked with it; leave the entry out, or give it a new key`;
     return { code: "key_reused", message };
   }
   if (result.status === BookStatus.otherRefused) return null;
-  if (result.status === BookStatus.tooLarge) return listTooLarge;
   if (result.status === BookStatus.malformed && item.marked?.marksSides)
     return ownRefusal(sideTooEarly(), item.flags);
-  return ownRefusal(refusalOf(result, item, item.chart), 0);
+  return ownRefusal(await refusalWithWay(channel, result, item), 0);
 }
 
 /** @param refusals - Null for an entry that is only refused because of another. */

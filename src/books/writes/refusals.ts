@@ -72,10 +72,12 @@ export const branchLineNeeds = "upTo with a branch needs";
 
 type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 
+/** @param way - Ends the sentence about a reversal that wants more than is left: see bounces.ts. */
 export function refusalOf(
   result: Result,
   { key, link, flags, marked }: Pick<EntryItem, "key" | "link" | "flags" | "marked">,
   chart: KnownChart,
+  way = "",
 ): Refused {
   const reader = readerOf(result);
   const at = reader.skip(refusalHead.words);
@@ -112,7 +114,10 @@ export function refusalOf(
       "not_posted",
       `${target} has posted nothing; release a hold, or reverse the entry that settled it`,
     ],
-    [BookStatus.alreadyReversed]: ["already_reversed", `${target} was already reversed in full`],
+    [BookStatus.alreadyReversed]: [
+      "already_reversed",
+      `${target} was already reversed in full${way}`,
+    ],
     [BookStatus.tooManyReversals]: [
       "too_many_reversals",
       `${target} has ${bookLimits.reversals} reversals; omit the lines to reverse the rest`,
@@ -130,6 +135,7 @@ export function refusalOf(
     target,
     chart,
     marked,
+    way,
   );
   const isSetting = ["account_frozen", "below_minimum", "above_maximum"].includes(refusal.code);
   if (isSetting && (flags & EntryFlag.forces) !== 0)
@@ -143,6 +149,7 @@ function accountRefusal(
   target: string,
   chart: KnownChart,
   marked: EncodedEntry | null,
+  way: string,
 ): Refused {
   const reader = readerOf(result);
   const { words } = result.memory;
@@ -176,7 +183,7 @@ function accountRefusal(
     [BookStatus.exceedsOriginal]: [
       "exceeds_original",
       `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
-        (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : ""),
+        (way || (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : "")),
     ],
     [BookStatus.exceedsHold]: [
       "exceeds_hold",
