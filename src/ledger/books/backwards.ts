@@ -8,7 +8,7 @@
  * the first side if all of these hold:
  * - It does not move the other side's accounts towards the bound.
  * - The bound held before the entry, so a smaller amount would pass too.
- * - It credits the branch, as a top-up does, or the name has both bounds, so that one of them binds.
+ * - It is a top-up, which credits the branch under a minimum. Or the name has both bounds, so that one of them binds.
  *
  * Invariant: this only adds refusals, and none for a name whose accounts can have only one side.
  */
@@ -50,7 +50,7 @@ export class Backwards {
     const keepsVerdict =
       branch.movement(draft.before, draft.after, !byDebit) !== towards &&
       Math.sign(signedCompare(before, 0, words, boundAt)) !== beyond &&
-      (towards < 0 || this.hasBothBounds(words[at + expect.account]!));
+      ((isMin && !byDebit) || this.hasBothBounds(words[at + expect.account]!));
     if (keepsVerdict) return false;
     const { moves } = draft;
     return book.rules.isMixed(textAt(moves.memory, moves.nameAt(words[at + expect.account]!)));
