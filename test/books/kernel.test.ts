@@ -179,7 +179,7 @@ function ordinaryItem(pair: Pair): Item {
   return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
 }
 
-const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 6]);
+const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 7]);
 
 test.each(firstInCi(1, runs))(
   "valid and damaged requests of seed %i, from level %i",
@@ -211,7 +211,7 @@ test.each(firstInCi(1, runs))(
       }
       if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
       if (count % 100 === 0) rig.restart();
-      if (count % 70 === 0 && rig.model.level < 6) rig.raise(rig.model.level + 1);
+      if (count % 55 === 0 && rig.model.level < 7) rig.raise(rig.model.level + 1);
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
@@ -220,14 +220,14 @@ test.each(firstInCi(1, runs))(
 );
 
 /** Its accounts "0 a" and "0 b" are open. */
-function openPair(level = 6, accounts?: object): Pair {
+function openPair(level = 7, accounts?: object): Pair {
   const pair = new Pair(2, level);
   pair.rig.send(change, chartItem(2, accounts));
   pair.post([pair.entry([{ ...one, amount: 0n }])]);
   return pair;
 }
 
-test.each(firstInCi(1, [6, 5, 4]))(
+test.each(firstInCi(1, [7, 6, 5, 4]))(
   "at level %i, every word of an entry is damaged in every way",
   (level) => {
     const pair = openPair(level);
@@ -326,8 +326,9 @@ test("the kernel books while an expectation is met", () => {
   const items = [
     expecting(1, -1n, true),
     expecting(1, -2n, true),
-    expecting(2, -4n),
+    // The hold would lower the balance, so it does not help with a maximum.
     expecting(2, -3n),
+    expecting(2, -2n),
   ];
   expect(pair.post(items)).toEqual([["expectation_failed", "ok", "expectation_failed", "ok"], 2]);
   pair.compare();
@@ -355,6 +356,17 @@ test("guards on branches end a request when its work is spent, and need level 6"
   const holds = pair.holds(12, [one], { memo: "m".repeat(1800) });
   const releases = holds.map((hold) => pair.entry([], { ...hold, hasLines: true }));
   expect(pair.post([items[0]!, ...releases], { rows: 20 })).toEqual([times(5, () => "ok"), 5]);
+  pair.compare();
+});
+
+test.each([
+  [6, "ok", 1],
+  [7, "expectation_failed", 0],
+])("at level %i, a second hold beyond a guard's max is %s", (level, status, byKernel) => {
+  const pair = openPair(level);
+  const capped = () => pair.entry([one], { hold: true, ...guarded([one], "0 a", 0n, 1n) });
+  expect(pair.post([capped()])).toEqual([["ok"], 1]);
+  expect(pair.post([capped()])).toEqual([[status], byKernel]);
   pair.compare();
 });
 

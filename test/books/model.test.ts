@@ -228,7 +228,8 @@ async function run(rig: Rig, entries: number): Promise<void> {
   for (let round = 1; round <= rounds; round += 1) {
     while ((byName.get("main")?.entries.size ?? 0) < (entries * round) / rounds) step(rig);
     if (round === 8) rig.raise(5);
-    if (round === 14) rig.raise(6);
+    if (round === 13) rig.raise(6);
+    if (round === 19) rig.raise(7);
     if (round % 3 === 0) rig.restart();
     if (await compareLibrary(rig, books, round)) lists += 1;
   }

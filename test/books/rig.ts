@@ -54,7 +54,7 @@ export class Rig {
   /** With `shrunken`, each read draws new budgets. They stay for the writes after it, but the twin keeps the defaults. */
   constructor(
     seed: number,
-    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false, level = 6 } = {},
+    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false, level = 7 } = {},
   ) {
     this.budgetRandom = shrunken ? new Prng(seed + 1000) : null;
     const runs = { barOps: 2, cutRows, blockEntriesShort: cutRows, blockEntriesLong: cutRows / 2 };

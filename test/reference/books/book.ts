@@ -150,7 +150,11 @@ export class Book {
   /** How often a name's `frozenBelow` has changed. */
   freezes = 0;
 
-  constructor(readonly number: number) {}
+  constructor(
+    readonly number: number,
+    /** Has the format level. */
+    readonly ledger = { level: 0 },
+  ) {}
 
   get chart(): Chart {
     return this.charts.at(-1)!.chart;
@@ -166,12 +170,23 @@ export class Book {
     return rules.get(name);
   }
 
-  /** Whether a name below this one has a rule, or a rule spells out this one. */
-  isGroup(name: string): boolean {
+  /** The types of the rules that spell out this name or match one below it. */
+  typesBelow(name: string): Rule["type"][] {
     const parts = name.split(":");
-    return Object.keys(this.chart.accounts).some((pattern) =>
-      parts.every((part, index) => [part, "*"].includes(pattern.split(":")[index]!)),
-    );
+    return Object.entries(this.chart.accounts)
+      .filter(([pattern]) =>
+        parts.every((part, index) => [part, "*"].includes(pattern.split(":")[index]!)),
+      )
+      .map(([, { type }]) => type);
+  }
+
+  isGroup(name: string): boolean {
+    return this.typesBelow(name).length > 0;
+  }
+
+  isMixed(name: string): boolean {
+    const sides = new Set(this.typesBelow(name).map((type) => types.indexOf(type) < 2));
+    return this.rule(name) === undefined && sides.size === 2;
   }
 
   settingsOf(name: string): Settings {

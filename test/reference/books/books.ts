@@ -91,6 +91,10 @@ export const markSituations = [
   "branch with an account that its list opened",
   "stopped at the floor of a branch",
   "unguarded",
+  "side below level 7",
+  "branch on a stated side",
+  "branch with incoming holds",
+  "refused as backwards",
 ] as const;
 
 /** What tests want a workload to reach, beside statuses and outcomes. */
@@ -176,7 +180,7 @@ export class ReferenceBooks {
   /** How often each thing has happened, so that tests can tell what a workload reaches. */
   readonly seen = new Map<string, number>();
   /** The format level. Set it when the ledger's is raised, or is not the latest. */
-  level = 6;
+  level = 7;
   /** The time of the newest record. */
   moment = 0n;
   cells = 0;

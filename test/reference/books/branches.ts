@@ -1,27 +1,41 @@
-/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7). */
+/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7 and §9). */
 import { type Book, isUnder, movedBy, type Resolved, sum, type Totals } from "./book.ts";
-import { type AccountKey, isOfBranch, lineBranchesOf, nameOf } from "./wire.ts";
+import {
+  type AccountKey,
+  type Expectation,
+  isOfBranch,
+  lineBranchesOf,
+  nameOf,
+  statedByGuard,
+  statedByLine,
+} from "./wire.ts";
 
 export const branchAccountsMax = 48;
 const sumMax = 2n ** 126n;
+
+/** The totals of an entry's accounts. */
+type Changed = ReadonlyMap<AccountKey, Totals>;
 
 export class Branch {
   /** Oldest first. */
   readonly accounts: AccountKey[];
   readonly growsByDebit: boolean;
 
-  /** As this entry finds it. */
+  /** As this entry finds it. @param byDebit - The stated side. @param isExact - Only the name's own account. */
   constructor(
     private readonly book: Book,
     resolved: Resolved,
     readonly key: AccountKey,
+    byDebit?: boolean,
+    isExact = false,
   ) {
     const hasRule = (account: AccountKey) => book.rule(nameOf(account)) !== undefined;
     const unopened = [...book.supposed.keys(), ...movedBy(resolved), ...resolved.accounts].filter(
       (one) => isUnder(one, key) && !book.accounts.has(one) && hasRule(one),
     );
-    this.accounts = [...(book.branches.get(key) ?? []), ...new Set(unopened)];
-    this.growsByDebit = book.growsByDebit(hasRule(key) ? key : (this.accounts[0] ?? key));
+    this.accounts = isExact ? [key] : [...(book.branches.get(key) ?? []), ...new Set(unopened)];
+    this.growsByDebit =
+      byDebit ?? book.growsByDebit(hasRule(key) ? key : (this.accounts[0] ?? key));
   }
 
   get version(): bigint {
@@ -29,23 +43,88 @@ export class Branch {
     return versions.sort((a, b) => Number(b - a))[0] ?? 0n;
   }
 
-  /** @param changed - The totals of the entry's accounts. */
-  available(changed: ReadonlyMap<AccountKey, Totals>): bigint {
+  /** The figure that a minimum bounds. */
+  available(changed: Changed): bigint {
+    const countsAll = this.book.ledger.level >= 7;
+    return this.total(changed, (isAlike, { available, held, highest }) =>
+      isAlike ? available : countsAll ? -highest : -(available + held),
+    );
+  }
+
+  /** The figure that a maximum bounds. */
+  highest(changed: Changed): bigint {
+    if (this.book.ledger.level < 7) return this.available(changed);
+    return this.total(changed, (isAlike, { available, highest }) =>
+      isAlike ? highest : -available,
+    );
+  }
+
+  /** By how much the entry raises it if every hold is captured. @param only - Counts only the accounts of its side. */
+  rise(changed: Changed, only = false): bigint {
+    const captured = (totals: Changed) =>
+      sum(
+        this.accounts.map((key) => {
+          const { available, coming } = this.book.figures(key, totals.get(key));
+          if (this.book.growsByDebit(key) === this.growsByDebit) return available + coming;
+          return only ? 0n : -(available + coming);
+        }),
+      );
+    return captured(changed) - captured(new Map());
+  }
+
+  private total(
+    changed: Changed,
+    share: (isAlike: boolean, figures: ReturnType<Book["figures"]>) => bigint,
+  ): bigint {
     const { book } = this;
     const total = sum(
-      this.accounts.map((key) => {
-        const { available, held } = book.figures(key, changed.get(key));
-        return book.growsByDebit(key) === this.growsByDebit ? available : -(available + held);
-      }),
+      this.accounts.map((key) =>
+        share(book.growsByDebit(key) === this.growsByDebit, book.figures(key, changed.get(key))),
+      ),
     );
     return total > sumMax ? sumMax : total < -sumMax ? -sumMax : total;
   }
 }
 
+/** What an expectation is about: a branch, or one account. */
+export function guardedBy(book: Book, resolved: Resolved, guard: Expectation): Branch {
+  return new Branch(book, resolved, guard.account, statedByGuard(guard), !isOfBranch(guard));
+}
+
+/** For a bound that holds. Returns the figure of the other side if the entry passes only backwards, or else null. */
+export function backwards(
+  book: Book,
+  resolved: Resolved,
+  guard: Expectation,
+  bound: "min" | "max",
+): bigint | null {
+  const isGuessed = isOfBranch(guard) && statedByGuard(guard) === undefined;
+  if (book.ledger.level < 7 || !isGuessed || !book.isMixed(nameOf(guard.account))) return null;
+  const own = guardedBy(book, resolved, guard);
+  const other = new Branch(book, resolved, guard.account, !own.growsByDebit);
+  const [before, after] = [new Map(), book.totalsAfter(resolved)];
+  // With this sign, a greater amount is nearer to the bound, or further beyond it.
+  const sign = bound === "min" ? -1n : 1n;
+  const figure = (branch: Branch, totals: Changed) =>
+    bound === "min" ? branch.available(totals) : branch.highest(totals);
+  const breaks = (branch: Branch, totals: Changed) =>
+    sign * figure(branch, totals) > sign * guard[bound];
+  const approaches =
+    sign * other.rise(after) > 0n && sign * figure(other, after) > sign * figure(other, before);
+  if (!approaches || !breaks(other, after)) return null;
+  const guards = resolved.entry.expectations.filter(({ account }) => account === guard.account);
+  const hasBoth = [1, 2].every((bit) => guards.some(({ flags }) => flags & bit));
+  const isTopUp = bound === "min" && own.rise(after) > 0n !== own.growsByDebit;
+  const keeps =
+    sign * other.rise(after, true) <= 0n && !breaks(own, before) && (isTopUp || hasBoth);
+  return keeps ? null : figure(other, after);
+}
+
 /** Null if no branch limits the line. */
 export function branchOfLine(book: Book, resolved: Resolved, line: number): Branch | null {
-  const key = resolved.entry.copied ? undefined : lineBranchesOf(resolved.entry)[line];
-  return key === undefined ? null : new Branch(book, resolved, key);
+  const { entry } = resolved;
+  const key = entry.copied ? undefined : lineBranchesOf(entry)[line];
+  return key === undefined ? null : new Branch(book, resolved, key, statedByLine(entry, line));
 }
 
 /** All that limit the entry, in order, with the account and line that a refusal names. */
@@ -53,7 +132,11 @@ export function branchesOf(book: Book, resolved: Resolved) {
   const { expectations, asks, lines } = resolved.entry;
   const ofGuards = expectations
     .filter(isOfBranch)
-    .map(({ account }) => ({ branch: new Branch(book, resolved, account), account, line: -1 }));
+    .map((guard) => ({
+      branch: guardedBy(book, resolved, guard),
+      account: guard.account,
+      line: -1,
+    }));
   const ofLines = asks.flatMap(({ upTo }, line) => {
     const branch = branchOfLine(book, resolved, line);
     return branch === null || upTo === "" ? [] : { branch, account: lines[line]![upTo], line };

@@ -4,7 +4,7 @@
  */
 import type { Book } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
-import { branchAccountsMax, branchesOf } from "./branches.ts";
+import { Branch, branchAccountsMax, branchesOf } from "./branches.ts";
 import { idsAreFree, type Room } from "./room.ts";
 import { dateFault, deadlineOf, judge, type Refusal, resolve, workOut } from "./rules.ts";
 import {
@@ -27,6 +27,7 @@ import {
   Kind,
   listSizeAt,
   listWord,
+  marksSides,
   nameOf,
   type Result,
   releasesAll,
@@ -111,6 +112,7 @@ export class Posts {
     if (books.level < 5 && encodeExtensions(entry).length > 0)
       books.count("extended below level 5");
     else if (books.level < 6 && isMarked(entry)) books.count("marked below level 6");
+    else if (books.level < 7 && marksSides(entry)) books.count("side below level 7");
     else return { ...member, entry, poster };
     return member;
   }
@@ -241,6 +243,7 @@ export class Posts {
       const isNoWorse = refusal.status === "below_minimum" ? after >= available : after <= highest;
       if (isNoWorse) books.count("forced hold not diverted");
     }
+    if (refusal?.isBackwards) books.count("refused as backwards");
     if (refusal !== null) return refusal;
     const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
     if (passed !== null)
@@ -266,6 +269,10 @@ export class Posts {
       if (accounts.some((one) => book.growsByDebit(one) !== growsByDebit))
         books.count("branch with both sides");
       if (accounts.some((one) => book.figures(one).held > 0n)) books.count("branch with holds");
+      if (books.level >= 7 && accounts.some((one) => book.figures(one).coming > 0n))
+        books.count("branch with incoming holds");
+      if (growsByDebit !== new Branch(book, resolved, key).growsByDebit)
+        books.count("branch on a stated side");
       if (accounts.length === branchAccountsMax) books.count("branch with the most accounts");
       if (accounts.some(isNew)) books.count("branch with an account that its list opened");
       if (book.rule(nameOf(key)) === undefined) books.count("branch without a rule");

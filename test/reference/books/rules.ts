@@ -11,7 +11,7 @@ import {
   sum,
   type Totals,
 } from "./book.ts";
-import { Branch, branchOfLine } from "./branches.ts";
+import { Branch, backwards, branchOfLine, guardedBy } from "./branches.ts";
 import { boundOf } from "./chart.ts";
 import {
   type AccountKey,
@@ -27,10 +27,12 @@ import {
   nameOf,
   type Status,
   second,
+  statedByGuard,
 } from "./wire.ts";
 
 export interface Refusal {
   readonly status: Status;
+  readonly isBackwards?: boolean;
   readonly about?: {
     readonly account: AccountKey;
     readonly line: number;
@@ -271,15 +273,19 @@ export function judge(
       return refuse("below_minimum", key, false, [available, min]);
     if (max !== null && highest > max) return refuse("above_maximum", key, true, [highest, max]);
   }
-  for (const { account, flags, min, max } of expectations) {
-    const available =
-      flags & 8
-        ? new Branch(book, resolved, account).available(after)
-        : book.figures(account, after.get(account)).available;
-    if (flags & 1 && available < min)
-      return refuse("expectation_failed", account, false, [available, min]);
-    if (flags & 2 && available > max)
-      return refuse("expectation_failed", account, true, [available, max]);
+  for (const guard of expectations) {
+    const guarded = guardedBy(book, resolved, guard);
+    const isTurned = statedByGuard(guard) === !book.growsByDebit(guard.account);
+    for (const bound of ["min", "max"] as const) {
+      if ((guard.flags & (bound === "min" ? 1 : 2)) === 0) continue;
+      const figure = bound === "min" ? guarded.available(after) : guarded.highest(after);
+      const fails = bound === "min" ? figure < guard.min : figure > guard.max;
+      const shown = fails ? figure : backwards(book, resolved, guard, bound);
+      if (shown === null) continue;
+      const raises = (bound === "max") !== isTurned;
+      const refusal = refuse("expectation_failed", guard.account, raises, [shown, guard[bound]]);
+      return { ...refusal, isBackwards: !fails };
+    }
   }
   return null;
 }

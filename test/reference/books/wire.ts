@@ -277,7 +277,7 @@ export interface Movements {
 
 export interface Expectation {
   account: AccountKey;
-  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. 8 is the mark `branch`. */
+  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. Marks: 8 `branch`, 16 `debit`, 32 `credit`. */
   flags: number;
   version: bigint;
   min: bigint;
@@ -316,8 +316,9 @@ export interface Force {
 /** The first kind of extension that the ledger does not interpret. */
 export const lineMemosKind = 128;
 export const lineBranchesKind = 129;
+export const sidesKind = 130;
 
-const noMarks = { position: 0, size: 0, onBranches: false, unguarded: false };
+const noMarks = { position: 0, size: 0, onBranches: false, unguarded: false, onSides: false };
 
 export const blankEntry = {
   hasLines: true,
@@ -352,7 +353,20 @@ export const onlyAdjusts = ({ action }: Entry): boolean => actions.indexOf(actio
 export const releasesAll = ({ settles, hasLines, lines }: Entry): boolean =>
   settles && hasLines && lines.length === 0;
 
-export const isOfBranch = ({ flags }: Expectation): boolean => flags >= 8;
+export const isOfBranch = ({ flags }: Expectation): boolean => (flags & 8) > 0;
+
+/** Whether debits count as positive. Undefined if the expectation leaves that to its name. */
+export const statedByGuard = ({ flags }: Expectation): boolean | undefined =>
+  [undefined, true, false][flags >>> 4];
+
+/** The same for the branch of a line. */
+export function statedByLine({ onSides, free }: Entry, line: number): boolean | undefined {
+  const code = onSides ? free.find(({ kind }) => kind === sidesKind)?.content[line] : 0;
+  return [undefined, true, false][code ?? 0];
+}
+
+export const marksSides = (entry: Entry): boolean =>
+  entry.onSides || entry.expectations.some(({ flags }) => flags >= 16);
 
 /** As it is stored and compared. */
 export function unmarked(entry: Entry): Entry {
@@ -364,10 +378,10 @@ export function unmarked(entry: Entry): Entry {
 export const listWord = ({ position, size }: Entry): number => 2 ** 16 * (position + 256 * size);
 
 const marksOf = (entry: Entry): number =>
-  listWord(entry) + 128 * +entry.onBranches + 256 * +entry.unguarded;
+  listWord(entry) + 128 * +entry.onBranches + 256 * +entry.unguarded + 512 * +entry.onSides;
 
 export const isMarked = (entry: Entry): boolean =>
-  marksOf(entry) > 0 || entry.expectations.some(isOfBranch);
+  marksOf(entry) > 0 || entry.expectations.some(({ flags }) => flags >= 8);
 
 /** For each line, the branch that limits it, if any. */
 export function lineBranchesOf(entry: Entry): (AccountKey | undefined)[] {
@@ -527,12 +541,13 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
     const first = reader.word();
     const flags = first % 128;
-    demand(first % 65_536 < 512);
+    demand(first % 65_536 < 1024);
     const head = {
       position: (first >>> 16) % 256,
       size: first >>> 24,
       onBranches: (first & 128) > 0,
       unguarded: (first & 256) > 0,
+      onSides: (first & 512) > 0,
       hasLines: (flags & 1) > 0,
       hold: (flags & 2) > 0,
       settles: (flags & 4) > 0,
@@ -563,7 +578,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     });
     const expectations = reader.list(48, () => ({
       account: accounts[reader.word(accounts.length - 1)]!,
-      flags: reader.word(15),
+      flags: reader.word(47),
       version: reader.integer(2),
       min: BigInt.asIntN(128, reader.integer(4)),
       max: BigInt.asIntN(128, reader.integer(4)),
@@ -586,7 +601,8 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     readExtensions(reader, entry);
     demand(entry.forces.length > 0 === flags >= 64);
     const guards = expectations.filter(isOfBranch).length;
-    demand(!entry.unguarded || (entry.copied && guards === 0));
+    demand(!entry.unguarded || (entry.copied && guards === 0 && !marksSides(entry)));
+    demand(entry.onBranches || !entry.onSides);
     demand(guards + lineBranchesOf(entry).filter(Boolean).length <= 48);
     return entry;
   });

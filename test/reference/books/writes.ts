@@ -84,7 +84,7 @@ export class Write {
 
   private change(book: Book | undefined, { kind, content }: Item): Status | null {
     if (kind === Kind.chart)
-      return this.define(book ?? new Book(this.books.byName.size + 1), content);
+      return this.define(book ?? new Book(this.books.byName.size + 1, this.books), content);
     if (book === undefined) return "unknown_book";
     if (kind === Kind.lock) return this.lock(book, content);
     return kind === Kind.settings ? this.update(book, content) : "malformed";

@@ -63,6 +63,8 @@ const alone = [
   "list-shares-room",
   "branch-ignores-holds",
   "marks-before-raise",
+  "guard-passes-backwards",
+  "guard-misses-holds",
   "section-overtakes",
   "bundle-ends-by-cache",
 ];

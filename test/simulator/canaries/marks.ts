@@ -1,4 +1,4 @@
-/** Bugs in what level 6 adds to books: lists and branches. */
+/** Bugs in what levels 6 and 7 add to books: lists, branches and sides. */
 import { Phase } from "../../../src/ledger/books/entry-list.ts";
 import { BookStatus, queryRowMax, recordLayout } from "../../../src/protocol/books/format.ts";
 import { bookCanary } from "./books.ts";
@@ -78,5 +78,11 @@ export const markCanaries: readonly Canary[] = [
   ),
   bookCanary("marks-before-raise", "level 5 books what only level 6 may", (books) => {
     Object.defineProperty(books["parts"], "marksEntries", { value: true });
+  }),
+  bookCanary("guard-passes-backwards", "a guard without a side works backwards", (books) => {
+    books["posts"]["rules"]["backwards"].passes = () => false;
+  }),
+  bookCanary("guard-misses-holds", "a guard misses holds at level 7, as at level 6", (books) => {
+    Object.defineProperty(books["parts"], "countsAllHolds", { value: false });
   }),
 ];

@@ -60,6 +60,8 @@ const firstChart: Chart = {
     "costs:*": { type: "expense" },
     "wallets:*": { type: "liability", min: "0" },
     "stock:*:cash": { type: "asset", min: "-50.505", max: { USD: "1.50" } },
+    "sellers:*:due": { type: "liability" },
+    "sellers:*:owes": { type: "asset" },
   },
 };
 
@@ -472,8 +474,8 @@ export class BookWorkload {
       released: [],
       left: [],
     });
-    const available =
-      book.charts.length === 0 ? 0n : book.figures(account, after.get(account)).available;
+    const { available = 0n, highest = 0n } =
+      book.charts.length === 0 ? {} : book.figures(account, after.get(account));
     const slack = (): bigint =>
       this.pick([-1n, 0n, 0n, 500n, currencyOf(account) > 0 ? 2n ** 100n : 1n]);
     return {
@@ -481,7 +483,7 @@ export class BookWorkload {
       flags: random.range(1, 7),
       version: book.version(account),
       min: available - slack(),
-      max: available + slack(),
+      max: this.pick([available, highest]) + slack(),
     };
   }
 

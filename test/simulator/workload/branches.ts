@@ -1,7 +1,7 @@
 /** Limits an entry of the workload of books by branches, mostly so near a bound that one wrong account shows. */
 import type { Prng } from "../../../src/core/prng.ts";
 import { type Book, lineageOf, type Resolved } from "../../reference/books/book.ts";
-import { Branch, branchAccountsMax } from "../../reference/books/branches.ts";
+import { Branch, branchAccountsMax, guardedBy } from "../../reference/books/branches.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -9,6 +9,7 @@ import {
   currencyOf,
   type Entry,
   lineBranchesKind,
+  sidesKind,
 } from "../../reference/books/wire.ts";
 
 /** Its entries are guarded, so it stays at the most accounts that a branch may have. */
@@ -27,6 +28,10 @@ export class BranchMaker {
     if (entry.asks.length > 0 && random.chance(0.8)) this.limitLines();
     if (entry.link === "" && entry.asks.length === 0 && random.chance(0.12)) {
       this.growCrowd();
+      return;
+    }
+    if (entry.link === "" && entry.asks.length === 0 && random.chance(0.3)) {
+      this.trade();
       return;
     }
     const guards = entry.onBranches ? random.below(2) : this.pick([1, 1, 2]);
@@ -48,17 +53,40 @@ export class BranchMaker {
     return { entry, accounts: accountsOf(lines), lines, outcome: "none", released: [], left: [] };
   }
 
-  private guard(account: AccountKey): void {
+  /** 1 for the debit side, 2 for the credit side, or 0. Below level 7, a side is tried now and then. */
+  private side(): number {
+    return this.random.chance(this.book.ledger.level < 7 ? 0.08 : 0.3) ? this.pick([1, 2]) : 0;
+  }
+
+  private guard(account: AccountKey, kinds = [1, 2, 3, 3, 3, 4, 7]): void {
     const { book, entry, resolved } = this;
-    const branch = new Branch(book, resolved, account);
-    const available = branch.available(book.totalsAfter(resolved));
+    const side = this.side();
+    const isExact = side > 0 && this.random.chance(0.2);
+    const flags = this.pick(kinds) + (isExact ? 0 : 8) + 16 * side;
+    const guard = { account, flags, version: 0n, min: 0n, max: 0n };
+    const branch = guardedBy(book, resolved, guard);
+    const after = book.totalsAfter(resolved);
     const slack = (): bigint => this.pick([-1n, 0n, 0n, 0n, 0n, 500n]);
-    const [min, max] = [available - slack(), available + slack()];
-    const flags = 8 + this.pick([1, 2, 3, 3, 3, 4, 7]);
-    entry.expectations = [
-      ...entry.expectations,
-      { account, flags, version: branch.version, min, max },
-    ];
+    const [min, max] = [branch.available(after) - slack(), branch.highest(after) + slack()];
+    entry.expectations = [...entry.expectations, { ...guard, version: branch.version, min, max }];
+  }
+
+  /** Moves the accounts of a seller, which have both sides, under bounds that may hold on one side only. */
+  private trade(): void {
+    const { random, entry } = this;
+    const seller: AccountKey = `0 sellers:${random.below(4)}`;
+    const own: AccountKey[] = [`${seller}:due`, `${seller}:owes`];
+    entry.lines = Array.from({ length: this.pick([1, 1, 2]) }, () => {
+      const account = this.pick(own);
+      const other = random.chance(0.85) ? "0 capital" : own.find((one) => one !== account)!;
+      const [debit, credit] = random.chance(0.5) ? [account, other] : [other, account];
+      return { debit, credit, amount: BigInt(random.below(100)) };
+    });
+    entry.expectations = [];
+    for (let guards = this.pick([1, 1, 1, 2]); guards > 0; guards -= 1)
+      this.guard(seller, [1, 1, 2, 3]);
+    if (random.chance(0.6))
+      Object.assign(entry.expectations[0]!, this.pick([{ min: 0n }, { min: -50n, max: 50n }]));
   }
 
   private limitLines(): void {
@@ -76,6 +104,10 @@ export class BranchMaker {
     });
     entry.free = [{ kind: lineBranchesKind, content: depths }];
     entry.onBranches = random.chance(depths.some(Boolean) ? 0.95 : 0.05);
+    const sides = depths.map(() => this.side());
+    if (!sides.some(Boolean)) return;
+    entry.free.push({ kind: sidesKind, content: sides });
+    entry.onSides = random.chance(0.9);
   }
 
   /** Its own name counts too. So the last of these accounts is one too many. */

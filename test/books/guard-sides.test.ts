@@ -1,0 +1,222 @@
+// @module-tag quick
+/** The side of guards, and the holds that they count, from format level 7. laws.test.ts has random cases. */
+import { afterEach, expect, test, vi } from "vitest";
+import {
+  type Books,
+  type Expectation,
+  type NewEntry,
+  type NewLine,
+  openBooks,
+} from "../../src/books/index.ts";
+import { Strictness } from "../../src/books/warnings.ts";
+import { codeOf } from "./shop.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+const chart = {
+  zone: "UTC",
+  currencies: { EUR: 0 },
+  accounts: {
+    bank: { type: "asset" },
+    "sellers:*:earnings": { type: "liability" },
+    "sellers:*:owes": { type: "asset" },
+  },
+} as const;
+
+const debit = (account: string, amount: number | "all"): NewLine => ({
+  debit: `sellers:${account}`,
+  credit: "bank",
+  amount: `${amount} EUR`,
+});
+const credit = (account: string, amount: number): NewLine => ({
+  debit: "bank",
+  credit: `sellers:${account}`,
+  amount: `${amount} EUR`,
+});
+
+/** With a guard on the seller of the line. */
+function guarded(line: NewLine, guard: Partial<Expectation> = { min: "0 EUR" }): NewEntry {
+  const account = (line.debit === "bank" ? line.credit : line.debit).split(":", 2).join(":");
+  return { lines: [line], expect: [{ account, ...guard }] };
+}
+
+/** Ada and Bob have earned 100 and owe 30. Bob's fee came first, so his branch counts on the debit side. */
+async function openSellers(options = {}): Promise<Books> {
+  const books = (await openBooks(":memory:", { chart, ...options })) as Books;
+  await books.post("ada", { lines: [credit("ada:earnings", 100), debit("ada:owes", 30)] });
+  await books.post("bob", { lines: [debit("bob:owes", 30), credit("bob:earnings", 100)] });
+  return books;
+}
+
+const tried = (books: Books, entry: NewEntry) => codeOf(books.post("try", entry, { dryRun: true }));
+const [owed, both] = [
+  { min: "0 EUR", side: "credit" },
+  { min: "0 EUR", max: "9000 EUR" },
+] as const;
+
+test("a guard that would work backwards is refused, and says what to add", async () => {
+  const books = await openSellers();
+  await expect(books.post("pay", guarded(debit("bob:earnings", 100)))).rejects.toMatchObject({
+    code: "expectation_failed",
+    account: "sellers:bob",
+    message: expect.stringMatching(/would have -30 EUR, not at least 0 EUR; .* add side: "credit"/),
+  });
+  await expect(books.post("pay", guarded(debit("bob:earnings", 71), owed))).rejects.toThrow(
+    /would have -1 EUR, not at least 0 EUR$/,
+  );
+  expect(await tried(books, guarded(debit("bob:earnings", 70), owed))).toBe("ok");
+  for (const line of [debit("bob:earnings", 100), debit("bob:owes", 100)])
+    expect(await tried(books, guarded(line, both))).toBe("expectation_failed");
+});
+
+test("a guard that does its job needs no side, also on a top-up", async () => {
+  const books = await openSellers();
+  const sale = { ...guarded(credit("ada:earnings", 50)) };
+  const withFee = { ...sale, lines: [...sale.lines!, debit("ada:owes", 5)] };
+  for (const entry of [
+    guarded(debit("ada:earnings", 70)),
+    guarded(debit("ada:owes", 70)),
+    sale,
+    withFee,
+  ])
+    expect(await tried(books, entry)).toBe("ok");
+  // Tom only borrows, within both bounds. They may be in two guards.
+  const loan = guarded(debit("tom:owes", 500), both);
+  const apart = [{ min: "0 EUR" }, { max: "9000 EUR" }].map((each) => ({
+    account: "sellers:tom",
+    ...each,
+  }));
+  expect(await tried(books, loan)).toBe("ok");
+  expect(await tried(books, { ...loan, expect: apart })).toBe("ok");
+  // Under a minimum alone, nothing would limit his loan.
+  expect(await tried(books, { ...loan, expect: [apart[0]!] })).toBe("expectation_failed");
+});
+
+test("giving back a part of a hold is no move in the wrong direction", async () => {
+  const books = await openSellers();
+  await books.post("tom", { lines: [debit("tom:owes", 100)] });
+  const { expect: guards, lines } = guarded(credit("tom:owes", 60));
+  await books.post("hold", { hold: {}, lines, expect: guards });
+  for (const rest of [[], [credit("tom:owes", 10)]])
+    expect(await tried(books, { settles: "hold", lines: rest, expect: guards })).toBe("ok");
+});
+
+test("upTo takes a side, and both it and guards count the holds of the other side", async () => {
+  const books = await openSellers();
+  const all: NewLine = { ...debit("bob:earnings", "all"), upTo: "sellers:bob" };
+  await expect(books.post("all", { lines: [all] })).rejects.toThrow(
+    'add side: "credit" to the line',
+  );
+  await expect(books.post("all", { lines: [{ ...all, side: "debit" }] })).rejects.toThrow(
+    'its side must be "credit"',
+  );
+  await books.post("fee", { hold: {}, lines: [debit("bob:owes", 20)] });
+  expect(await tried(books, guarded(debit("bob:earnings", 51), owed))).toBe("expectation_failed");
+  const { lines } = await books.post("all", { lines: [{ ...all, side: "credit" }] });
+  expect(lines).toEqual([debit("bob:earnings", 50)]);
+});
+
+test("a side turns the guard of one account too, and must be one", async () => {
+  const books = await openSellers();
+  const exact = (min: string): NewEntry => ({
+    lines: [debit("bob:owes", 1)],
+    expect: [{ account: "sellers:bob:owes", exact: true, side: "credit", min }],
+  });
+  expect(await tried(books, exact("-31 EUR"))).toBe("ok");
+  await expect(books.post("key", exact("-30 EUR"))).rejects.toMatchObject({ line: 0 });
+  for (const entry of [
+    guarded(debit("bob:owes", 1), { ...owed, side: "left" as never }),
+    guarded(debit("bob:owes", 1), { ...owed, hadSide: "debit" } as never),
+    { lines: [{ ...debit("bob:owes", 1), side: "credit" as const }] },
+  ])
+    expect(await tried(books, entry)).toBe("malformed");
+});
+
+test("records keep the stated sides, and a retry may add or omit them", async () => {
+  const books = await openSellers();
+  const entry = (ofLine?: "credit", ofGuard?: "debit" | "credit"): NewEntry => ({
+    ...guarded(
+      { ...debit("ada:earnings", 5), upTo: "sellers:ada", side: ofLine },
+      { min: "0 EUR", side: ofGuard },
+    ),
+  });
+  const sided = entry("credit", "credit");
+  expect((await books.post("sided", sided)).expect).toEqual(sided.expect);
+  expect((await books.records().page()).items.at(-1)).toMatchObject({ entry: sided });
+  await books.post("plain", entry());
+  const bare = guarded(debit("ada:earnings", 1));
+  await books.post("bare", bare);
+  const retries: [string, NewEntry][] = [
+    ["sided", sided],
+    ["sided", entry()],
+    ["plain", entry(undefined, "credit")],
+    ["bare", guarded(bare.lines![0]!, owed)],
+  ];
+  for (const [key, retry] of retries) expect((await books.post(key, retry)).replayed).toBe(true);
+  const list = retries.slice(1).map(([key, retry]) => ({ key, entry: retry }));
+  expect(await books.postMany(list, { atomic: true })).toMatchObject(
+    list.map(() => ({ status: "replayed" })),
+  );
+  expect(await codeOf(books.post("sided", entry("credit", "debit")))).toBe("key_reused");
+  expect(await codeOf(books.post("bare", guarded(debit("ada:earnings", 2), owed)))).toBe(
+    "key_reused",
+  );
+});
+
+test("a capture with the lines of its hold keeps the side of its guard", async () => {
+  const books = await openSellers();
+  await books.post("hold", { hold: {}, lines: [debit("bob:earnings", 5)] });
+  const guards = [{ account: "sellers:bob", ...owed }];
+  await books.post("capture", { settles: "hold", expect: guards });
+  expect((await books.entry("capture"))!.expect).toEqual(guards);
+});
+
+test("a strict book demands a side, but answers the retry of a booked entry", async () => {
+  const books = await openSellers({ strict: true });
+  const entry = guarded(debit("ada:earnings", 1));
+  await expect(books.post("pay", entry)).rejects.toMatchObject({
+    code: "malformed",
+    message: expect.stringContaining("add side"),
+  });
+  await books.post("pay", guarded(entry.lines![0]!, owed));
+  expect((await books.post("pay", entry)).replayed).toBe(true);
+  const { version } = await books.balance("sellers:ada", "EUR");
+  for (const guard of [{ version }, { account: "sellers:ada:earnings", min: "0 EUR" }])
+    expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");
+});
+
+test.each([5, 6])("at level %i, a side is refused and books nothing", async (levelMax) => {
+  const books = await openSellers({ levelMax });
+  const entry = guarded(debit("ada:earnings", 1), owed);
+  const plain = { key: "plain", entry: { lines: [debit("ada:earnings", 1)] } };
+  const refusal = { code: "ERR_FORMAT_LEVEL", message: expect.stringContaining("--level-max=7") };
+  await expect(books.post("pay", entry)).rejects.toMatchObject(refusal);
+  if (levelMax === 6) {
+    const results = await books.postMany([plain, { key: "pay", entry }], { atomic: true });
+    expect(results).toMatchObject([{ code: "other_refused" }, refusal]);
+  }
+  expect(await books.postMany([{ key: "pay", entry }, plain])).toMatchObject([
+    refusal,
+    { status: "booked" },
+  ]);
+});
+
+test.each([
+  [6, ["CANNOT_BIND", "CANNOT_BIND", "WITHOUT_SIDE"]],
+  [7, ["WITHOUT_SIDE"]],
+])("at level %i, the library warns about doubtful guards", async (levelMax, codes) => {
+  const books = await openSellers({ levelMax });
+  const warn = vi.spyOn(Strictness.prototype, "warn");
+  const account = "sellers:ada:owes";
+  const hold = (guard: object) => ({
+    ...guarded(debit("ada:owes", 1), { account, ...guard }),
+    hold: {},
+  });
+  await tried(books, hold({ min: "0 EUR" }));
+  expect(warn).not.toHaveBeenCalled();
+  for (const entry of [hold({ max: "99 EUR", exact: true }), guarded(debit("ada:earnings", 1))])
+    await tried(books, entry);
+  expect(warn.mock.calls.map(([{ code }]) => code)).toEqual(
+    codes.map((code) => `PACIOLI_GUARD_${code}`),
+  );
+});

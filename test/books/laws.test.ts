@@ -1,0 +1,230 @@
+/**
+ * What an accountant expects of guards, over random charts with mixed branches. No law knows how the ledger works out a
+ * figure: each compares the ledger's own decisions. So a law can find a rule that is wrong in the manual too.
+ *
+ * The rules of level 6 break three of these laws, which shows that the laws can fail.
+ */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";
+import { isNightly } from "../support/sweeps.ts";
+
+const amount = fc.integer({ min: 1, max: 100 });
+const index = fc.nat(11);
+const move = fc.record({ account: index, debits: fc.boolean(), amount, holds: fc.boolean() });
+type Move = typeof move extends fc.Arbitrary<infer Value> ? Value : never;
+
+const worlds = fc.record({
+  types: fc.array(fc.constantFrom(...accountTypes), { minLength: 2, maxLength: 4 }),
+  history: fc.array(move, { maxLength: 5 }),
+  /** The side that the program means. */
+  side: fc.constantFrom<Side>("debit", "credit"),
+  bound: fc.constantFrom("min", "max"),
+  limit: fc.oneof(fc.constant(0), fc.integer({ min: -150, max: 150 })),
+  moves: fc.array(move, { minLength: 1, maxLength: 5 }),
+});
+type World = typeof worlds extends fc.Arbitrary<infer Value> ? Value : never;
+
+let customers = 0;
+
+/** A branch with the world's history. */
+class Customer {
+  readonly name = `customers:${++customers}`;
+  private keys = 0;
+
+  private constructor(
+    private readonly books: Books,
+    private readonly world: World,
+  ) {}
+
+  /** @param first - The account that opens before the others. */
+  static async open(books: Books, world: World, first: number): Promise<Customer> {
+    const customer = new Customer(books, world);
+    const opening = { account: first, debits: true, amount: 0, holds: false };
+    await Promise.all(
+      [opening, ...world.history].map((each) => customer.post(customer.entry(each))),
+    );
+    return customer;
+  }
+
+  account(account: number): string {
+    return `${this.name}:${account % this.world.types.length}`;
+  }
+
+  entry({ account, debits, amount, holds }: Move): NewEntry {
+    const [debit, credit] = debits
+      ? [this.account(account), "bank"]
+      : ["bank", this.account(account)];
+    return { lines: [{ debit, credit, amount: `${amount} EUR` }], hold: holds ? {} : undefined };
+  }
+
+  guarded(each: Move, side?: Side, account = this.name): NewEntry {
+    const { bound, limit } = this.world;
+    return { ...this.entry(each), expect: [{ account, [bound]: `${limit} EUR`, side }] };
+  }
+
+  /** Returns the key if the entry was booked. */
+  async post(entry: NewEntry, dryRun = false): Promise<string | null> {
+    const key = `${this.name} ${++this.keys}`;
+    try {
+      await this.books.post(key, entry, { dryRun });
+      return key;
+    } catch (error) {
+      expect(error).toMatchObject({ code: "expectation_failed" });
+      return null;
+    }
+  }
+
+  async allows(entry: NewEntry): Promise<boolean> {
+    return (await this.post(entry, true)) !== null;
+  }
+}
+
+const sideAt = ({ types }: World, account: number): Side => sideOf(types[account % types.length]!);
+
+/** The world's moves, turned so that each goes towards the bound. */
+function towardsBound({ moves, side, bound }: World): Move[] {
+  return moves.map((each) => ({ ...each, debits: (side === "debit") === (bound === "max") }));
+}
+
+/**
+ * Those that can be told from a top-up. Under a minimum, a credit to a liability is a top-up for the program that means
+ * the credit side, and a loan for the one that means the debit side. Only `side` or `strict` separates the two.
+ */
+function payments(world: World): Move[] {
+  const isTopUp = ({ account, debits }: Move) =>
+    world.bound === "min" && !debits && sideAt(world, account) === "credit";
+  return towardsBound(world).filter((each) => !isTopUp(each));
+}
+
+/** One customer for each account that can open first. */
+const inEveryOrder = (books: Books, world: World): Promise<Customer[]> =>
+  Promise.all(world.types.map((_, first) => Customer.open(books, world, first)));
+
+/** The first account that has the side which the program means. Guards then need no `side`. */
+function leadingAccount(world: World): number {
+  const first = world.types.findIndex((type) => sideOf(type) === world.side);
+  fc.pre(first !== -1);
+  return first;
+}
+
+type Law = (books: Books, world: World) => Promise<void>;
+
+const equalDecisions: Law = async (books, world) => {
+  const payer = leadingAccount(world);
+  const decisions = (await inEveryOrder(books, world)).map(async (customer) => {
+    const made = [];
+    for (const each of world.moves)
+      made.push((await customer.post(customer.guarded(each, world.side))) !== null);
+    // A payout of all that the branch has.
+    const account = customer.account(payer);
+    const [debit, credit] = world.side === "credit" ? [account, "bank"] : ["bank", account];
+    const all = { debit, credit, amount: "all EUR", upTo: customer.name, side: world.side };
+    return [made, (await books.post(`${customer.name} all`, { lines: [all] })).lines[0]!.amount];
+  });
+  const [first, ...others] = await Promise.all(decisions);
+  for (const other of others) expect(other).toEqual(first);
+};
+
+const noOrderPaysMore: Law = async (books, world) => {
+  const all = await inEveryOrder(books, world);
+  const meant = all[leadingAccount(world)]!;
+  for (const payment of payments(world)) {
+    const allowed = await Promise.all(all.map((each) => each.allows(each.guarded(payment))));
+    if (allowed.includes(true)) expect(await meant.allows(meant.guarded(payment))).toBe(true);
+  }
+};
+
+const rightOrderKeepsResult: Law = async (books, world) => {
+  const customer = await Customer.open(books, world, leadingAccount(world));
+  for (const each of towardsBound(world)) {
+    const sides = [undefined, world.side].map((side) =>
+      customer.allows(customer.guarded(each, side)),
+    );
+    const [guessed, stated] = await Promise.all(sides);
+    expect(guessed).toBe(stated);
+  }
+};
+
+const holdsPassNoBound: Law = async (books, world) => {
+  const first = leadingAccount(world);
+  for (const isBranch of [true, false]) {
+    const [holding, direct] = [
+      await Customer.open(books, world, first),
+      await Customer.open(books, world, first),
+    ];
+    const guarded = (customer: Customer, each: Move) =>
+      isBranch
+        ? customer.guarded(each)
+        : customer.guarded({ ...each, account: first }, undefined, customer.account(first));
+    const holds: string[] = [];
+    for (const each of towardsBound(world)) {
+      const hold = await holding.post(guarded(holding, { ...each, holds: true }));
+      if (hold === null) continue;
+      holds.push(hold);
+      expect(await direct.post(guarded(direct, { ...each, holds: false }))).not.toBe(null);
+    }
+    // What a guard has granted can be captured under the same guard.
+    const { expect: guards } = guarded(holding, world.moves[0]!);
+    for (const settles of holds)
+      expect(await holding.post({ settles, action: "capture", expect: guards })).not.toBe(null);
+  }
+};
+
+const largerIsRefusedToo: Law = async (books, world) => {
+  const [payment] = payments(world);
+  fc.pre(payment !== undefined);
+  const amounts = [1, 10, 30, 60, 100, 200, 400, 900];
+  const all = await inEveryOrder(books, world);
+  for (const customer of all) {
+    const allowed = await Promise.all(
+      amounts.map((amount) => customer.allows(customer.guarded({ ...payment!, amount }))),
+    );
+    // With accounts of one side only, the other side cannot be meant.
+    if (new Set(world.types.map(sideOf)).size === 2 || sideAt(world, 0) === world.side)
+      expect(allowed).toEqual(allowed.toSorted().reverse());
+  }
+};
+
+/** Returns the error of the first world that breaks the law, or null. */
+async function breach(law: Law, levelMax: number): Promise<unknown> {
+  const ledger = await openLedger(":memory:", { levelMax });
+  let books = 0;
+  const property = fc.asyncProperty(worlds, async (world) => {
+    const accounts = Object.fromEntries(
+      world.types.map((type, at) => [`customers:*:${at}`, { type }]),
+    );
+    const chart = {
+      zone: "UTC",
+      currencies: { EUR: 0 },
+      accounts: { ...accounts, bank: { type: "asset" as const } },
+    };
+    await law((await openBooks(ledger, { book: `book-${++books}`, chart })) as Books, world);
+  });
+  // A ledger has at most 1,000 books, so no world is shrunk.
+  const options = { seed: 93, numRuns: isNightly ? 600 : 40, endOnFailure: true };
+  const { failed, errorInstance, counterexample } = await fc.check(property, options);
+  await ledger.close();
+  return failed ? new Error(JSON.stringify(counterexample), { cause: errorInstance }) : null;
+}
+
+test.each([
+  ["with a stated side, every order of opening gets equal decisions", equalDecisions],
+  ["without a side, no order of opening pays more", noOrderPaysMore],
+  ["a guard that counts on the side that is meant needs no side", rightOrderKeepsResult],
+  ["holds and their captures pass no bound that refuses direct entries", holdsPassNoBound],
+  ["if a payment is refused, so is a larger one", largerIsRefusedToo],
+])("%s", async (_, law) => {
+  const error = await breach(law, 7);
+  if (error !== null) throw error;
+});
+
+test.each([
+  ["some order of opening pays more", noOrderPaysMore],
+  ["holds pass a bound", holdsPassNoBound],
+  ["a larger payment passes where a smaller one is refused", largerIsRefusedToo],
+])("at level 6, %s", async (_, law) => {
+  expect(await breach(law, 6)).toMatchObject({ cause: { name: "AssertionError" } });
+});
