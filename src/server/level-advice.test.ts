@@ -3,15 +3,17 @@ import { expect, test } from "vitest";
 import { levelFirst, levelLatest } from "../core/format-level.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 
+const latest = levelLatest.number;
+
 test.each([
   { level: 1, max: 1, asked: undefined, alone: true, said: ["info"] },
-  { level: 1, max: 6, asked: 6, alone: true, said: [] },
-  { level: 6, max: 1, asked: undefined, alone: true, said: [] },
+  { level: 1, max: latest, asked: latest, alone: true, said: [] },
+  { level: latest, max: 1, asked: undefined, alone: true, said: [] },
   { level: 1, max: 1, asked: 1, alone: false, said: ["info"] },
-  { level: 6, max: 1, asked: 1, alone: false, said: ["warn"] },
+  { level: latest, max: 1, asked: 1, alone: false, said: ["warn"] },
   { level: 2, max: 2, asked: undefined, alone: true, said: ["info"] },
   { level: 4, max: 4, asked: undefined, alone: true, said: ["info"] },
-  { level: 5, max: 5, asked: undefined, alone: true, said: ["info"] },
+  { level: latest - 1, max: latest - 1, asked: undefined, alone: true, said: ["info"] },
 ])("a start with %j", ({ said, ...levels }) => {
   const severities: string[] = [];
   levelAdvice(levels, (severity) => severities.push(severity));

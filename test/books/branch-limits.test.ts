@@ -1,10 +1,12 @@
-/** Guards and `upTo` over a branch at format level 6, and what happens when the level changes. */
+/** Guards and `upTo` over a branch from format level 6 on, and what happens when the level changes. */
+
 import { join } from "node:path";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import type { Books, NewEntry } from "../../src/books/index.ts";
 import { post } from "../../src/books/writes/post.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
@@ -27,7 +29,7 @@ const unchanged = async (books: Books, account: string): Promise<NewEntry> => ({
 });
 
 /** Bob has 100 USD in cash, and owes 30 USD on his cards. */
-async function openSeller(levelMax = 6, path = ":memory:") {
+async function openSeller(levelMax = levelLatest.number, path = ":memory:") {
   const { books, ledger } = await openShop(path, { levelMax });
   await books.update(cards, { min: "-1000" });
   await books.post("sales", { lines: [line("bank", cash, 100), line(cards, "bank", 30)] });
@@ -138,7 +140,7 @@ test("a client uses a raised level without reconnecting, and its earlier entries
 });
 
 test("after a restore to a lower level, guards are read first again", async () => {
-  const [{ books, world }, lower] = [await openSeller(6), await openSeller(5)];
+  const [{ books, world }, lower] = [await openSeller(), await openSeller(5)];
   expect(await codeOf(books.post("before", bounded(1)))).toBe("ok");
   world.ledger = lower.ledger;
   const entries = [await unchanged(books, bob), bounded(1), payout()];
@@ -149,7 +151,7 @@ test("after a restore to a lower level, guards are read first again", async () =
 });
 
 test("entries keep their order when the ledger turns out to lack marks", async () => {
-  const [{ books, world }, lower] = [await openSeller(6), await openSeller(5)];
+  const [{ books, world }, lower] = [await openSeller(), await openSeller(5)];
   world.ledger = lower.ledger;
   const guarded = (amount: number): NewEntry => ({
     lines: [line("bank", ada, amount)],

@@ -1,4 +1,5 @@
 /** What calls to books report when the ledger has no books, or does not answer. */
+
 import { getEventListeners } from "node:events";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
@@ -9,6 +10,7 @@ import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
@@ -345,7 +347,11 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
 });
 
 /** Books whose client has `reconnect`. The next request with that operation meets an eviction, and a restored ledger. */
-async function evictedAt(operation: number, outcome: "none" | "unknown", levelMax = 6) {
+async function evictedAt(
+  operation: number,
+  outcome: "none" | "unknown",
+  levelMax = levelLatest.number,
+) {
   const [lost, restored] = [await openShop(), await openShop(":memory:", { levelMax })];
   let [real, epoch, evicts] = [senderOf(lost.ledger)!, 1, false];
   const send: SendRequest = async (request, onQueued) => {

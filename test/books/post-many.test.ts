@@ -1,7 +1,9 @@
 /** `postMany`: its results, its order, and what a failure leaves behind. */
+
 import { expect, onTestFinished, test } from "vitest";
 import { type KeyedEntry, type NewEntry, openBooks, RequestError } from "../../src/books/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import type { Outcome } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
@@ -59,7 +61,7 @@ test("entries keep their order across requests and reads, and are read at the ca
 
 test.each([
   [5, "accounts_below"],
-  [6, "expectation_failed"],
+  [levelLatest.number, "expectation_failed"],
 ])(
   "at level %i, a guard sees the accounts that earlier entries of its list open",
   async (levelMax, code) => {

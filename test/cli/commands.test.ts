@@ -1,11 +1,14 @@
 /** The command as users meet it: help, versions, and one clear sentence for every mistake. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../src/protocol/release.ts";
 
+const latest = levelLatest.number;
 const names = [
   "format",
   "start",
@@ -144,8 +147,8 @@ describe("versions", () => {
     expect((await pacioli("--version")).out).toBe(out);
     const json = JSON.parse((await pacioli("version", "--json")).out) as Record<string, unknown>;
     expect(json["version"]).toBe(version);
-    expect(out).toMatch(/^format levels +1 to 6$/m);
-    expect(json["levels"]).toEqual({ min: 1, max: 6 });
+    expect(out).toMatch(new RegExp(`^format levels +1 to ${latest}$`, "m"));
+    expect(json["levels"]).toEqual({ min: 1, max: latest });
     expect(json["clients"]).toEqual({ min: "0.16.4", max: "0.17.9" });
   });
 
@@ -241,8 +244,8 @@ describe("mistakes", () => {
       "--cache-grid must be a size such as 256MiB or 1GiB (a whole number of KiB, MiB, GiB or TiB), not 'lots'.",
     ],
     [
-      ["start", "--addresses=3001", "--level-max=7", "x.pacioli"],
-      "--level-max must be a whole number from 1 to 6, not '7'.",
+      ["start", "--addresses=3001", `--level-max=${latest + 1}`, "x.pacioli"],
+      `--level-max must be a whole number from 1 to ${latest}, not '${latest + 1}'.`,
     ],
     [
       ["start", "--addresses=3001", "--changed-accounts=4096", "x.pacioli"],

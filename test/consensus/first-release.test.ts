@@ -1,5 +1,7 @@
 /** The released code of feb387d next to this release, before, during and after a raise. */
+
 import { afterAll, describe, expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { loadRelease } from "../releases/in-process.ts";
 import { cleanUp } from "../support/processes/server.ts";
@@ -11,8 +13,9 @@ import { allow, asksReady, expectRaised, journalsLaterLevel, pass, postponed } f
 
 afterAll(cleanUp);
 
+const latest = levelLatest.number;
 const first = loadRelease("feb387d");
-const refusal = "The data file has format version 6, this program reads 1.";
+const refusal = `The data file has format version ${latest}, this program reads 1.`;
 
 function upgrade(node: Node): void {
   node.release = thisRelease;
@@ -80,7 +83,7 @@ describe("on a version 1 file in a raised cluster", () => {
     old.stop();
     const earlier = old.io.afterKill(1);
     allow(old);
-    expect(cluster.until(() => old.replica.levels.level === 6)).toBe(true);
+    expect(cluster.until(() => old.replica.levels.level === latest)).toBe(true);
     cluster.askTimes(ops);
     old.stop();
     if (file === "a replacement") old.makeFile(true);
@@ -111,7 +114,7 @@ describe("on a version 1 file in a raised cluster", () => {
     expect(old.replica.superblock.checkpointOp).toBe(0);
     expect(journalsLaterLevel(old)).toBe(false);
     expect(cluster.primary!.notes).toContain(
-      "replica 2 runs a release that cannot follow format level 6: start a newer release there",
+      `replica 2 runs a release that cannot follow format level ${latest}: start a newer release there`,
     );
     upgrade(old);
     expectRaised(cluster);
@@ -119,7 +122,7 @@ describe("on a version 1 file in a raised cluster", () => {
 });
 
 describe("a power cut at every write around the raise", () => {
-  /** Each returns a cluster whose victim has just started, and is about to reach level 6. */
+  /** Each returns a cluster whose victim has just started, and is about to reach the latest level. */
   const scenes: Record<string, () => [Cluster, Node]> = {
     "a single server": () => {
       const cluster = postponed(1);
@@ -153,7 +156,7 @@ describe("a power cut at every write around the raise", () => {
     return [cluster, victim];
   }
 
-  /** @returns Whether the victim holds anything of level 6, or the cluster counts on its file. */
+  /** @returns Whether the victim holds anything of the latest level, or the cluster counts on its file. */
   function dependsOnLevel(cluster: Cluster, victim: Node, isNewFile: boolean): boolean {
     if (!isNewFile && cluster.nodes.some(journalsLaterLevel)) return true;
     const superblock = openSuperblock(victim.io.afterKill(1));
@@ -163,7 +166,7 @@ describe("a power cut at every write around the raise", () => {
   }
 
   test.each(Object.keys(scenes))(
-    "of %s: feb387d cannot open what depends on level 6",
+    "of %s: feb387d cannot open what depends on the latest level",
     sweep,
     (name) => {
       const isNewFile = name.includes("replacement");

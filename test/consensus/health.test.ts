@@ -1,6 +1,8 @@
 /** What replicas report about their health in the situations that an operator meets. */
+
 import { expect, test, vi } from "vitest";
 import { type Condition, healthOf, type Surroundings } from "../../src/consensus/health.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Command } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
@@ -40,7 +42,13 @@ test("every member of a working cluster is ready, and stays so under requests", 
   const roles = cluster.nodes.map((node) => health(node).role);
   expect(roles.sort()).toEqual(["follower", "follower", "primary", "standby"]);
   const { op, view, commitMin } = primary.replica;
-  expect(health(primary)).toMatchObject({ op, view, commit: commitMin, lag: 0, level: 6 });
+  expect(health(primary)).toMatchObject({
+    op,
+    view,
+    commit: commitMin,
+    lag: 0,
+    level: levelLatest.number,
+  });
   expect(health(primary, { diskFull: true }).condition).toBe("disk_full");
 });
 

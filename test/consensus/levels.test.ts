@@ -1,6 +1,6 @@
 /** When a cluster raises its format level, and how members that come later follow. */
 import { describe, expect, test } from "vitest";
-import { changedPagesDefault } from "../../src/core/format-level.ts";
+import { changedPagesDefault, levelLatest } from "../../src/core/format-level.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { rootSettings } from "../../src/storage/checkpoint/root.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
@@ -27,6 +27,10 @@ import {
   postponed,
 } from "./raising.ts";
 
+const latest = levelLatest.number;
+const unknown = latest + 1;
+/** In the notation of `levelsOf`. */
+const [marked, raised] = [`1/${latest}`, `${latest}/${latest}`];
 const followerOf = (cluster: Cluster): Node => cluster.nodes[(cluster.primary!.index + 1) % 3]!;
 const notesWith = (node: Node, text: string): string[] =>
   node.notes.filter((note) => note.includes(text));
@@ -39,14 +43,20 @@ describe("a cluster", () => {
       // The other op is the first pulse of every log.
       expect(node.replica.op).toBe(2);
       expect(notesWith(node, "format")).toEqual([
-        "data file raised to format version 6: earlier releases cannot open it any more",
-        "running at format level 6 from op 1",
+        `data file raised to format version ${latest}: earlier releases cannot open it any more`,
+        `running at format level ${latest} from op 1`,
       ]);
     }
     expectRaised(cluster);
     const { replica } = cluster.nodes[0]!;
     expect(rootSettings(replica.superblock.storageRoot)?.changedPagesMax).toBe(changedPagesDefault);
-    const report = { levelMin: 1, supported: 6, max: 6, level: 6, fileVersion: 6 };
+    const report = {
+      levelMin: 1,
+      supported: latest,
+      max: latest,
+      level: latest,
+      fileVersion: latest,
+    };
     expect(replica.levels.reportOf(3)).toEqual(report);
   });
 
@@ -66,7 +76,7 @@ describe("a cluster", () => {
     pass(cluster, 12);
     expect(levelsOf(cluster)).toMatch(/^(1\/1 ?)+$/);
     expect(notesWith(cluster.primary!, "waits")).toEqual([
-      `format level 6 waits for replica ${index} (${reason})`,
+      `format level ${latest} waits for replica ${index} (${reason})`,
     ]);
     allow(odd);
     expectRaised(cluster);
@@ -87,7 +97,9 @@ describe("a cluster", () => {
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
     allow(...cluster.nodes);
     expect(
-      cluster.until(() => levelsOf(cluster) === "1/6 1/6 1/6" && cluster.primary !== null),
+      cluster.until(
+        () => levelsOf(cluster) === `${marked} ${marked} ${marked}` && cluster.primary !== null,
+      ),
     ).toBe(true);
     cluster.primary!.receive(request, fromReplica);
     cluster.loses = () => false;
@@ -109,7 +121,9 @@ describe("a cluster", () => {
     cautious.mayEnd = true;
     cautious.start();
     pass(cluster, 1);
-    expect(cautious.ended).toBe("The data file has format version 6, this program reads 1 to 2.");
+    expect(cautious.ended).toBe(
+      `The data file has format version ${latest}, this program reads 1 to 2.`,
+    );
   });
 
   test("whose files were formatted for level 1 rises only on request", () => {
@@ -128,7 +142,7 @@ describe("a cluster", () => {
     const [leaving, primary, other] = cluster.nodes as [Node, Node, Node];
     pass(cluster, 2);
     expect(cluster.primary).toBe(primary);
-    expect(primary.replica.levels.reportOf(leaving.index)?.max).toBe(6);
+    expect(primary.replica.levels.reportOf(leaving.index)?.max).toBe(latest);
     leaving.levels = { supported: 1 };
     leaving.restart();
     allow(other);
@@ -169,7 +183,7 @@ describe("a cluster", () => {
     cluster.loses = (_from, to, bytes) => to === 3 && asksReady(bytes);
     cluster.askTimes(2);
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe("1/6 1/6 1/6 1/1");
+    expect(levelsOf(cluster)).toBe(`${marked} ${marked} ${marked} 1/1`);
     cluster.loses = () => false;
     expectRaised(cluster);
   });
@@ -177,7 +191,7 @@ describe("a cluster", () => {
   test("stays at its level when a view change truncates the upgrade, and tries again", () => {
     const cluster = new Cluster(3);
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
-    expect(cluster.until(() => cluster.primary?.replica.headLevel === 6)).toBe(true);
+    expect(cluster.until(() => cluster.primary?.replica.headLevel === latest)).toBe(true);
     const former = cluster.primary!;
     former.stop();
     expect(journalsLaterLevel(former)).toBe(true);
@@ -186,7 +200,7 @@ describe("a cluster", () => {
     former.levels = { max: 1 };
     former.start();
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
-    expect(levelsOf(cluster)).toBe("1/6 1/6 1/6");
+    expect(levelsOf(cluster)).toBe(`${marked} ${marked} ${marked}`);
     expect(former.replica.headLevel).toBe(1);
     allow(former);
     expectRaised(cluster);
@@ -195,13 +209,13 @@ describe("a cluster", () => {
   test("commits an upgrade that a new primary inherits, and logs no second one", () => {
     const cluster = new Cluster(3);
     cluster.lost.add(Command.prepareOk);
-    expect(cluster.until(() => cluster.primary?.replica.headLevel === 6)).toBe(true);
+    expect(cluster.until(() => cluster.primary?.replica.headLevel === latest)).toBe(true);
     cluster.primary!.restart();
     expect(cluster.until(() => cluster.primary?.replica.view === 2)).toBe(true);
     pass(cluster, 2);
     cluster.lost.clear();
     pass(cluster, 3);
-    expect(levelsOf(cluster)).toBe("6/6 6/6 6/6");
+    expect(levelsOf(cluster)).toBe(`${raised} ${raised} ${raised}`);
     expect(cluster.primary!.replica.op).toBe(2);
   });
 
@@ -292,14 +306,14 @@ describe("a version 1 file in a raised cluster", () => {
     next.stop();
     const earlier = next.io.afterKill(1);
     allow(next);
-    expect(cluster.until(() => levelsOf(cluster) === "6/6 6/6 6/6")).toBe(true);
+    expect(cluster.until(() => levelsOf(cluster) === `${raised} ${raised} ${raised}`)).toBe(true);
     primary.stop();
     next.stop();
     next.io = earlier;
     cluster.lost.add(Command.levels).add(Command.view);
     next.start();
     expect(cluster.until(() => cluster.primary === next)).toBe(true);
-    expect(levelsOf(cluster)).toBe("6/6 6/6");
+    expect(levelsOf(cluster)).toBe(`${raised} ${raised}`);
   });
 
   test.each([3, 14])("is restored from a copy with %i ops", (ops) => {
@@ -312,7 +326,7 @@ describe("a version 1 file in a raised cluster", () => {
       expect(restore(node, source).op).toBe(ops);
       node.levels = { max: 1 };
       node.start();
-      expect(node.replica.superblock.fileVersion).toBe(6);
+      expect(node.replica.superblock.fileVersion).toBe(latest);
     }
     newClient(cluster);
     expectRaised(cluster);
@@ -323,14 +337,14 @@ describe("a level that the release does not support", () => {
   const rootLevelAt = 64 + checkpointLayout.word.storageRoot + 24;
   const forgeries: Record<string, (cluster: Cluster, from: number) => Uint8Array> = {
     levels: ({ nodes }, from) => {
-      const range = { supported: 7, max: 7, level: 7, fileVersion: 7 };
+      const range = { supported: unknown, max: unknown, level: unknown, fileVersion: unknown };
       return make.levels(range, from, nodes[0]!.format.cluster).bytes;
     },
     prepare: ({ nodes }, from) =>
       make.upgrade(9, ({ bytes, words }) => {
         words.set(nodes[0]!.format.cluster, frame.word.cluster);
         bytes[frame.at.replica] = from;
-        writePrepareLevel(bytes, 7);
+        writePrepareLevel(bytes, unknown);
       }).bytes,
     checkpoint: (cluster, from) => {
       let view = frameFrom(new Uint8Array(4));
@@ -339,7 +353,7 @@ describe("a level that the release does not support", () => {
         return true;
       };
       cluster.nodes[from]!.replica.answers.sendView(-1, null);
-      view.words[rootLevelAt] = 7;
+      view.words[rootLevelAt] = unknown;
       sealHeader(view.bytes, view.words, 0);
       return view.bytes;
     },
@@ -353,7 +367,7 @@ describe("a level that the release does not support", () => {
     node.receive(forgeries[name]!(cluster, cluster.primary!.index), fromReplica);
     node.io.run();
     expect(node.ended).toBe(
-      "the cluster runs at format level 7, but this release supports only levels 1 to 6: start a newer release.",
+      `the cluster runs at format level ${unknown}, but this release supports only levels 1 to ${latest}: start a newer release.`,
     );
     expect(node.io.writes).toBe(writes);
   });
@@ -384,8 +398,8 @@ describe("a level that the release does not support", () => {
     const cluster = new Cluster(3);
     cluster.loses = (_from, _to, bytes) => {
       if (bytes[frame.at.command] !== Command.levels) return false;
-      bytes[levelsHeader.at.supported] = 7;
-      bytes[levelsHeader.at.max] = 7;
+      bytes[levelsHeader.at.supported] = unknown;
+      bytes[levelsHeader.at.max] = unknown;
       return false;
     };
     expectRaised(cluster);
@@ -401,21 +415,21 @@ describe("a level that the release does not support", () => {
     node.mayEnd = true;
     node.start();
     pass(cluster, 1);
-    expect(node.ended).toBe("The data file has format version 6, this program reads 1.");
+    expect(node.ended).toBe(`The data file has format version ${latest}, this program reads 1.`);
     expect(node.io.writes).toBe(writes);
   });
 });
 
 describe("a single server", () => {
   test.each([
-    ["formatted by this release", undefined, undefined, "6/6"],
+    ["formatted by this release", undefined, undefined, raised],
     ["formatted by this release and postponed", undefined, 1, "1/1"],
     ["formatted for level 1", 1, undefined, "1/1"],
     ["formatted by the first release", 0, undefined, "1/1"],
     ["asked for level 2", 0, 2, "2/2"],
     ["formatted for level 2", 2, undefined, "2/2"],
     ["asked for level 3", 2, 3, "3/3"],
-    ["asked for a level beyond the release", 1, 9, "6/6"],
+    ["asked for a level beyond the release", 1, unknown, raised],
   ])("%s", (_, levelMax, max, expected) => {
     const cluster = new Cluster(1, { format: { levelMax }, levels: { max } });
     cluster.ask();
@@ -438,12 +452,12 @@ describe("a single server", () => {
       },
     };
     const current = inspectSuperblock(reader).current!;
-    expect(current).toMatchObject({ fileVersion: 6, levelMax: 0, checkpointLevel: 1 });
-    expect(inspectJournal(reader, new DataFileLayout(node.format), current).level).toBe(6);
+    expect(current).toMatchObject({ fileVersion: latest, levelMax: 0, checkpointLevel: 1 });
+    expect(inspectJournal(reader, new DataFileLayout(node.format), current).level).toBe(latest);
     node.levels = {};
     node.start();
     expectRaised(cluster);
-    expect(inspectSuperblock(reader).current!.checkpointLevel).toBe(6);
+    expect(inspectSuperblock(reader).current!.checkpointLevel).toBe(latest);
   });
 
   test("is unharmed by a second upgrade to its level", () => {
@@ -465,7 +479,7 @@ describe("a single server", () => {
     node.replica["position"].headLevel = 1;
     expect(() => cluster.ask()).toThrow("the client is answered");
     expect(node.ended).toContain(
-      "op 5 was prepared at format level 1, but this replica is at level 6",
+      `op 5 was prepared at format level 1, but this replica is at level ${latest}`,
     );
   });
 
@@ -482,7 +496,7 @@ describe("a single server", () => {
       if (restores) {
         restore(node, node.io);
         const versionAt = superblockLayout.at.formatVersion;
-        expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(6);
+        expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(latest);
         newClient(cluster);
       }
       node.levels = { max: 1 };

@@ -1,8 +1,10 @@
 /** Format levels of single servers and embedded files, and what `status`, `inspect` and `restore` do with them. */
+
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
@@ -21,6 +23,7 @@ import {
 import { watchedClient } from "../support/processes/server-watch.ts";
 import { nightlyTest } from "../support/sweeps.ts";
 
+const latest = levelLatest.number;
 let oldMain = "";
 beforeAll(() => {
   oldMain = releasedMain("feb387d");
@@ -68,11 +71,16 @@ nightlyTest(
   async () => {
     const file = new Visits(freshDataFile({ args: ["--level-max=1"] }));
     const { path } = file;
-    const hint = /to raise it, restart with --level-max=6/g;
+    const staysAt = (level: number) =>
+      new RegExp(
+        ` primary .* ${level} +ready .*\\n.* level max ${level}, supports 1 to ${latest}$`,
+        "m",
+      );
+    const hint = new RegExp(`to raise it, restart with --level-max=${latest}`, "g");
     await file.visit({ main: oldMain }, 1, 30);
     const unraised = await file.visit({}, 1, 30);
     expect(unraised.log.match(hint)).toHaveLength(1);
-    expect(unraised.status).toMatch(/ primary .* 1 +ready .*\n.* level max 1, supports 1 to 6$/m);
+    expect(unraised.status).toMatch(staysAt(1));
     expect(await inspected(path)).toMatch(/^level +1\nopens with +every release$/m);
     expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(
       / primary .* 1 +unknown .*\n.* level max 1, supports 1$/m,
@@ -81,7 +89,7 @@ nightlyTest(
     // Few ops, so that only the journal has the raise.
     const raising = await file.visit({ args: ["--level-max=2"] }, 2, 1);
     expect(raising.log).toContain("stays at format level 2");
-    expect(raising.status).toMatch(/ primary .* 2 +ready .*\n.* level max 2, supports 1 to 6$/m);
+    expect(raising.status).toMatch(staysAt(2));
     const journaled = await levelsInFile(path);
     expect(journaled).toMatchObject({ level: 2, checkpointLevel: 1, levelNeeded: 2 });
     const text = await inspected(path);
@@ -113,19 +121,24 @@ nightlyTest(
     });
     expect(await inspected(file.path)).toMatch(/^level +2\nchanged accounts +up to 8MiB$/m);
 
-    const latest = await file.visit({ args: ["--level-max=6"] }, 6, 50);
-    expect(latest.log).not.toMatch(hint);
-    expect(await levelsInFile(file.path)).toMatchObject({ checkpointLevel: 6, levelNeeded: 6 });
+    const last = await file.visit({ args: [`--level-max=${latest}`] }, latest, 50);
+    expect(last.log).not.toMatch(hint);
+    expect(await levelsInFile(file.path)).toMatchObject({
+      checkpointLevel: latest,
+      levelNeeded: latest,
+    });
     await assertIntact([file.path]);
   },
 );
 
 test("a new file gets the latest level at its first start, unless that start postpones it", async () => {
   const file = new Visits(freshDataFile());
-  expect(await inspected(file.path)).toMatch(/^starts with +--level-max=6, unless/m);
+  expect(await inspected(file.path)).toMatch(
+    new RegExp(`^starts with +--level-max=${latest}, unless`, "m"),
+  );
   await file.visit({ args: ["--level-max=1"] }, 1, 1);
   expect(await levelsInFile(file.path)).toMatchObject({ level: 1, levelNeeded: 1 });
-  await file.visit({}, 6, 1);
+  await file.visit({}, latest, 1);
 });
 
 test("an embedded file is raised when it is new, or on request", async () => {
@@ -136,14 +149,14 @@ test("an embedded file is raised when it is new, or on request", async () => {
     await ledger.close();
     return (await levelsInFile(join(folder, name))).levelNeeded;
   };
-  expect(await levelAfter("new", 0)).toBe(6);
+  expect(await levelAfter("new", 0)).toBe(latest);
   expect(await levelAfter("held", 0, 1)).toBe(1);
   expect(await levelAfter("held", 1)).toBe(1);
   expect(await levelAfter("held", 2, 2)).toBe(2);
 });
 
-test.each([0, 7, 1.5, "2"])("openLedger rejects levelMax %j", async (levelMax) => {
+test.each([0, latest + 1, 1.5, "2"])("openLedger rejects levelMax %j", async (levelMax) => {
   await expect(openLedger(":memory:", { levelMax: levelMax as number })).rejects.toThrow(
-    "levelMax must be a whole number from 1 to 6",
+    `levelMax must be a whole number from 1 to ${latest}`,
   );
 });

@@ -6,6 +6,7 @@
  * that sees anything there has seen a part of a list. No account has a limit of its own: only guards and `upTo` keep a
  * seller's branch from going below zero.
  */
+
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import {
   type BookRecord,
@@ -17,6 +18,7 @@ import {
   openBooks,
 } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { all, line } from "../books/shop.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
@@ -150,7 +152,7 @@ function expectBounds(history: readonly EntryRecord[]): number {
 test("no list is seen in part and no branch passes its bound, with 50 callers, double delivery and a killed primary", async () => {
   const cluster = await ClusterProcesses.start(3);
   const { ports } = cluster;
-  await untilLevel(ports, 6);
+  await untilLevel(ports, levelLatest.number);
   const clients = Array.from({ length: 6 }, () => {
     const client = createClient({ cluster_id: 0n, replica_addresses: ports });
     onTestFinished(() => client.destroy());

@@ -1,5 +1,7 @@
 /** Raising the version in the superblock: crashes, bad copies, earlier and later releases. */
+
 import { afterAll, describe, expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { superblockCopySize, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
@@ -11,6 +13,7 @@ import { Crash, type MemoryFileIo } from "./memory-file-io.ts";
 
 afterAll(cleanUp);
 
+const latest = levelLatest.number;
 const first = loadRelease("feb387d");
 const image = formatted();
 const noHeaders = new Uint32Array(0);
@@ -77,7 +80,7 @@ test("feb387d undoes an interrupted raise, and this release continues from its s
   openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
   io.run();
   const { fileVersion, view, levelMax } = openSuperblock(io);
-  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 6 });
+  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: latest });
 });
 
 test("a raise that two copies lose is not acknowledged", () => {
@@ -97,12 +100,14 @@ test("the format options, and so the format id, keep version 1", () => {
 });
 
 describe("a later version", () => {
+  const known = levelLatest.fileVersion;
+
   function withLaterVersion(copies: readonly number[], sealed: boolean): MemoryFileIo {
     const io = image.clone(1);
     for (const copy of copies) {
       const memory = scratchMemory(superblockCopySize);
       memory.bytes.set(io.peek(copy * superblockCopySpacing, superblockCopySize));
-      memory.words[superblockLayout.word.formatVersion] = 7;
+      memory.words[superblockLayout.word.formatVersion] = known + 1;
       if (sealed) sealSuperblock(memory, copy);
       io.poke(copy * superblockCopySpacing, memory.bytes);
     }
@@ -111,7 +116,9 @@ describe("a later version", () => {
 
   test.each([[[0]], [[0, 1]], [[0, 1, 2, 3]]])("in copies %j refuses the file", (copies) => {
     const io = withLaterVersion(copies, true);
-    expect(() => openSuperblock(io)).toThrow("format version 7, this program reads 1 to 6.");
+    expect(() => openSuperblock(io)).toThrow(
+      `format version ${known + 1}, this program reads 1 to ${known}.`,
+    );
     expect(io.writes).toBe(0);
   });
 
@@ -123,7 +130,7 @@ describe("a later version", () => {
 });
 
 test.each([
-  [1, undefined, 6],
+  [1, undefined, latest],
   [1, 1, 1],
   [1, 0, 0],
   [3, undefined, 0],

@@ -1,6 +1,8 @@
 /** The superblock: a crash at every write, damage in every byte, and refusals. */
+
 import { describe, expect, test } from "vitest";
 import { DataFileError } from "../../src/core/data-file-error.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { headerSize, headerWords } from "../../src/core/limits.ts";
 import { superblockCopySize } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
@@ -399,11 +401,13 @@ describe("opening", () => {
   test("another format version is named", () => {
     const io = image.clone(1);
     for (const copy of [0, 1, 2, 3]) {
-      io.poke(copy * 16 * 1024 + superblockLayout.at.formatVersion, Uint8Array.of(9, 0, 0, 0));
+      io.poke(copy * 16 * 1024 + superblockLayout.at.formatVersion, Uint8Array.of(99, 0, 0, 0));
     }
     const error = openError(io);
     expect(error.code).toBe("ERR_FORMAT_VERSION");
-    expect(error.message).toBe("The data file has format version 9, this program reads 1 to 6.");
+    expect(error.message).toBe(
+      `The data file has format version 99, this program reads 1 to ${levelLatest.fileVersion}.`,
+    );
   });
 
   test("options that this program cannot run are refused", () => {

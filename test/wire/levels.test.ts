@@ -102,8 +102,8 @@ describe("prepares", () => {
 
   test("an upgrade to an unknown level reaches the replica, but has no settings", () => {
     const target = make.upgrade(70, ({ bytes, words }) => {
-      writePrepareLevel(bytes, 7);
-      words[word.level] = 7;
+      writePrepareLevel(bytes, levelLatest.number + 1);
+      words[word.level] = levelLatest.number + 1;
     });
     expect(holds(target)).toBe(true);
     expect(readUpgrade(target.words, 0)).toBe(null);

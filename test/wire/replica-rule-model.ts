@@ -1,8 +1,9 @@
 /**
  * The rules of messages between replicas once more, from the comments of replica-headers.ts and
  * header.ts, for tests to compare with: numbers are bigints, places are written out, and nothing
- * but the checksum function is shared.
+ * but the checksum function and the latest level is shared.
  */
+import { levelLatest } from "../../src/core/format-level.ts";
 import { checksum } from "../../src/native/checksum.ts";
 import { headersMax } from "../../src/wire/replica-headers.ts";
 import { hex } from "./bytes.ts";
@@ -78,7 +79,7 @@ function tableHolds(b: Uint8Array): boolean {
 }
 
 function upgradeHolds(b: Uint8Array): boolean {
-  if (b[254]! > 6) return true;
+  if (b[254]! > levelLatest.number) return true;
   return (
     b[254]! >= 2 &&
     u32(b, 256) === b[254] &&

@@ -33,7 +33,7 @@ nightlyTest(
     const { replicas } = report.result!;
     expect(replicas["starts of feb387d"]).toBeGreaterThan(0);
     expect(replicas["ops at level 1"]).toBeGreaterThan(10);
-    expect(replicas["ops at level 6"]).toBeGreaterThan(10);
+    expect(replicas[`ops at level ${levelLatest.number}`]).toBeGreaterThan(10);
     expectMixing(report);
   },
 );
