@@ -1,21 +1,36 @@
-/** The balance of a name or pattern: the sum of the accounts that it selects (selection.ts). */
+/**
+ * The balance of a name or pattern: the sum of the accounts that it selects (selection.ts).
+ *
+ * Invariant: with a stated side, no figure depends on the accounts' types or on the order in which they were opened.
+ */
 
 import { type AccountType, dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
 import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
-import type { Balance } from "../protocol/books/values.ts";
+import type { Balance, Side } from "../protocol/books/values.ts";
 import type { ReadChannel } from "./channel.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
-import { forEachAccount, netAt, periodOf, sideOf, signOf } from "./totals.ts";
+import {
+  forEachAccount,
+  netAt,
+  periodOf,
+  sideOf,
+  sides,
+  signOfSide,
+  statedSide,
+} from "./totals.ts";
 import type { BalanceOptions } from "./types.ts";
 
-export const balanceFields = ["through", "knownAt", "exact"];
+export const balanceFields = ["through", "knownAt", "exact", "side"];
 
-/** The index of a type's sign. */
-const sideIndex = (sign: bigint): 0 | 1 => (sign > 0n ? 0 : 1);
+type BySide = Record<Side, bigint>;
+
+const zeros = (): BySide => ({ debit: 0n, credit: 0n });
+const isZero = ({ debit, credit }: BySide): boolean => debit === 0n && credit === 0n;
+const opposite = (side: Side): Side => (side === "debit" ? "credit" : "debit");
 
 /** Of one or more accounts, as the ledger lists them. */
 export class Totals {
@@ -23,15 +38,15 @@ export class Totals {
   version = 0n;
   /** Undefined if it has no account. */
   firstType: AccountType | undefined;
-  /** By the `sideIndex` of the accounts. */
-  readonly held: [bigint, bigint] = [0n, 0n];
-  readonly incoming: [bigint, bigint] = [0n, 0n];
+  /** By the side of the accounts' types. */
+  readonly held = zeros();
+  readonly incoming = zeros();
   /** The `TotalsFlag`s of any account. */
   flags = 0;
 
   /** Adds the `accountTotals` at words[at]. */
   add(type: AccountType, words: Uint32Array, at: number): this {
-    const side = sideIndex(signOf(type));
+    const side = sideOf(type);
     this.firstType ??= type;
     const version = wideAt(words, at + accountTotals.version);
     this.net += netAt(words, at + accountTotals.through);
@@ -42,6 +57,18 @@ export class Totals {
       this.incoming[side] += unitsAt(words, at + accountTotals.words);
     if (version > this.version) this.version = version;
     return this;
+  }
+
+  /** What holds would debit and credit to all accounts. Null if the ledger has not listed all that is incoming. */
+  get reserved(): BySide | null {
+    if (this.firstType !== undefined && this.flags !== TotalsFlag.hasIncoming) return null;
+    const { held, incoming } = this;
+    return { debit: incoming.debit + held.credit, credit: held.debit + incoming.credit };
+  }
+
+  get mayHaveHolds(): boolean {
+    const { reserved } = this;
+    return reserved === null || !isZero(reserved);
   }
 }
 
@@ -55,7 +82,7 @@ export interface Listed {
 /** Reads balances in one currency, at the times that a caller has asked for. */
 export class BalanceReader {
   readonly period: ReturnType<typeof periodOf>;
-  private readonly isPresent: boolean;
+  private readonly showsIncoming: boolean;
 
   constructor(
     private readonly channel: ReadChannel,
@@ -63,12 +90,12 @@ export class BalanceReader {
     at: Omit<BalanceOptions, "exact">,
   ) {
     this.period = periodOf(at);
-    this.isPresent = at.through === undefined && at.knownAt === undefined;
+    this.showsIncoming = at.side !== undefined || (at.through ?? at.knownAt) === undefined;
   }
 
   /** What a query of totals needs besides its name and moment. */
   get query(): { currency: number; through: number; tags: string[] } {
-    const tags = this.isPresent ? [incomingTag] : [];
+    const tags = this.showsIncoming ? [incomingTag] : [];
     return { currency: this.currency.number, through: this.period.through, tags };
   }
 
@@ -95,73 +122,110 @@ export class BalanceReader {
     return { selection, totals, knownAt };
   }
 
-  /** Null if `wants` declines the available amount. */
+  /** Without a stated side. Null if `wants` declines the available amount. */
   async balanceOf(listed: Listed, wants = (_: bigint) => true): Promise<Balance | null> {
-    const { channel, currency } = this;
     const { selection, totals, knownAt } = listed;
-    const type = selection.type(channel, totals.firstType);
-    const sign = signOf(type ?? "asset");
-    const then = this.momentOfHolds(listed, sign);
-    const held =
-      then === null ? totals.held[sideIndex(sign)] : await this.heldAt(then, listed, sign);
-    const available = sign * totals.net - held;
-    if (!wants(available)) return null;
-    let incoming = totals.incoming[sideIndex(sign)];
+    const type = selection.type(this.channel, totals.firstType);
+    const side = sideOf(type ?? "asset");
+    const then = this.momentOfHolds(listed, totals.held[side] !== 0n);
+    const held = then === null ? totals.held[side] : await this.heldAt(then, listed, side);
+    const posted = signOfSide(side) * totals.net;
+    if (!wants(posted - held)) return null;
     // An account has changed between two pages.
-    if ((totals.flags & TotalsFlag.lacksIncoming) !== 0) {
-      const reserved = reservedAt(channel, selection.prefix, currency.code, knownAt);
-      incoming = await this.sumOf(reserved, selection, sign, sign > 0n ? "debit" : "credit");
-    }
+    const incoming =
+      (totals.flags & TotalsFlag.lacksIncoming) === 0
+        ? totals.incoming[side]
+        : (await this.reservedAt(knownAt, selection, side))[side];
     // Level 4 does not tell, but nothing is on its way to a name without accounts.
-    const knowsIncoming = this.isPresent && (totals.flags !== 0 || totals.firstType === undefined);
+    const knowsIncoming =
+      this.showsIncoming && (totals.flags !== 0 || totals.firstType === undefined);
+    return this.shown(totals, posted, held, knowsIncoming ? incoming : undefined, type && side);
+  }
+
+  /** With a stated side, the holds of all accounts count, as they do for a guard. */
+  async balanceOn(side: Side, listed: Listed): Promise<Balance> {
+    const { selection, totals } = listed;
+    const then = this.momentOfHolds(listed, totals.mayHaveHolds);
+    const past = then === null ? totals : await this.totalsAt(then, selection);
+    const reserved = past.reserved ?? (await this.reservedAt(then ?? listed.knownAt, selection));
+    if (then !== null && !isZero(reserved)) {
+      const ended = await this.endedSince(then, listed, past);
+      for (const each of sides) reserved[each] -= ended[each];
+    }
+    const posted = signOfSide(side) * totals.net;
+    return this.shown(totals, posted, reserved[opposite(side)], reserved[side], side);
+  }
+
+  private shown(
+    { version }: Totals,
+    posted: bigint,
+    held: bigint,
+    incoming: bigint | undefined,
+    side: Side | undefined,
+  ): Balance {
+    const { currency } = this;
     return {
-      posted: moneyText(sign * totals.net, currency),
+      posted: moneyText(posted, currency),
       held: moneyText(held, currency),
-      available: moneyText(available, currency),
-      ...(knowsIncoming && { incoming: moneyText(incoming, currency) }),
-      version: momentText(totals.version),
-      ...(type && { side: sideOf(type) }),
+      available: moneyText(posted - held, currency),
+      ...(incoming !== undefined && { incoming: moneyText(incoming, currency) }),
+      version: momentText(version),
+      ...(side && { side }),
     };
   }
 
-  /** The moment whose open holds count as held. Null if the listed totals have just those. */
-  private momentOfHolds({ totals, knownAt }: Listed, sign: bigint): bigint | null {
+  /** The moment whose open holds count. Null if the listed totals have just those. */
+  private momentOfHolds({ totals, knownAt }: Listed, mayHaveHolds: boolean): bigint | null {
     const { channel, period } = this;
-    const listed = totals.held[sideIndex(sign)];
     const end = period.through < dayMax ? channel.chart!.zone.endOf(period.through) : knownAt;
     // At a moment that the caller has chosen, holds may be overdue. The ledger ends them before it tells the present.
-    if (end >= totals.version && (listed === 0n || knownAt !== period.knownAt)) return null;
+    if (end >= totals.version && (!mayHaveHolds || knownAt !== period.knownAt)) return null;
     return end > knownAt ? knownAt : end > 0n ? end : 1n;
   }
 
-  private async heldAt(
-    then: bigint,
-    { selection, knownAt }: Listed,
-    sign: bigint,
-  ): Promise<bigint> {
-    const { channel, currency, period } = this;
+  private async totalsAt(then: bigint, selection: Selection): Promise<Totals> {
     // The answer to the tag shows the level of this history, which a restore may have lowered.
-    const query = { currency: currency.number, through: dayMax, tags: [incomingTag] };
-    const past = (await this.list(selection, then, query)).totals;
-    const held = past.held[sideIndex(sign)];
-    if (held === 0n) return held;
-    const times = { then, day: period.through, knownAt };
-    const ended = endedSince(channel, selection.prefix, currency.code, times, past.flags !== 0);
-    return held - (await this.sumOf(ended, selection, sign, sign > 0n ? "credit" : "debit"));
+    const query = { currency: this.currency.number, through: dayMax, tags: [incomingTag] };
+    return (await this.list(selection, then, query)).totals;
   }
 
-  /** @param side - The one on which a selected account counts. */
+  /** Of the accounts of one side. */
+  private async heldAt(then: bigint, listed: Listed, side: Side): Promise<bigint> {
+    const past = await this.totalsAt(then, listed.selection);
+    const held = past.held[side];
+    if (held === 0n) return held;
+    return held - (await this.endedSince(then, listed, past, side))[opposite(side)];
+  }
+
+  private reservedAt(moment: bigint, selection: Selection, only?: Side): Promise<BySide> {
+    const all = reservedAt(this.channel, selection.prefix, this.currency.code, moment);
+    return this.sumOf(all, selection, only);
+  }
+
+  /** @param past - The totals at `then`. */
+  private endedSince(then: bigint, listed: Listed, past: Totals, only?: Side): Promise<BySide> {
+    const { channel, currency, period } = this;
+    const { selection, knownAt } = listed;
+    const times = { then, day: period.through, knownAt };
+    const all = endedSince(channel, selection.prefix, currency.code, times, past.flags !== 0);
+    return this.sumOf(all, selection, only);
+  }
+
+  /**
+   * What the holds would debit and credit to the selected accounts.
+   * @param only - Leaves out the accounts of the other side.
+   */
   private async sumOf(
     all: AsyncIterable<Reserved>,
     selection: Selection,
-    sign: bigint,
-    side: "debit" | "credit",
-  ): Promise<bigint> {
-    let sum = 0n;
-    for await (const { [side]: account, units } of all) {
-      if (selection.has(account) && signOf(this.channel.chart!.rules.of(account)!.type) === sign)
-        sum += units;
-    }
+    only: Side | undefined,
+  ): Promise<BySide> {
+    const counts = (account: string): boolean =>
+      selection.has(account) &&
+      (only === undefined || sideOf(this.channel.chart!.rules.of(account)!.type) === only);
+    const sum = zeros();
+    for await (const reserved of all)
+      for (const side of sides) if (counts(reserved[side])) sum[side] += reserved.units;
     return sum;
   }
 }
@@ -174,6 +238,7 @@ export async function balance(
 ): Promise<Balance> {
   checkFields("the options", at, balanceFields);
   const selection = selectionOf("the account", account, flagOf("exact", at.exact));
+  const side = statedSide(at.side);
   const currency = channel.withChart((chart) => chart.currency(code));
   const reader = new BalanceReader(
     channel,
@@ -184,5 +249,5 @@ export async function balance(
   if (account.includes("*")) await selection.check(channel);
   const listed = await reader.list(selection);
   if (listed.totals.firstType === undefined) await selection.check(channel);
-  return (await reader.balanceOf(listed))!;
+  return side === undefined ? (await reader.balanceOf(listed))! : reader.balanceOn(side, listed);
 }

@@ -64,7 +64,7 @@ export function belongsTo(cursor: Cursor, origin: Omit<Origin, "history">): bool
 export const otherList = (): Refused =>
   new Refused(
     "malformed",
-    "after belongs to another list; repeat the account, filter, period and order of the first page",
+    "after belongs to another list; repeat the account, filter, period, order and side of the first page",
   );
 
 export function cursorText(cursor: Cursor, origin: Origin): string {

@@ -9,6 +9,7 @@ import type {
   Moment,
   Money,
   Names,
+  Side,
 } from "../protocol/books/values.ts";
 
 export interface Period {
@@ -139,6 +140,8 @@ export interface StatementOptions extends OrderedPeriod {
    * unless its only account in the currency is this one.
    */
   exact?: boolean | undefined;
+  /** The side that counts as positive. Default: that of the name's type, or else of its first account. */
+  side?: Side | undefined;
   /** For a single account, they take a lookup for each row. Default: only for a group. */
   counterAccounts?: boolean | undefined;
 }
@@ -161,8 +164,8 @@ export interface StatementRow<N extends Names = Names> {
 export interface StatementSummary<N extends Names = Names> {
   /** False for a group. */
   exact: boolean;
-  /** The side that counts as positive, as in `balance`. Absent for a group that has no account yet. */
-  side?: "debit" | "credit";
+  /** The side that counts as positive, as in `balance`. Absent for a group without accounts, unless it was stated. */
+  side?: Side;
   knownAt: Moment;
   /** The balance before the period. */
   opening: Money<N>;
@@ -193,7 +196,7 @@ export interface Posting<N extends Names = Names> {
   account: AccountName<N>;
   title?: string;
   type: AccountType;
-  side: "debit" | "credit";
+  side: Side;
   amount: Money<N>;
   /** The account on the line's other side. */
   counterAccount: AccountName<N>;

@@ -14,11 +14,12 @@ import {
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals, type Query, TotalsFlag } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
+import type { Side } from "../protocol/books/values.ts";
 import { textAt, type WordReader } from "../protocol/books/words.ts";
 import type { Branch } from "./branches.ts";
 import { dayOf, momentOf } from "./calendar.ts";
 import type { Page, ReadChannel } from "./channel.ts";
-import { isUnder, unknownAccount } from "./input.ts";
+import { isUnder, malformed, unknownAccount } from "./input.ts";
 import type { Period } from "./types.ts";
 
 const pageAccounts = 4096;
@@ -71,9 +72,17 @@ export function signOf(type: AccountType): bigint {
   return growsByDebit(accountTypes.indexOf(type) + 1) ? 1n : -1n;
 }
 
+export const sides = ["debit", "credit"] as const;
+
 /** The side that raises an account of this type. */
-export const sideOf = (type: AccountType): "debit" | "credit" =>
-  signOf(type) > 0n ? "debit" : "credit";
+export const sideOf = (type: AccountType): Side => (signOf(type) > 0n ? "debit" : "credit");
+
+export const signOfSide = (side: Side): bigint => (side === "debit" ? 1n : -1n);
+
+export function statedSide(given: unknown): Side | undefined {
+  if (given === undefined || given === "debit" || given === "credit") return given;
+  throw malformed("side", '"debit" or "credit"', given);
+}
 
 /**
  * The type whose sign a name has, with all below it: its own, or else that of its first account. No later account changes

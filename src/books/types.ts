@@ -17,6 +17,7 @@ import type {
   Names,
   NewEntry,
   Posted,
+  Side,
   Tags,
 } from "../protocol/books/values.ts";
 import type { NamesAtDepth } from "./chart-names.ts";
@@ -59,6 +60,11 @@ export interface PostManyOptions extends CallOptions {
 export interface BalanceOptions extends Omit<Period, "from"> {
   /** Only this account, without those below it. */
   exact?: boolean | undefined;
+  /**
+   * The side that counts as positive. With it, `held` and `incoming` count the holds of the accounts of both sides.
+   * Default: that of the name's type, or else of its first account.
+   */
+  side?: Side | undefined;
 }
 
 export interface BalanceFilter<N extends Names = Names> extends Omit<Period, "from"> {

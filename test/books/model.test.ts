@@ -148,8 +148,13 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     through: lastDay,
     incoming: true,
   });
-  for (const name of model.level < 5 ? [] : ["bank", workload.branch()])
+  // Drawing it would change the seed's workload.
+  const side = round % 4 < 2 ? "debit" : "credit";
+  for (const name of model.level < 5 ? [] : ["bank", workload.branch()]) {
     expect(await books.balance(name, code), name).toEqual(present.balance(name));
+    const sided = await books.balance(name, code, { side });
+    expect(sided, name).toEqual(present.balance(name, false, side));
+  }
   const view = {
     currency,
     moment: moment ?? model.moment,
@@ -178,6 +183,8 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     }
     const name = workload.branch();
     expect(await books.balance(name, code, at), name).toEqual(reports.balance(name));
+    const sided = await books.balance(name, code, { ...at, side });
+    expect(sided, name).toEqual(reports.balance(name, false, side));
     if (book.rule(name)) {
       const own = await books.balance(name, code, { ...at, exact: true });
       expect(own, name).toEqual(reports.balance(name, true));
@@ -210,10 +217,11 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     );
   const name = account ?? "bank";
   const exact = maybe(Boolean(book.rule(name)) && random.chance(0.5));
+  const stated = round % 3 === 2 ? side : undefined;
   return comparePages(
     rig,
-    books.statement(name, code, { ...period, order, exact, counterAccounts: true }),
-    ordered(reports.statement(name, exact)),
+    books.statement(name, code, { ...period, order, exact, side: stated, counterAccounts: true }),
+    ordered(reports.statement(name, exact, stated)),
   );
 }
 

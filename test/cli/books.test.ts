@@ -173,6 +173,19 @@ test("define shows a dry run, ignores an older revision, and reads a file in its
   ]);
 });
 
+test("a balance and a statement take a side", async () => {
+  expect(await rowsOf("balance", ada, "--side=debit")).toEqual([
+    `${ada},0,0,0,JPY,0,debit`,
+    `${ada},-96.00,0.00,-96.00,USD,30.00,debit`,
+  ]);
+  expect(await rowsOf("balance", "*:ada", "--side=credit")).toContain(
+    "*:ada,96.00,30.00,66.00,USD,0.00,credit",
+  );
+  expect(await printed("statement", ada, "--side=debit")).toMatch(
+    /debits count as positive.*closing balance +-96\.00/s,
+  );
+});
+
 test("a mistake gets one sentence and no output", async () => {
   const missing = join(folder, "missing.pacioli");
   const mistakes: [string[], string][] = [

@@ -1,5 +1,6 @@
 /** What HTTP clients of other languages send and expect: their spellings, and RFC 9110. */
 import { once } from "node:events";
+import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
@@ -40,12 +41,57 @@ test("a chart that inherits keeps its nulls over HTTP, and a balance has its sid
   const wallets = (what: string) => api.get(`${book}/accounts/wallets/${what}?currency=USD`);
   expect((await wallets("balance")).body.side).toBe("credit");
   expect((await wallets("statement")).body.summary.side).toBe("credit");
+  const on = (side: string, what: string) =>
+    api.get(`${book}/accounts/wallets/${what}?currency=USD&side=${side}`);
+  const turned = { side: "debit", posted: "-100.00 USD" };
+  expect((await on("debit", "balance")).body).toMatchObject(turned);
+  expect((await on("debit", "statement")).body).toMatchObject({
+    items: [{ balance: turned.posted }],
+    summary: { side: "debit" },
+  });
+  expect((await on("left", "balance")).outcome).toBe("400 malformed");
+});
+
+test("a guard and an upTo keep their side, and a backwards guard says what to add", async () => {
+  const { api, books, put } = await shop();
+  const [seller, earnings, owes] = ["sellers:bob", "sellers:bob:earnings", "sellers:bob:owes"];
+  await books.define({
+    accounts: { [earnings]: { type: "liability" }, [owes]: { type: "asset" } },
+  });
+  await books.post("fee", { lines: [line(owes, "bank", 30)] });
+  await books.post("sale", { lines: [line("bank", earnings, 100)] });
+  const guard = { account: seller, min: "0.00 USD" };
+  const payout = (amount: number, side: string | null) => ({
+    lines: [line(earnings, "bank", amount)],
+    expect: [{ ...guard, side }],
+  });
+  expect((await api.put(`${book}/entries/out`, payout(100, null))).body).toMatchObject({
+    status: 422,
+    code: "expectation_failed",
+    detail: expect.stringMatching(/\bside\b.*"credit"/),
+  });
+  expect(await put("out", payout(100, "credit"))).toBe("422 expectation_failed");
+  expect(await put("out", payout(50, "left"))).toBe("400 malformed");
+
+  const stream = await api.insistOnStream(`${book}/events?after=now`);
+  const stated = { expect: [{ ...guard, side: "credit" }] };
+  expect((await api.put(`${book}/entries/out`, payout(50, "credit"))).body).toMatchObject(stated);
+  expect((await api.get(`${book}/entries/out`)).body).toMatchObject(stated);
+  const rest = { ...line(earnings, "bank", "all USD"), upTo: seller, side: "credit" };
+  const { body } = await api.put(`${book}/entries/rest`, { lines: [rest] });
+  expect(body.lines).toEqual([line(earnings, "bank", 20)]);
+  const entries: object[] = [];
+  for await (const text of createInterface({ input: stream }))
+    if (text.includes('"entry":') && entries.push(JSON.parse(text.slice(6)).data.entry) === 2)
+      break;
+  stream.destroy();
+  expect(entries).toMatchObject([stated, { lines: [rest] }]);
 });
 
 test("an entry is the same with null for its unset fields, and with more zeros", async () => {
   const { api, books, put } = await shop();
   const unset = nulls("key lines date memo tags data hold settles action reverses expect force");
-  const spelt = [{ ...line(ada, bob, "1.0000 USD"), ...nulls("upTo floor memo") }];
+  const spelt = [{ ...line(ada, bob, "1.0000 USD"), ...nulls("upTo floor side memo") }];
   await books.post("cart", { lines, hold: {} });
   expect(
     await put("cart", { ...unset, lines: spelt, hold: { seconds: null }, tags: { a: null } }),

@@ -33,7 +33,8 @@ import {
   ruleOf,
   type Sum,
   sideOf,
-  signOf,
+  signOfSide,
+  statedSide,
   sumAt,
   zeroSum,
 } from "../totals.ts";
@@ -48,7 +49,7 @@ import { type Notice, Strictness } from "../warnings.ts";
 import { postingsOf, readPosting, type Side, unitsOf } from "./postings.ts";
 import { isRare, mergePostings } from "./rare-currency.ts";
 
-export const statementFields = [...periodFields, "order", "exact", "counterAccounts"];
+export const statementFields = [...periodFields, "order", "exact", "side", "counterAccounts"];
 
 const ownOrGroup = (name: string): Notice => ({
   code: "PACIOLI_STATEMENT_OF_GROUP",
@@ -82,6 +83,7 @@ export async function statementPage(
   checkFields("the period", options, statementFields);
   flagOf("exact", options.exact);
   flagOf("counterAccounts", options.counterAccounts);
+  statedSide(options.side);
   const name = nameOf("the account", account);
   let summary: StatementSummary | undefined;
   const open = async (cursor: Cursor | null): Promise<Source<StatementRow>> => {
@@ -119,7 +121,8 @@ class Statement {
     // Without accounts below it, the name's own postings are the whole group, and much cheaper to list.
     const { exact = firstType !== undefined && !hasAccountsBelow } = this.options;
     const type = leadingType(this.channel, this.name, firstType);
-    const sign = signOf(type ?? "asset");
+    const { side = type && sideOf(type) } = this.options;
+    const sign = signOfSide(side ?? "debit");
     const opening = sign * sum.opening;
     const closing = opening + sign * (sum.debits - sum.credits);
     const entries = { ...this.query, kind: ItemKind.listEntries, knownAt };
@@ -129,7 +132,7 @@ class Statement {
       source: this.source({ exact, merges, sign }, this.newest ? closing : opening, knownAt),
       summary: {
         exact,
-        ...(type && { side: sideOf(type) }),
+        ...(side && { side }),
         knownAt: momentText(knownAt),
         opening: money(opening),
         debits: money(sum.debits),
@@ -141,7 +144,7 @@ class Statement {
 
   /** `readPage` refuses a cursor that fits no form. */
   async continued(cursor: Cursor): Promise<Source<StatementRow>> {
-    const { channel, options } = this;
+    const { channel, name, options } = this;
     for (const sign of options.exact ? [] : [1n, -1n]) {
       for (const merges of [false, true]) {
         const group = this.source({ exact: false, merges, sign }, cursor.balance);
@@ -149,7 +152,9 @@ class Statement {
       }
     }
     if (options.exact === false) throw otherList();
-    const sign = signOf((await ruleOf(channel, this.name)).type);
+    const rule = channel.chart!.rules.of(name) ?? (await channel.readChart()).rules.of(name);
+    if (rule === null) throw otherList();
+    const sign = signOfSide(options.side ?? sideOf(rule.type));
     if (cursor.checks !== undefined) return this.source({ exact: true, sign }, cursor.balance);
     const row = Math.min(queryRowMax, cursor.row + (this.newest ? 1 : 0));
     const net = await netBefore(channel, this.query, { ...cursor, row });
@@ -187,7 +192,8 @@ class Statement {
     knownAt?: bigint,
   ): Source<StatementRow> {
     const { name, currency, newest } = this;
-    const { counterAccounts = !exact } = this.options;
+    const { counterAccounts = !exact, side } = this.options;
+    const form = exact ? undefined : `group ${sign}`;
     const query = exact || merges ? this.query : { ...this.query, kind: ItemKind.listEntries };
     let balance = start;
     const rowOf = (key: string, date: string, memo: string | undefined, net: bigint) => {
@@ -220,7 +226,8 @@ class Statement {
     };
     return {
       query: newest ? backwards(query) : query,
-      variant: exact ? undefined : `group ${sign}`,
+      // Without a stated side, it is that of released cursors.
+      variant: side === undefined ? form : `${form ?? "account"} ${side}`,
       knownAt,
       get balance() {
         return balance;

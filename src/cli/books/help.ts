@@ -67,7 +67,10 @@ const details: Partial<Record<Action, Details>> = {
     options: { tag: "Set this tag; may be repeated" },
   },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
-  balance: { examples: ["wallets:ada --currency=USD"] },
+  balance: {
+    text: "Give --side for a group with accounts of both sides. The holds of all its accounts then count.",
+    examples: ["wallets:ada --currency=USD", "sellers:bob --side=credit"],
+  },
   statement: {
     text: "Like the balance, it includes the accounts below NAME.",
     examples: ["bank --from=2026-03-01 --through=2026-03-31", "wallets:ada --exact"],

@@ -35,6 +35,7 @@ export async function printBooks(
       terminal,
       format === "json" ? jsonText(items) : (format === "csv" ? csvText : tableText)(sheet, items),
     );
+  const { side } = values;
   const period = periodOf(run);
   const at = { through: period.through, knownAt: period.knownAt };
   const scope = { ...period, under: name, depth: values.depth };
@@ -48,7 +49,7 @@ export async function printBooks(
     case "balance":
       return print(
         sheets.availableSheet,
-        await sheets.balancesIn(books, name!, currencies, { ...at, exact: values.exact }),
+        await sheets.balancesIn(books, name!, currencies, { ...at, exact: values.exact, side }),
       );
     case "statement": {
       if (values.exact && values.group)
@@ -58,7 +59,12 @@ export async function printBooks(
       const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
       return write(
         terminal,
-        statementText(books, [name!, code, { ...period, exact }], { ...values, format }, note),
+        statementText(
+          books,
+          [name!, code, { ...period, exact, side }],
+          { ...values, format },
+          note,
+        ),
       );
     }
     case "general-ledger": {

@@ -25,6 +25,10 @@ export const booksOptions = {
   depth: integer({ help: "Sum names by their first N parts", min: 1, max: 10 }),
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
   exact: flag("Only this account, without those below it"),
+  side: choice(["debit", "credit"], {
+    help: "The side that counts as positive",
+    defaultText: "that of the name's type or first account",
+  }),
   account: text({ help: "Only entries on this name or one below it", valueName: "NAME" }),
   group: flag("The statement of a group, even if the name has no account below it"),
   per: choice(["month", "quarter", "year"], {
@@ -130,11 +134,13 @@ export const actions = {
     ...printing,
     "currency",
     "exact",
+    "side",
   ]),
   statement: action("NAME", "the changes and running balance of an account or a group", [
     ...printing,
     "exact",
     "group",
+    "side",
     "zeros",
     "currency",
     "from",

@@ -350,9 +350,16 @@ const accountRoutes = [
       tag: "Accounts",
       summary: "Read the balance of a name and all below it",
       description:
-        "A `*` in the name stands for one part: `customers:*:cash` is the sum of all such names.",
+        "A `*` in the name stands for one part: `customers:*:cash` is the sum of all such names. " +
+        "With `side`, the holds of the accounts of both sides count.",
       params: { book, name },
-      query: { currency, through, knownAt, exact: optional(schemas.exact) },
+      query: {
+        currency,
+        through,
+        knownAt,
+        exact: optional(schemas.exact),
+        side: schemas.statedSide,
+      },
       result: schemas.Balance,
     },
     ({ caller, params, query: { currency, ...at } }) =>

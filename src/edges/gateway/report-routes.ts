@@ -28,6 +28,7 @@ import {
   optional,
   order,
   paging,
+  statedSide,
   text,
 } from "./schemas.ts";
 import { beginStream, csvType, sendCsv, wantsCsv, written } from "./streams.ts";
@@ -50,6 +51,7 @@ const statementRoute = route(
       ...paging,
       format,
       exact: option("True: only this account. Default: with the names below it, as in a balance."),
+      side: statedSide,
       counterAccounts: option("Default: true for a group and in CSV."),
     },
     result: StatementPage,

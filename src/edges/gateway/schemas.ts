@@ -204,13 +204,15 @@ const balance = {
   available: money(),
   version: moment("When an entry or an expiry last touched the account."),
 };
-const incoming = money("What open holds may still add. Only now, and from format level 5 on.");
-export const side = optional(
-  oneOf(
-    ["debit", "credit"],
-    "The side that counts as positive. Absent for a group without accounts.",
-  ),
+const incoming = money(
+  "What open holds may still add. Unless the request states a `side`: only now, and from format level 5 on.",
 );
+const sideWith = (more: string) =>
+  optional(oneOf(["debit", "credit"], `The side that counts as positive. ${more}`));
+export const side = sideWith("Absent for a group without accounts, unless the request states it.");
+const usualSide = "Default: that of the name's type, or else of its first account.";
+export const statedSide = sideWith(usualSide);
+const guardSide = sideWith(`${usualSide} Needs format level 7.`);
 export const Balance = object({ ...balance, incoming: optional(incoming), side }, "Balance");
 export const AccountBalance = object({ account: name, ...Balance.properties }, "AccountBalance");
 
@@ -218,10 +220,15 @@ const Expectation = object(
   {
     account: name,
     min: optional(money("The least available balance after the entry.")),
-    max: optional(money("The greatest available balance after the entry.")),
+    max: optional(
+      money(
+        "The greatest balance after the entry, counting what holds may add. Below format level 7: the greatest available balance.",
+      ),
+    ),
     version: optional(moment("The version of its balance before the entry.")),
     currency: optional(currency),
     exact: optional(exact),
+    side: guardSide,
   },
   "Expectation",
 );
@@ -242,6 +249,7 @@ const Line = object(
         "The line lowers its available balance to `floor` at most.",
     }),
     floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
+    side: sideWith(`Only in requests, with \`upTo\`. ${usualSide} Needs format level 7.`),
     memo: optional(text()),
   },
   "Line",

@@ -111,16 +111,17 @@ export async function balancesIn(
   books: Books,
   account: string,
   currencies: readonly string[],
-  { exact, ...at }: BalanceOptions,
+  { exact, side, ...at }: BalanceOptions,
 ): Promise<NamedBalance[]> {
   const least = { under: account, depth: 1, titles: false, otherCurrencies: false };
   const { knownAt } =
     currencies.length > 1 ? await books.report("income", currencies[0]!, { ...at, ...least }) : at;
   const balanceIn = async (code: string): Promise<NamedBalance> => {
-    const then = await books.balance(account, code, { ...at, exact, knownAt });
-    if (knownAt === at.knownAt || (at.through ?? at.knownAt) !== undefined)
+    const then = await books.balance(account, code, { ...at, exact, side, knownAt });
+    if (knownAt === at.knownAt || (side ?? at.through ?? at.knownAt) !== undefined)
       return { account, ...then };
-    // Only a present balance has `incoming`. It is still that of the moment if nothing has touched the account.
+    // Without a side, only a present balance has `incoming`. It is still that of the moment if nothing
+    // has touched the account.
     const now = await books.balance(account, code, { exact });
     return { account, ...(now.version === then.version ? now : then) };
   };

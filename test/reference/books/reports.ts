@@ -148,8 +148,9 @@ export class Reports {
     return amount;
   }
 
-  /** Its own, or else that of the first account that was opened below it. */
-  private typeOfName(name: string): Rule["type"] | undefined {
+  /** One of the stated side, or its own, or else that of the first account that was opened below it. */
+  private typeOfName(name: string, stated?: "debit" | "credit"): Rule["type"] | undefined {
+    if (stated) return stated === "debit" ? "asset" : "liability";
     const used = new Set(this.sides.map((side) => side.name));
     const first = [...this.book.accounts.keys()]
       .filter((key) => currencyOf(key) === this.view.currency)
@@ -158,11 +159,11 @@ export class Reports {
     return (this.book.rule(name) ?? (first === undefined ? first : this.book.rule(first)))?.type;
   }
 
-  balance(name: string, exact = false) {
+  balance(name: string, exact = false, stated?: "debit" | "credit") {
     const { moment, through, incoming } = this.view;
     const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
     const sides = this.sides.filter(counts);
-    const type = this.typeOfName(name);
+    const type = this.typeOfName(name, stated);
     const sign = signOf(type ?? "asset");
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
     const happened = ({ time }: { time: bigint }) =>
@@ -170,7 +171,7 @@ export class Reports {
     const holds = [...new Set(sides.map(({ of }) => of))].filter(({ entry }) => entry.hold);
     const ours = new Set(
       sides.flatMap((side) =>
-        signOf(side.type) === sign ? `${this.view.currency} ${side.name}` : [],
+        stated || signOf(side.type) === sign ? `${this.view.currency} ${side.name}` : [],
       ),
     );
     const reservedOn = (side: "debit" | "credit") =>
@@ -192,7 +193,9 @@ export class Reports {
       posted: this.money(posted),
       held: this.money(held),
       available: this.money(posted - held),
-      ...(incoming && { incoming: this.money(reservedOn(sign > 0n ? "debit" : "credit")) }),
+      ...((incoming || stated) && {
+        incoming: this.money(reservedOn(sign > 0n ? "debit" : "credit")),
+      }),
       version,
       ...(type && { side: sign > 0n ? "debit" : "credit" }),
     };
@@ -214,9 +217,9 @@ export class Reports {
     }));
   }
 
-  statement(name: string, exact = false) {
+  statement(name: string, exact = false, stated?: "debit" | "credit") {
     const counts = (other: string) => (exact ? other === name : isUnder(other, name));
-    const sign = signOf(this.typeOfName(name) ?? "asset");
+    const sign = signOf(this.typeOfName(name, stated) ?? "asset");
     let balance = 0n;
     return groups(
       this.posted.filter((side) => counts(side.name)),
