@@ -5,6 +5,7 @@
 
 import { unitsOf } from "../../books/reports/postings.ts";
 import type { BalanceOptions, Books, Row, StatementRow } from "../../books/types.ts";
+import { fixedPrefixOf } from "../../protocol/books/rules.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Balance, Entry, Force, Money } from "../../protocol/books/values.ts";
 
@@ -113,7 +114,8 @@ export async function balancesIn(
   currencies: readonly string[],
   { exact, side, ...at }: BalanceOptions,
 ): Promise<NamedBalance[]> {
-  const least = { under: account, depth: 1, titles: false, otherCurrencies: false };
+  const under = fixedPrefixOf(account) || undefined;
+  const least = { under, depth: 1, titles: false, otherCurrencies: false };
   const { knownAt } =
     currencies.length > 1 ? await books.report("income", currencies[0]!, { ...at, ...least }) : at;
   const balanceIn = async (code: string): Promise<NamedBalance> => {
