@@ -22,6 +22,8 @@ const styles: Intl.DateTimeFormatOptions[] = [
   { month: "short" },
 ];
 const fixed = { timeZone: "UTC", calendar: "gregory", numberingSystem: "latn" };
+/** In `mar 14/10`, the word may be a weekday before a day and a month, or a month before a day and a year. */
+export const weekdayFirst = /^\p{L}+\.?,? \d\d?[-/.](?:0?[1-9]|1[0-2])\.?(?:$|,? \d\d?:)/u;
 /** The Buddhist year of the Gregorian year 0. */
 const buddhistOffset = 543;
 
@@ -30,7 +32,7 @@ export class DateLanguage {
   private readonly names = new Map<string, { tokens: string[]; month: number }>();
   /** Weekdays, and words such as `de`. */
   private readonly fillers = new Set<string>();
-  private readonly isYearFirst: boolean;
+  readonly isYearFirst: boolean;
   readonly isBuddhist: boolean;
 
   /** @param tag - One that passes `isLanguage`. */
@@ -42,8 +44,10 @@ export class DateLanguage {
         this.learn(format.formatToParts(Date.UTC(2001, month - 1)), month);
     // Windows abbreviates März in this way.
     if (/^de\b/i.test(tag)) this.addName("Mrz", 3);
-    const fields = new Intl.DisplayNames(tag, { type: "dateTimeField" });
-    this.addFillers(`${fields.of("day")} ${fields.of("year")}`);
+    for (const style of ["long", "short"] as const) {
+      const fields = new Intl.DisplayNames(tag, { type: "dateTimeField", style });
+      this.addFillers(`${fields.of("day")} ${fields.of("year")}`);
+    }
     const types = formats[0]!.formatToParts(0).map(({ type }) => type);
     this.isYearFirst = types.indexOf("year") < types.indexOf("day");
     const years = new Intl.DateTimeFormat(tag, { era: "short", year: "numeric", timeZone: "UTC" });
@@ -68,7 +72,11 @@ export class DateLanguage {
     if (readings.size === 0 && mayBeCut)
       for (const reading of this.readings(tokens, true)) readings.add(reading);
     const numbers = /^\D*(\d{8}|\d+(?:[-/.] ?\d+){1,2}\.?)\D*$/.exec(text)?.[1];
-    if (numbers !== undefined && this.numbersIn(tokens).length > 0) readings.add(numbers);
+    if (numbers !== undefined && this.numbersIn(tokens).length > 0) {
+      // Spanish has `mar` for both Tuesday and March, but never begins a date with its month.
+      if (weekdayFirst.test(text)) return numbers;
+      readings.add(numbers);
+    }
     return readings.size === 1 ? [...readings][0] : undefined;
   }
 
@@ -81,7 +89,9 @@ export class DateLanguage {
         name.every((part, offset) => fits(part, tokens[at + offset])),
       );
       if (start < 0) continue;
-      const date = this.dateOf(month, this.numbersIn(tokens.toSpliced(start, name.length)));
+      const numbers = this.numbersIn(tokens.toSpliced(start, name.length));
+      const isFirst = !tokens.slice(0, start).some((token) => /^\d/.test(token));
+      const date = this.dateOf(month, numbers, isFirst);
       if (date !== undefined) readings.add(date);
     }
     return readings;
@@ -93,15 +103,15 @@ export class DateLanguage {
     return rest.every((token) => /^\d/.test(token)) ? rest : [];
   }
 
-  private dateOf(month: number, numbers: string[]): string | undefined {
+  private dateOf(month: number, numbers: string[], isMonthFirst: boolean): string | undefined {
     const [first, second] = numbers;
     const shape = numbers.join(" ");
     if (/^\d\d?$/.test(shape)) return `--${month}-${first}`;
     if (/^\d{4} \d\d?$/.test(shape)) return `${first}-${month}-${second}`;
     if (/^\d\d? \d{4}$/.test(shape)) return `${second}-${month}-${first}`;
     if (!/^\d\d? \d\d?$/.test(shape) || this.isBuddhist) return undefined;
-    if (this.isYearFirst) return `${first}/${month}/${second}`;
-    return `${first} ${englishMonths[month - 1]} ${second}`;
+    const name = englishMonths[month - 1];
+    return isMonthFirst ? `${name} ${first} ${second}` : `${first} ${name} ${second}`;
   }
 
   private learn(parts: Intl.DateTimeFormatPart[], month: number): void {
@@ -136,6 +146,10 @@ const englishMonths =
     " ",
   );
 
+/** From 0, or -1. */
+const englishMonth = (name: string): number =>
+  englishMonths.findIndex((each) => each.startsWith(name));
+
 /** Characters. */
 const tagMax = 35;
 
@@ -152,34 +166,70 @@ export function isLanguage(tag: string): boolean {
 /** Polish, Croatian and Czech use some names for different months, so none may be here without the others. */
 const usualTags = "en de de-AT fr es it pt nl sv da nb pl hr cs ru tr".split(" ");
 let usual: DateLanguage[] | undefined;
-let others: DateLanguage[] | undefined;
+const loaded = new Map<string, DateLanguage>();
+
+function languageOf(tag: string): DateLanguage {
+  if (!loaded.has(tag)) loaded.set(tag, new DateLanguage(tag));
+  return loaded.get(tag)!;
+}
 
 /** Those that are tried if the user names none. */
 export function usualLanguages(): readonly DateLanguage[] {
-  usual ??= usualTags.map((tag) => new DateLanguage(tag));
+  usual ??= usualTags.map(languageOf);
   return usual;
 }
 
-/** Those with a code of two letters. Loading them takes about a second, so they serve only for advice. */
-export function allLanguages(): readonly DateLanguage[] {
+/** Those with a code of two letters. `Intl` has no list, and trying all codes of three letters would take a second. */
+function otherTags(): string[] {
   const letters = [..."abcdefghijklmnopqrstuvwxyz"];
-  others ??= Intl.DateTimeFormat.supportedLocalesOf(
-    letters.flatMap((a) => letters.map((b) => a + b)),
-  )
-    .filter((tag) => !usualTags.includes(tag))
-    .map((tag) => new DateLanguage(tag));
-  return [...usualLanguages(), ...others];
+  const tags = letters.flatMap((a) => letters.map((b) => a + b));
+  return Intl.DateTimeFormat.supportedLocalesOf(tags).filter((tag) => !usualTags.includes(tag));
+}
+
+/** Loading them takes about a second, so they serve only for advice. */
+export function allLanguages(): readonly DateLanguage[] {
+  return [...usualLanguages(), ...otherTags().map(languageOf)];
+}
+
+/** For each word in the name of a month, the other languages that have it. It loads much faster than they do. */
+function monthWords(): Map<string, Set<string>> {
+  const words = new Map<string, Set<string>>();
+  for (const tag of otherTags()) {
+    for (const style of ["long", "short"] as const) {
+      const { format } = new Intl.DateTimeFormat(tag, { day: "numeric", month: style, ...fixed });
+      const year = Array.from({ length: 12 }, (_, month) => format(Date.UTC(2001, month)));
+      for (const word of tokensOf(year.join(" ").replace(/\d/g, " ")))
+        words.set(word, (words.get(word) ?? new Set<string>()).add(tag));
+    }
+  }
+  return words;
+}
+
+let tagsByWord: Map<string, Set<string>> | undefined;
+
+/**
+ * The other languages that may read a date differently from the usual ones. An English month has no rivals: `Jan` is
+ * June in Sesotho, but programs write English whatever the country is.
+ */
+export function rivalsFor(text: string): DateLanguage[] {
+  const words = tokensOf(text).filter((word) => word.length >= 3 && !/^\d/.test(word));
+  if (words.length === 0 || words.some((word) => englishMonth(word.toLowerCase()) >= 0)) return [];
+  tagsByWord ??= monthWords();
+  return [...new Set(words.flatMap((word) => [...(tagsByWord!.get(word) ?? [])]))].map(languageOf);
 }
 
 const meanings = new Map<string, number[]>();
 
-/** The months, from 0, that a name in small letters means in the usual languages. */
+/** The months, from 0, that a name in small letters means in the usual languages and their rivals. */
 export function monthsNamed(name: string): number[] {
-  const english = englishMonths.findIndex((each) => each.startsWith(name));
+  const english = englishMonth(name);
   if (english >= 0) return [english];
   let months = meanings.get(name);
   if (months === undefined) {
-    const dates = usualLanguages().flatMap((each) => each.translate(`1 ${name} 2001`, false) ?? []);
+    const datesIn = (languages: readonly DateLanguage[]): string[] =>
+      languages.flatMap((each) => each.translate(`1 ${name} 2001`, false) ?? []);
+    const dates = datesIn(usualLanguages());
+    if (dates.length > 0) dates.push(...datesIn(rivalsFor(name)));
     months = [...new Set(dates)].map((date) => Number(date.split("-")[1]) - 1);
     if (months.length > 0) meanings.set(name, months);
   }

@@ -84,7 +84,11 @@ const date = new RegExp(
   "u",
 );
 
-export const isDateLike = (text: string): boolean => text.length <= cellMax && date.test(text);
+const codes = new Set(Intl.supportedValuesOf("currency"));
+
+/** `EUR 6,50` has the form of `Mar 6,50`. */
+export const isDateLike = (text: string): boolean =>
+  text.length <= cellMax && date.test(text) && !(text[3] === " " && codes.has(text.slice(0, 3)));
 
 const figure =
   /^[-−–+( ]*(?:\p{L}{0,3}\p{Sc}|[A-Z]{3} ?|kr\.? )?[-−–+( ]*[.,]?\d[\d.,'’ ]*[-−–+) ]*(?:\p{Sc}|\p{L}{1,4}\.?)?\)?$/u;
@@ -98,7 +102,6 @@ export const isMoneyLike = (text: string): boolean =>
 
 export const isNegative = (figure: string): boolean => /[-−–(]|(?<!\p{L})dr\.?$/iu.test(figure);
 
-const codes = new Set(Intl.supportedValuesOf("currency"));
 const currencyWords =
   /^(?:\p{L}{0,3}\p{Sc}|euros?|(?:\p{L}+\.? )?(?:dollars?|francs?|pounds?)|pound sterling|yen)$/iu;
 

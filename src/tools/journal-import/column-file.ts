@@ -135,6 +135,13 @@ export class ColumnFile<Role extends string> {
     return plain(textOf(cell.replace(/^"([-+\d][\d.,]*)"\s+$/, "$1")));
   }
 
+  /** A cell with the user's words translated. @param role - See `Words.inFigure`. @throws {UserError} */
+  figure(row: RawRow, column: Column<Role> | undefined, role?: string): string {
+    return this.words.inFigure(this.text(row, column), role, (advice) => {
+      throw this.errorAt(row.line, column!.role ?? null, advice);
+    });
+  }
+
   /** From the beginning, without empty rows and repeated headers. @throws {UserError} for a damaged or changed file. */
   async *pages(): ReturnType<Table["pages"]> {
     const { columns } = this;

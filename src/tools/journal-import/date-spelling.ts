@@ -4,6 +4,7 @@ import {
   allLanguages,
   DateLanguage,
   isLanguage,
+  rivalsFor,
   usualLanguages,
 } from "../../formats/date-languages.ts";
 import { shown } from "../../formats/tables/table.ts";
@@ -81,16 +82,18 @@ export class DateSpelling {
     if (this.stated?.[0]?.isBuddhist && threeShortNumbers.test(date))
       throw new TimeError("has a year that may be Buddhist or Gregorian; write its four digits");
     if (onlyNumbers.test(date)) return [this.stated?.[0]?.translate(date, false) ?? date, time];
-    let readings = this.readings(text);
+    const isGuess = this.stated === undefined && this.readings(text).size > 0;
+    const languages = isGuess ? [...usualLanguages(), ...rivalsFor(date)] : [];
+    let readings = isGuess ? readingsOf(text, languages, false) : this.readings(text);
     if (readings.size > 1) {
       const proven = readingsOf(
         text,
-        usualLanguages().filter((each) => this.readsAll(each)),
+        languages.filter((each) => this.readsAll(each)),
         false,
       );
       if (proven.size !== 1)
         throw new TimeError(
-          `has a month that depends on the language; add ${optionsText(readings)}`,
+          `has a month that depends on the language; add ${optionsText(readings)}, or the code of another language`,
         );
       readings = proven;
     }
@@ -98,6 +101,19 @@ export class DateSpelling {
     throw new UnknownWords(
       `is no valid date in ${this.stated ? "the stated" : "a usual"} language`,
     );
+  }
+
+  /** Whether the first number of `10. márc. 14.` may be the year. Hungarian writes so, and Serbian puts the day there. */
+  mayBeginWithYear(text: string): boolean {
+    return this.stated?.[0]?.isYearFirst ?? /^\d\d\. ?\p{L}+\.? \d\d\.$/u.test(text);
+  }
+
+  /** What any language or option could make of the date, without its time of day. */
+  allReadings(text: string): string[] {
+    const date = text.replace(clock, "");
+    if (!hasDay(date) || (onlyNumbers.test(date) && !this.stated)) return [date];
+    const languages = [...(this.stated ?? []), ...usualLanguages(), ...rivalsFor(date)];
+    return [date, ...readingsOf(date, languages, true).keys()];
   }
 
   private readings(text: string): Map<string, string> {
@@ -109,7 +125,7 @@ export class DateSpelling {
     this.readable ??= [...this.examples.values()].filter(
       (text) => this.readings(text).size > 0,
     ).length;
-    return this.scoreOf(language) === this.readable;
+    return this.scoreOf(language) >= this.readable;
   }
 
   private scoreOf(language: DateLanguage): number {

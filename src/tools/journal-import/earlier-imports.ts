@@ -13,6 +13,7 @@ import type { Day, Entry, Line } from "../../protocol/books/values.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
 import { Lookalikes } from "./lookalikes.ts";
+import { OtherReadings } from "./other-readings.ts";
 import type { Journal } from "./read-journal.ts";
 import { type Standing, standingOf } from "./standing.ts";
 import {
@@ -116,6 +117,7 @@ export class EarlierImports {
       .filter((old) => old.isInside && !old.isReversed)
       .map(({ key }) => key);
     if (this.bookSimilar) return absent;
+    await this.refuseOtherReadings();
     this.refuseSimilar();
     await this.refuseMovedEnds();
     await this.findLookalikes();
@@ -326,6 +328,40 @@ export class EarlierImports {
     this.match([...sameMoney, "memo", "label"], take);
     this.match([...sameMoney, "memo"], take);
     this.match(sameMoney, take);
+  }
+
+  /** It comes before the looser comparisons, which could name another entry than the one that was misread. */
+  private async refuseOtherReadings(): Promise<void> {
+    const { fresh } = this;
+    if (fresh.length === 0) return;
+    const tags = { import: this.maker.source };
+    const [first] = (await this.books.entries({ tags }).page({ limit: 1 })).items;
+    const [last] = (await this.books.entries({ tags, order: "newest" }).page({ limit: 1 })).items;
+    if (first === undefined || last === undefined) return;
+    const unmatched = new Map([...this.unmatched].map((old) => [old.key, old]));
+    const twins = await new OtherReadings(fresh, this.journal.doubts, this.maker, {
+      from: first.date,
+      through: last.date,
+      between: (from, through) => this.unclaimed(from, through, unmatched),
+    }).find();
+    for (const twin of twins) {
+      this.refuse(
+        twin.voucher,
+        `it seems to have been imported as ${twin.key} with ${twin.difference}, by another reading of the file; if that reading was wrong, run '${reverseCommand(twin)}' first, or else repeat its options. If they are two vouchers, add --book-similar.`,
+      );
+      if (unmatched.has(twin.key)) this.unmatched.delete(unmatched.get(twin.key)!);
+    }
+  }
+
+  private async *unclaimed(
+    from: Day,
+    through: Day,
+    unmatched: ReadonlyMap<string, Unmatched>,
+  ): AsyncIterable<Standing> {
+    for await (const entry of this.imported(from, through)) {
+      const isOutside = entry.date < this.from || entry.date > this.through;
+      if (isOutside ? isImported(entry) : unmatched.has(entry.key)) yield entry;
+    }
   }
 
   private refuseSimilar(): void {

@@ -9,6 +9,7 @@ import { chooseLayout, isClassicMemo } from "./journal-columns.ts";
 import { openColumns } from "./open-columns.ts";
 import { SpareColumns, type Stray } from "./spare-columns.ts";
 import { Statuses } from "./statuses.ts";
+import type { Words } from "./words.ts";
 
 /** Vouchers are held in memory, because they are checked and sorted before the first is booked. */
 export const fileLimits = { rows: 2_000_000, vouchers: 1_000_000, characters: 128 * 2 ** 20 };
@@ -111,6 +112,10 @@ export class JournalFile {
       .filter(({ role }, at) => role !== "unused" || this.file.columns[at]!.name !== "");
   }
 
+  get words(): Words {
+    return this.file.words;
+  }
+
   isDate(text: string): boolean {
     return /^\d/.test(text) || this.file.isDate(text);
   }
@@ -194,8 +199,10 @@ export class JournalFile {
 
   /** In a file of pairs, debit and credit are accounts. */
   private figureOf(raw: RawRow, role: "debit" | "credit" | "amount"): string {
-    const text = this.file.text(raw, this.by[role]);
-    return this.isPaired && role !== "amount" ? text : this.file.words.inFigure(text, role);
+    const { file, by } = this;
+    if (this.isPaired && role !== "amount") return file.text(raw, by[role]);
+    const text = file.figure(raw, by[role], role);
+    return role === "amount" && !by.side ? file.words.inSigned(text) : text;
   }
 
   private commentOf(raw: RawRow, cleaned: string): string {

@@ -45,10 +45,15 @@ const noCents = /(?<=\d)([.,])[-–]{1,2}(?=$| \D+$)/;
 /** How a spreadsheet's accounting format shows zero. */
 const dash = /^\p{Sc}? ?[-−–—] ?\p{Sc}?$/u;
 
+/** Its mark could be a decimal mark or none: `1,200` and `Rs.500`. */
+const openMark = /^\D*\d{1,3}[.,]\d{3}\D*$|\p{L}\.\d/u;
+
 interface Parts {
   readonly digits: string;
   readonly unit: string;
   readonly isNegative: boolean;
+  /** Only for an amount such as `5 DR`, whose sign is then that of its side. */
+  readonly side?: { readonly name: "d" | "c"; readonly hasMinus: boolean };
 }
 
 function unsignedParts(amount: string, isNegative: boolean): Parts | null {
@@ -64,8 +69,14 @@ function partsOf(written: string, positive: ValueRules["positive"]): Parts | nul
   const amount = written.replace(noCents, (_, mark) => `${mark}00`);
   if (dash.test(amount)) return { digits: "0", unit: "", isNegative: false };
   const side = positive && /(?: |(?<=\d))([dc])r\.?$/i.exec(amount);
-  if (side)
-    return unsignedParts(amount.slice(0, side.index), side[1]!.toLowerCase() !== positive[0]);
+  if (!side) return signedParts(amount);
+  const name = side[1]!.toLowerCase() as "d" | "c";
+  const parts = signedParts(amount.slice(0, side.index));
+  const isNegative = name !== positive[0];
+  return parts && { ...parts, isNegative, side: { name, hasMinus: parts.isNegative } };
+}
+
+function signedParts(amount: string): Parts | null {
   for (const pattern of /[-−–(]/.test(amount) ? negatives : []) {
     const match = pattern.exec(amount);
     // The hyphen in `GIFT-CARD 5` belongs to the currency.
@@ -145,6 +156,9 @@ export interface Amount {
 export class AmountReader {
   /** By the currency as it is written: `3,50 €` proves nothing about `$1,200`. */
   private readonly proven = { point: new Set<string>(), comma: new Set<string>() };
+  /** The sides that occur with a minus, as in `-5 DR`, and without one. */
+  private readonly sides = { signed: new Set<string>(), unsigned: new Set<string>() };
+  private readonly open = new Set<bigint>();
   private readonly codes = new Map<string, string>();
   private readonly currencyOf: (units: string[]) => string;
 
@@ -156,8 +170,21 @@ export class AmountReader {
   }
 
   /** If so, an amount that was read before all were observed may be ambiguous after all. */
-  get hasBothMarks(): boolean {
-    return [...this.proven.point].some((group) => this.proven.comma.has(group));
+  get isInconsistent(): boolean {
+    return (
+      this.hasCorrections || [...this.proven.point].some((group) => this.proven.comma.has(group))
+    );
+  }
+
+  /** A minus only repeats the side if all amounts of that side have one, and none of the other. */
+  private get hasCorrections(): boolean {
+    const { signed, unsigned } = this.sides;
+    return signed.size > 1 || [...signed].some((side) => unsigned.has(side));
+  }
+
+  /** Whether an amount of this size has been read from a text whose mark could mean something else. */
+  wasOpen(units: bigint): boolean {
+    return this.open.has(units) || this.open.has(-units);
   }
 
   observe(amount: string, currency: string): void {
@@ -168,6 +195,8 @@ export class AmountReader {
     }
     const parts = this.partsOf(amount);
     if (parts === null) return;
+    if (parts.side && /[1-9]/.test(parts.digits))
+      this.sides[parts.side.hasMinus ? "signed" : "unsigned"].add(parts.side.name);
     const fitting = marks.filter((mark) => numbers[mark].test(parts.digits));
     if (fitting.length === 1) this.proven[fitting[0]!].add(groupOf(parts.unit, currency));
   }
@@ -181,7 +210,17 @@ export class AmountReader {
       throw faultOf(amount, `has more decimals than ${code}, which has ${decimals}; round it`);
     const digits = whole + fraction.slice(0, decimals).padEnd(decimals, "0");
     // A number holds 15 digits exactly, and is parsed faster.
-    return { units: BigInt(digits.length <= 15 ? Number(digits) : digits), code };
+    const units = BigInt(digits.length <= 15 ? Number(digits) : digits);
+    if (!openMark.test(amount)) return { units, code };
+    // Nobody writes half a rupee as `INR.500`.
+    if (fraction.length > Math.max(2, decimals) && amount.includes(`${unit}.${fraction}`) && unit) {
+      throw faultOf(
+        amount,
+        `has a dot that may belong to ${shown(unit)}; add ${wordsOption(code, `${unit}.`)} if it does, or write a 0 before it`,
+      );
+    }
+    this.open.add(units);
+    return { units, code };
   }
 
   /** `whole` has the sign, and `unit` is the currency within the amount. @throws {CellError} */
@@ -216,6 +255,12 @@ export class AmountReader {
       throw faultOf(
         amount,
         "could have decimals or thousands; add --decimal-mark=point or --decimal-mark=comma",
+      );
+    }
+    if (parts.side?.hasMinus && this.hasCorrections) {
+      throw faultOf(
+        amount,
+        "has both a sign and a side, which may mean a correction; remove the sign, and write the side on which it counts",
       );
     }
     const whole = (parts.isNegative ? "-" : "") + (reading[1]!.replace(/\D/g, "") || "0");

@@ -8,10 +8,11 @@ import { shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
-import { dateReader, WrittenDates } from "./file-dates.ts";
+import { dateReader, otherDaysOf, WrittenDates } from "./file-dates.ts";
 import { Grouping, voucherRowsMax } from "./grouping.ts";
 import type { JournalFile } from "./journal-file.ts";
 import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
+import type { Doubts } from "./other-readings.ts";
 import { pairUp } from "./pairing.ts";
 import type { FileCurrency, Posting } from "./posting.ts";
 import { RowAmounts } from "./row-amounts.ts";
@@ -24,6 +25,7 @@ export interface Journal {
   readonly currencies: readonly FileCurrency[];
   readonly problems: Problem[];
   readonly notices: Notice[];
+  readonly doubts: Doubts;
 }
 
 export interface ReadRules extends ValueRules {
@@ -37,7 +39,8 @@ async function group(
   chart: Chart,
   rules: ReadRules,
   onShare: (share: number) => void,
-): Promise<Grouping> {
+): Promise<{ grouping: Grouping; doubts: Doubts }> {
+  file.words.refuseUnknownCurrencies(chart.currencies);
   const amounts = new AmountReader(chart, { ...rules, positive: "debit" });
   const observe = amounts.observe.bind(amounts);
   const rowAmounts = new RowAmounts(file, amounts);
@@ -54,10 +57,19 @@ async function group(
   const datesAgree = [...dates.distinct].every(
     (date) => !file.isDate(date) || ifReadable(() => dateOf(date)),
   );
-  if (grouping.problems.length === 0 && datesAgree && !amounts.hasBothMarks) return grouping;
-  grouping = new Grouping(file, chart, dateOf, rowAmounts);
-  await file.read((row) => grouping.add(row), onShare);
-  return grouping;
+  if (grouping.problems.length > 0 || !datesAgree || amounts.isInconsistent) {
+    grouping = new Grouping(file, chart, dateOf, rowAmounts);
+    await file.read((row) => grouping.add(row), onShare);
+  }
+  // A word takes the dot of `Rs.500` with it, before the amount is read.
+  const hasWords = !file.words.isEmpty;
+  const doubts: Doubts = {
+    otherDays: () => otherDaysOf(dates.distinct, dateOf, chart, rules),
+    hasOpenAmount: (voucher) =>
+      hasWords || postingsOf(voucher).some(({ units }) => amounts.wasOpen(units)),
+    hasOpenSides: hasWords || file.by.side !== undefined,
+  };
+  return { grouping, doubts };
 }
 
 function placeOf({ details }: Voucher, postings: readonly Posting[]): string {
@@ -121,7 +133,7 @@ export async function readJournal(
   rules: ReadRules,
   onShare: (share: number) => void,
 ): Promise<Journal> {
-  const grouping = await group(file, chart, rules, onShare);
+  const { grouping, doubts } = await group(file, chart, rules, onShare);
   const { problems, notices } = grouping;
   const vouchers = grouping.vouchers.filter(({ rows }) => rows > 0);
   const rows = vouchers.reduce((sum, voucher) => sum + voucher.rows, problems.length);
@@ -129,5 +141,6 @@ export async function readJournal(
   if (!file.isPaired && problems.every(({ code }) => code === "wrong_total"))
     for (const voucher of vouchers) checkVoucher(voucher, grouping);
   vouchers.sort((a, b) => (a.date === b.date ? 0 : a.date < b.date ? -1 : 1));
-  return { rows, vouchers, currencies: [...grouping.currencies.values()], problems, notices };
+  const currencies = [...grouping.currencies.values()];
+  return { rows, vouchers, currencies, problems, notices, doubts };
 }

@@ -1,6 +1,7 @@
 /** What `--words` says that a file's own words mean: a currency, or a side. Cells are translated before they are read. */
 import { UserError } from "../../core/user-error.ts";
 import { CellError, shown } from "../../formats/tables/table.ts";
+import { isCurrencyLike } from "./cell-kinds.ts";
 import { plain } from "./find-start.ts";
 
 const wordsMax = 100;
@@ -9,6 +10,10 @@ const wordMax = 60;
 
 const keyOf = (word: string): string => word.toLowerCase().replace(/(?<=.)\.$/, "");
 const isSide = (meaning: string): boolean => meaning === "debit" || meaning === "credit";
+const figure = /^\D*\d(?:[\d.,'’ ]*\d)?\D*$/;
+const markOf = (side: string): string => (side === "debit" ? " DR" : " CR");
+/** The dash in `12.-` and the hyphen in `GIFT-CARD 5` are none. */
+const sign = /(?<![.,][-–]?)(?!(?<=\p{L})-\p{L})[-−–+]/u;
 
 /** As it is typed in a shell. */
 export function wordsOption(meaning: string, word: string): string {
@@ -26,7 +31,9 @@ export const unknownSideError = (word: string): CellError =>
 
 export class Words {
   private readonly meanings = new Map<string, string>();
-  /** Finds the words beside a figure. A dot ends an abbreviation, except in `$.50`. */
+  /** The words that were given with a final dot. */
+  private readonly dotted = new Set<string>();
+  /** Finds the words beside a figure, and their dots. */
   private readonly pattern: RegExp | undefined;
 
   /** @param option - Each is `MEANING=WORD`, or several with commas between. @throws {UserError} */
@@ -45,13 +52,35 @@ export class Words {
       if ((this.meanings.get(keyOf(word)) ?? meaning) !== meaning)
         throw new UserError(`--words gives ${shown(word)} two meanings; leave one out.`);
       this.meanings.set(keyOf(word), meaning);
+      if (word.endsWith(".")) this.dotted.add(keyOf(word));
     }
     const words = [...this.meanings.keys()]
       .filter((word) => /[\p{L}\p{Sc}*]/u.test(word) && !/\d/.test(word))
       .sort((a, b) => b.length - a.length)
       .map((word) => word.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"));
-    const source = String.raw`(?<![\p{L}\p{Sc}])(${words.join("|")})(?![\p{L}\p{Sc}])(?:(?<!\p{Sc})\.)?`;
+    const source = String.raw`(?<![\p{L}\p{Sc}])(${words.join("|")})(?![\p{L}\p{Sc}])(\.?)`;
     this.pattern = words.length === 0 ? undefined : new RegExp(source, "giu");
+  }
+
+  /** A code that stands for itself names a currency that is to be set apart. @throws {UserError} */
+  refuseUnknownCurrencies(currencies: Readonly<Record<string, number>>): void {
+    const codes = Object.keys(currencies).map(keyOf);
+    for (const meaning of this.meanings.values()) {
+      if (isSide(meaning) || codes.includes(keyOf(meaning)) || isCurrencyLike(meaning)) continue;
+      if (this.meanings.get(keyOf(meaning)) === meaning) continue;
+      throw new UserError(
+        `--words has the meaning ${shown(meaning)}, which is neither debit, credit nor a currency; correct it, or add that currency with 'pacioli books define'.`,
+      );
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.meanings.size === 0;
+  }
+
+  /** Whether a sign, or the lack of one, has a meaning. */
+  get hasSigns(): boolean {
+    return !this.isEmpty && ["", ..."-−–+"].some((each) => this.meanings.has(each));
   }
 
   has(word: string): boolean {
@@ -65,20 +94,44 @@ export class Words {
 
   /** In a column of sides, an empty cell may have a meaning too. */
   inSide(cell: string): string {
-    return this.meanings.size === 0 ? cell : (this.meanings.get(keyOf(cell)) ?? cell);
+    return this.isEmpty ? cell : (this.meanings.get(keyOf(cell)) ?? cell);
   }
 
-  /** Spells a figure as in `EUR 5.00 DR`. @param role - Of its column. A column of debits needs no `DR`. */
-  inFigure(cell: string, role = ""): string {
-    if (this.pattern === undefined || !/^\D*\d(?:[\d.,'’ ]*\d)?\D*$/.test(cell)) return cell;
+  /**
+   * Spells a figure as in `EUR 5.00 DR`.
+   * @param role - Of its column. A column of debits needs no `DR`.
+   * @param onOpenDot - Gets the advice for a figure such as `R.50`, which may be 50 or 0.50.
+   */
+  inFigure(cell: string, role = "", onOpenDot?: (advice: string) => void): string {
+    if (this.pattern === undefined || !figure.test(cell)) return cell;
     let [before, after] = ["", ""];
-    const rest = cell.replace(this.pattern, (whole, word: string) => {
+    const rest = cell.replace(this.pattern, (whole, word: string, dot: string, at: number) => {
       const meaning = this.meanings.get(keyOf(word));
       if (meaning === undefined) return whole;
       if (!isSide(meaning)) before += `${meaning} `;
-      else if (meaning !== role) after += meaning === "debit" ? " DR" : " CR";
-      return "";
+      else if (meaning !== role) after += markOf(meaning);
+      const mayBeDecimal = dot !== "" && /^\d+\D*$/.test(cell.slice(at + whole.length));
+      // As without the option, `Rs.500` is an abbreviation, and `$.50` is half a dollar.
+      if (!mayBeDecimal || this.dotted.has(keyOf(word)) || /\p{Ll}$/u.test(word)) return "";
+      if (!/\p{Sc}$/u.test(word)) {
+        onOpenDot?.(
+          `${shown(cell)} has a dot that may belong to ${shown(word)}; add ${wordsOption(meaning, `${word}.`)} if it does, or write a 0 before it.`,
+        );
+      }
+      return dot;
     });
-    return before + plain(rest.replace("()", "")) + after;
+    const bare = plain(rest.replace("()", ""));
+    // The currency is read only directly beside the digits.
+    return before + (before ? bare.replace(/^([dc]r)\.? ?(\d.*)/i, "$2 $1") : bare) + after;
+  }
+
+  /** For an amount that has no column of sides: gives it the side that its sign, or the lack of one, is said to mean. */
+  inSigned(text: string): string {
+    if (!this.hasSigns || !/\d/.test(text) || /[dc]r\.?$/i.test(text)) return text;
+    const written = sign.exec(text)?.[0] ?? "";
+    const isPlus = written === "+";
+    const meaning = this.meanings.get(written) ?? (written && !isPlus && this.meanings.get("-"));
+    if (!meaning || !isSide(meaning) || (written === "" && text.includes("("))) return text;
+    return plain(text.replace(sign, "")) + markOf(meaning);
   }
 }

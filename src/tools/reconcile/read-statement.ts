@@ -101,7 +101,6 @@ class RowReader {
   /** @throws {UserError} */
   checkObserved(): void {
     this.kinds.refuseUnknownStatuses();
-    this.figures.refuseHalfSigned();
   }
 
   /** @throws {CellError} */
@@ -126,6 +125,8 @@ class RowReader {
   /** @throws {UserError} */
   finish(): Statement {
     const { figures, file, firstDay, lastDay } = this;
+    // Only now is it certain that no amount has an unknown word for its side.
+    figures.refuseHalfSigned();
     if (this.rows.length === 0) figures.refuseUnknownCurrency();
     this.unused.refuse(figures.direction * this.account.sign > 0n);
     const { rows, opening } = this.settle();
@@ -370,6 +371,7 @@ export async function readStatement(
   rules: StatementRules,
 ): Promise<Statement> {
   const file = openColumns(path, statementKind, rules);
+  file.words.refuseUnknownCurrencies(account.chart.currencies);
   chooseColumns(file, rules.currency ?? account.usual);
   const reader = new RowReader(file, account, rules, new Usage(`'${path}'`, "divide it by date"));
   await eachRow(file, (row) => reader.observe(row));

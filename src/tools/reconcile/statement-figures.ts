@@ -277,13 +277,14 @@ export class StatementFigures {
   /** With the user's words translated. */
   private text(row: RawRow, role: Role): string {
     const { words } = this.file;
-    const cell = this.file.text(row, this.by[role]);
-    if (role === "side") return words.inSide(cell);
-    if (role === "currency") return words.of(cell);
-    const text = words.inFigure(cell);
-    const unmarked = role === "amount" && !this.hasSides ? words.inSide("") : "";
-    if (unmarked === "" || !/\d/.test(text) || isNegative(text) || sideMark.test(shortened(text)))
+    const column = this.by[role];
+    if (role === "side") return words.inSide(this.file.text(row, column));
+    if (role === "currency") return words.of(this.file.text(row, column));
+    const text = this.file.figure(row, column);
+    if (role !== "amount" || this.hasSides || !words.hasSigns || sideMark.test(shortened(text)))
       return text;
-    return `${text} ${unmarked === "credit" || text.includes("+") ? "CR" : "DR"}`;
+    const sided = words.inSigned(text);
+    // Beside amounts without a mark, a plus marks a credit.
+    return sided === text && text.includes("+") && words.has("") ? `${text} CR` : sided;
   }
 }

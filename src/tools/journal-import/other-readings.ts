@@ -1,0 +1,192 @@
+/**
+ * Finds the entries that an earlier import made of the same rows, with other options or in a version that misread them.
+ * An entry does not store how its row was written. So a *twin* is an entry that a new voucher's own text could also mean:
+ * with the same memo, number and accounts, on another day that its date could be, or with its decimal mark or its sides
+ * elsewhere.
+ *
+ * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. `areCopies` tells the two apart.
+ */
+import { createHash } from "node:crypto";
+import { unitsOf } from "../../formats/sheets/sheets.ts";
+import type { Day } from "../../protocol/books/values.ts";
+import { differences, type Facts, factsOf } from "./likeness.ts";
+import type { Standing } from "./standing.ts";
+import { type EntryMaker, type ImportedEntry, labelOf, type Voucher } from "./voucher.ts";
+
+/** What the text of a file leaves open. */
+export interface Doubts {
+  /** Each day of the file, with another that its text could mean. `10-17` is that day of any year. */
+  otherDays(): Iterable<[read: Day, other: string]>;
+  /** Whether the voucher has an amount such as `1,200` or `Rs.500`. */
+  hasOpenAmount(voucher: Voucher): boolean;
+  /** Words give its sides. */
+  readonly hasOpenSides: boolean;
+}
+
+/** The imported entries that no voucher of the file accounts for. */
+export interface Unclaimed {
+  /** The dates of the first and the last imported entry. */
+  readonly from: Day;
+  readonly through: Day;
+  between(from: Day, through: Day): AsyncIterable<Standing>;
+}
+
+export interface Twin {
+  readonly voucher: Voucher;
+  readonly key: string;
+  readonly date: Day;
+  readonly toReverse: string | undefined;
+  /** See `differences`. */
+  readonly difference: string;
+  readonly isReversed: boolean;
+  readonly id: number;
+  /** No payment that recurs explains it: it has another decimal mark, or lies ahead of its voucher. */
+  readonly isSure: boolean;
+}
+
+/** What every reading of a row has in common. It is a number, because a million may be in memory. */
+function idOf({ memo = "", tags = {}, lines }: ImportedEntry): number {
+  const sums = new Map<string, bigint>();
+  for (const { debit, credit, amount } of lines)
+    for (const name of [debit, credit]) sums.set(name, (sums.get(name) ?? 0n) + unitsOf(amount));
+  const digits = [...sums].map((sum) => String(sum).replace(/0+$/, "")).sort();
+  const text = [memo, labelOf(tags), ...digits].join("\n");
+  return createHash("sha256").update(text).digest().readUIntLE(0, 6);
+}
+
+function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
+  if (lists.has(key)) lists.get(key)!.push(value);
+  else lists.set(key, [value]);
+}
+
+const monthOf = (day: Day): string => day.slice(0, 7);
+
+function lastDayOf(month: string): Day {
+  const [year, number] = month.split("-").map(Number);
+  return new Date(Date.UTC(year!, number!, 0)).toISOString().slice(0, 10);
+}
+
+export class OtherReadings {
+  private readonly byDay = new Map<Day, Voucher[]>();
+  /** For each day that has been asked for, its vouchers that have no unreversed twin yet. */
+  private readonly indexes = new Map<Day, Map<number, Voucher[]>>();
+
+  /** @param fresh - The vouchers that are not booked. */
+  constructor(
+    private readonly fresh: readonly Voucher[],
+    private readonly doubts: Doubts,
+    private readonly maker: EntryMaker,
+    private readonly book: Unclaimed,
+  ) {
+    for (const voucher of fresh) append(this.byDay, voucher.date, voucher);
+  }
+
+  /** The entries to reverse before the file is booked. A voucher has at most one. */
+  async find(): Promise<Twin[]> {
+    const meant = this.daysMeant();
+    const months = new Map<string, Day[]>();
+    for (const day of [...meant.keys()].sort()) append(months, monthOf(day), day);
+    const twins: Twin[] = [];
+    let neighbors = 0;
+    for (const [month, days] of months) {
+      const found: Twin[] = [];
+      for await (const entry of this.book.between(days[0]!, days.at(-1)!)) {
+        const twin = this.twinOf(entry, meant.get(entry.date) ?? []);
+        if (twin !== undefined) found.push(twin);
+      }
+      if (found.length === 0) continue;
+      const { count, recurring } = await this.restOf(month, found);
+      neighbors += count;
+      for (const twin of found) {
+        if (twin.date === twin.voucher.date || !recurring.has(twin.id)) twins.push(twin);
+      }
+    }
+    return this.areCopies(twins, neighbors) ? twins.filter(({ isReversed }) => !isReversed) : [];
+  }
+
+  /**
+   * Chance makes a few twins among many other vouchers and entries. A misread file makes most of the new vouchers, or if
+   * it has grown since, most of the entries in their months. Reversed twins count, so that reversing some hides no others.
+   */
+  private areCopies(twins: readonly Twin[], neighbors: number): boolean {
+    return (
+      twins.some(({ isSure }) => isSure) ||
+      2 * twins.length > this.fresh.length ||
+      twins.length > neighbors
+    );
+  }
+
+  /** For each day on which a twin may be, the days of its vouchers. */
+  private daysMeant(): Map<Day, Day[]> {
+    const { doubts, book } = this;
+    const meant = new Map<Day, Day[]>();
+    const add = (day: Day, read: Day): void => {
+      if (day >= book.from && day <= book.through && !meant.get(day)?.includes(read))
+        append(meant, day, read);
+    };
+    for (const [day, vouchers] of this.byDay)
+      if (doubts.hasOpenSides || vouchers.some(doubts.hasOpenAmount)) add(day, day);
+    const [first, last] = [Number.parseInt(book.from, 10), Number.parseInt(book.through, 10)];
+    for (const [read, other] of doubts.otherDays()) {
+      if (!this.byDay.has(read)) continue;
+      const days =
+        other.length > 5
+          ? [other]
+          : Array.from({ length: last - first + 1 }, (_, at) => `${first + at}-${other}`);
+      for (const day of days) if (day !== read && day <= lastDayOf(monthOf(day))) add(day, read);
+    }
+    return meant;
+  }
+
+  private twinOf(entry: Standing, days: readonly Day[]): Twin | undefined {
+    if (days.length === 0) return undefined;
+    const { key, date, toReverse } = entry;
+    const [id, isReversed] = [idOf(entry), entry.state === "reversed"];
+    for (const day of days) {
+      const equal = this.indexOf(day).get(id) ?? [];
+      const voucher = equal.at(-1);
+      if (voucher === undefined) continue;
+      const [old, written] = [factsOf(entry), factsOf(this.maker.entryOf(voucher))];
+      if (!this.mayMean(voucher, written, old)) continue;
+      if (!isReversed) equal.pop();
+      const isSure = old.figures !== written.figures || date > day;
+      const difference = differences(old, written);
+      return { voucher, key, date, toReverse, difference, isReversed, id, isSure };
+    }
+    return undefined;
+  }
+
+  private mayMean(voucher: Voucher, written: Facts, old: Facts): boolean {
+    if (old.figures !== written.figures && !this.doubts.hasOpenAmount(voucher)) return false;
+    return old.accounts === written.accounts || this.doubts.hasOpenSides;
+  }
+
+  private indexOf(day: Day): Map<number, Voucher[]> {
+    let index = this.indexes.get(day);
+    if (index === undefined) {
+      index = new Map();
+      for (const voucher of this.byDay.get(day)!.toReversed())
+        append(index, idOf(this.maker.entryOf(voucher)), voucher);
+      this.indexes.set(day, index);
+    }
+    return index;
+  }
+
+  /**
+   * The month's entries that are no twins. One after the 12th cannot have its day and month exchanged, so it proves that
+   * an equal payment recurs within the month.
+   */
+  private async restOf(
+    month: string,
+    twins: readonly Twin[],
+  ): Promise<{ count: number; recurring: Set<number> }> {
+    const keys = new Set(twins.map(({ key }) => key));
+    const rest = { count: 0, recurring: new Set<number>() };
+    for await (const entry of this.book.between(`${month}-01`, lastDayOf(month))) {
+      if (keys.has(entry.key) || entry.state === "reversed") continue;
+      rest.count += 1;
+      if (entry.date > `${month}-12`) rest.recurring.add(idOf(entry));
+    }
+    return rest;
+  }
+}
