@@ -13,7 +13,7 @@ import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
 import { CallLimits, hasLimits, plainOptions } from "./call-limits.ts";
 import { Channel, type ReadChannel, readSettings, type WriteChannel } from "./channel.ts";
-import { correctStates, findEntry } from "./entries.ts";
+import { completeEntries, findEntry } from "./entries.ts";
 import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
 import {
@@ -213,7 +213,7 @@ async function entryOf(
 ): ReturnType<Books["entry"]> {
   checkFields("the options", at, ["knownAt"]);
   const entry = await findEntry(channel, keyOf("the key", key), periodOf(at).knownAt);
-  if (entry !== undefined) await correctStates(channel, [entry]);
+  if (entry !== undefined) await completeEntries(channel, [entry]);
   return entry;
 }
 

@@ -8,6 +8,7 @@ import { isBare, isUndone } from "../protocol/books/undone.ts";
 import type { Entry } from "../protocol/books/values.ts";
 import { momentOf } from "./calendar.ts";
 import type { ReadChannel } from "./channel.ts";
+import { ItemsLeft } from "./items-left.ts";
 
 /** Whether the entry is a hold whose deadline is not after the moment. */
 export function isDueAt({ hold, recorded }: Entry, moment: bigint): boolean {
@@ -23,7 +24,7 @@ export function endIfDue(entry: Entry, moment: bigint): Entry {
   return entry;
 }
 
-/** Without `correctStates`. @param key - Checked. */
+/** Without `completeEntries`. @param key - Checked. */
 export async function findEntry(
   channel: ReadChannel,
   key: string,
@@ -133,4 +134,27 @@ export async function correctStates(
       entry.state = "posted";
   };
   await Promise.all(entries.filter(({ state }) => state === "partly_reversed").map(correct));
+}
+
+/** `correctStates`, and then the right items in `reversible` and `remaining`. */
+export async function completeEntries(
+  channel: ReadChannel,
+  entries: readonly Entry[],
+): Promise<void> {
+  await correctStates(channel, entries);
+  const unsure: ItemsLeft[] = [];
+  /** By follower. */
+  const targets = new Map<string, ItemsLeft>();
+  for (const entry of entries) {
+    const left = entry.reversible ?? entry.remaining;
+    if (left === undefined || entry.followers.length === 0) continue;
+    if (entry.lines.every(({ memo }) => memo === undefined)) continue;
+    const items = new ItemsLeft(entry, left, channel.chart!);
+    if (!items.needsFollowers) continue;
+    unsure.push(items);
+    for (const key of entry.followers) targets.set(key, items);
+  }
+  for await (const follower of entriesOf(channel, [...targets.keys()]))
+    targets.get(follower.key)!.count(follower);
+  for (const items of unsure) items.show();
 }

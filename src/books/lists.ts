@@ -17,7 +17,7 @@ import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import type { WordReader } from "../protocol/books/words.ts";
 import type { Page, ReadChannel } from "./channel.ts";
 import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "./cursor.ts";
-import { correctStates, endIfDue } from "./entries.ts";
+import { completeEntries, endIfDue } from "./entries.ts";
 import { checkFields, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { checkBranch, periodFields, periodOf } from "./totals.ts";
@@ -152,7 +152,7 @@ export async function entrySource(
   const query = { kind: ItemKind.listEntries, ...periodOf(filter), text, tags, flags };
   return {
     query: isNewestFirst(filter) ? backwards(query) : query,
-    finish: (entries) => correctStates(channel, entries),
+    finish: (entries) => completeEntries(channel, entries),
     read(reader, chart, moment) {
       const entry = endIfDue(readEntry(reader, chart), moment);
       const named =

@@ -71,8 +71,24 @@ export async function fill(books: Books, seed: number, round: 0 | 1): Promise<vo
     if (random.chance(0.6)) entries.push([`${key}-${round}`, follower]);
     if (random.chance(0.2)) entries.push([`${key}-${round}-back`, { reverses: `${key}-${round}` }]);
   }
+  if (round === 1) entries.push(...refundedItems(random));
   for (const [key, entry] of entries)
     await books.post(key, entry).catch((error) => expect(error).toBeInstanceOf(Refused));
+}
+
+/** Orders whose refunds name an item by its memo, or fail to. */
+function refundedItems(random: Prng): [string, NewEntry][] {
+  const linesOf = (length: number, debit: string, credit: string, amountMax: number) =>
+    Array.from({ length }, () => ({
+      debit,
+      credit,
+      amount: `${random.below(amountMax + 1)} USD`,
+      memo: ["Lamp", "Chair", "Desk", undefined][random.below(4)],
+    }));
+  return Array.from({ length: 20 }, (_, at): [string, NewEntry][] => [
+    [`items${at}`, { lines: linesOf(4, "x:a", "x:b", 9) }],
+    [`items${at}-back`, { reverses: `items${at}`, lines: linesOf(3, "x:b", "x:a", 5) }],
+  ]).flat();
 }
 
 /** As an import posts it. */

@@ -455,6 +455,22 @@ test("a bug in a route is logged, and its caller learns no details", async () =>
   expect(logged.join("\n")).toContain('a request failed: "Error: a detail');
 });
 
+test("refunds name their item, and a refused one names the bounce to reverse", async () => {
+  const { api, book } = await shop();
+  const put = (key: string, entry: object) => api.put(`${book}/entries/${key}`, entry);
+  const item = (memo: string, amount: number) => ({ ...line("bank", ada, amount), memo });
+  await put("order", { lines: [item("Lamp", 30), item("Chair", 80)] });
+  const refund = { reverses: "order", lines: [{ ...line(ada, "bank", 80), memo: "Chair" }] };
+  await put("refund", refund);
+  const { reversible } = (await api.get(`${book}/entries/order`)).body;
+  expect(reversible).toEqual([item("Lamp", 30), item("Chair", 0)]);
+  await put("bounce", { reverses: "refund" });
+  expect((await put("again", refund)).body).toMatchObject({
+    code: "exceeds_original",
+    detail: expect.stringContaining('reverse "bounce" (80.00 USD) instead'),
+  });
+});
+
 test("an atomic list is booked whole, repeated, or refused whole", async () => {
   const { api, book } = await shop();
   const post = (entries: object[]) =>

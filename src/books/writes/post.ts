@@ -6,7 +6,7 @@ import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Line, Posted } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
-import { correctStates } from "../entries.ts";
+import { completeEntries } from "../entries.ts";
 import { checkFields, flagOf } from "../input.ts";
 import { type Result, withOutcome } from "../lane.ts";
 import type { NullableEntry } from "../nullable.ts";
@@ -114,7 +114,7 @@ export function readBack(channel: WriteChannel, key: string): Promise<Omit<Poste
   const read = async (): Promise<Omit<Posted, "replayed">> => {
     const page = await channel.read({ kind: ItemKind.readEntry, text: key });
     const posted = readPosted(page.items(), channel.chart!);
-    await correctStates(channel, [posted]);
+    await completeEntries(channel, [posted]);
     return posted;
   };
   return channel.inOneHistory(read).catch(afterWrite);

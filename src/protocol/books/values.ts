@@ -162,9 +162,12 @@ export interface Entry<N extends Names = Names> extends NewEntry<N>, Recorded {
   /** The keys of the entries that settle or reverse it. */
   followers: string[];
   state: EntryState;
-  /** Of an open hold: what it still holds of each line. */
+  /** Of an open hold: what it still holds of each line. Its memos are as in `reversible`. */
   remaining?: Line<N>[];
-  /** Of a posted or partly reversed entry: what can still be reversed of each line. Debit and credit are the line's. */
+  /**
+   * Of a posted or partly reversed entry: what can still be reversed of each line. Debit and credit are the line's. A
+   * line has lost its memo if the reversals do not say how much of it came back.
+   */
   reversible?: Line<N>[];
 }
 

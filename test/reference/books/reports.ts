@@ -1,6 +1,7 @@
 /** What the library must answer about one book at one moment. All sums are formed anew from the lines of its entries. */
-import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, sum } from "./book.ts";
+import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, type Resolved, sum } from "./book.ts";
 import type { Rule } from "./chart.ts";
+import { itemsLeft } from "./items.ts";
 import { deadlineOf } from "./rules.ts";
 import {
   type AccountKey,
@@ -304,6 +305,11 @@ export class Reports {
       amount: this.money(amount, currencyOf(debit)),
       memo: memos[at] || undefined,
     });
+    const left = (changes: readonly Resolved[]) =>
+      itemsLeft(booked, changes).map((line, at) => ({
+        ...shown(line, at),
+        ...(line.isUnknown && { memo: undefined }),
+      }));
     return {
       key: entry.key,
       date: dayText(day),
@@ -311,12 +317,8 @@ export class Reports {
       lines: lines.map(shown),
       state,
       followers: [...parts, ...followers].flatMap((follower) => follower.entry.key || []),
-      remaining: state === "held" ? heldBy(booked, parts).map(shown) : undefined,
-      reversible: ["posted", "partly_reversed"].includes(state)
-        ? lines.map((line, at) =>
-            shown({ ...line, amount: followers.at(-1)?.left?.[at] ?? line.amount }, at),
-          )
-        : undefined,
+      remaining: state === "held" ? left(parts) : undefined,
+      reversible: ["posted", "partly_reversed"].includes(state) ? left(followers) : undefined,
       action: entry.action || undefined,
       force:
         entry.forces.length === 0

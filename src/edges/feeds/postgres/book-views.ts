@@ -91,16 +91,33 @@ export const bookViews = {
   entry_details: entryDetails,
 };
 
-/** A reversal takes from the lines between the same two accounts, in their order. */
-const reversibleLines = (schema: string): string => `
-  select seq, book, key, line, debit, credit,
-    greatest(amount - amount, least(amount, sum(amount) over pair - coalesce(taken, 0))) as amount, currency
-  from ${schema}.lines join ${schema}.entry_details using (seq, book, key) left join (
-    select e.book, e.reverses as key, l.credit as debit, l.debit as credit, l.currency, sum(l.amount) as taken
-    from ${schema}.entries e join ${schema}.lines l using (seq) where e.reverses is not null group by 1, 2, 3, 4, 5
-  ) reversals using (book, key, debit, credit, currency)
+/**
+ * As books/items-left.ts: a reversal takes from the lines with its memo if they have so much, and otherwise from all
+ * lines between the same two accounts, in their order.
+ */
+const reversibleLines = (schema: string): string => {
+  const pair = "book, key, debit, credit, currency";
+  const reversals = `
+    select e.book, e.reverses as key, l.credit as debit, l.debit as credit, l.currency, l.memo, l.amount
+    from ${schema}.entries e join ${schema}.lines l using (seq) where e.reverses is not null`;
+  const less = (amount: string, lines: string, taken: string): string =>
+    `greatest(amount - amount, least(${amount}, sum(${amount}) over (${lines} order by line) - ${taken}))`;
+  const named = "case when named <= sum(amount) over item then named else 0 end";
+  const unnamed = "(coalesce(taken, 0) - sum(amount - kept) over pair)";
+  return `
+  select seq, book, key, line, debit, credit, ${less("kept", "pair", unnamed)} as amount, currency
+  from (
+    select seq, ${pair}, line, amount, ${less("amount", "item", named)} as kept
+    from ${schema}.lines left join (
+      select ${pair}, memo, sum(amount) as named from (${reversals}) r group by ${pair}, memo
+    ) by_memo using (${pair}, memo)
+    window item as (partition by seq, ${pair}, memo)
+  ) items join ${schema}.entry_details using (seq, book, key) left join (
+    select ${pair}, sum(amount) as taken from (${reversals}) r group by ${pair}
+  ) by_pair using (${pair})
   where state in ('posted', 'partly_reversed')
-  window pair as (partition by book, key, debit, credit, currency order by line)`;
+  window pair as (partition by ${pair})`;
+};
 
 /** Only a hold that would lower an account counts as held. */
 const accountBalances = (schema: string): string => `
