@@ -19,8 +19,10 @@ const unitsEnd = 2n ** BigInt(bookLimits.amountBits);
 /** The whole part with its sign, the decimals if there are any, and the currency, from index 1 on. */
 export function partsOf(what: string, money: unknown): RegExpExecArray {
   const match = typeof money === "string" ? moneyPattern.exec(money) : null;
-  if (match === null) throw malformed(what, 'a string such as "12.50 USD"', money);
-  return match;
+  if (match !== null) return match;
+  const isLong = typeof money === "string" && /\d{41}/.test(money);
+  const digits = isLong ? ", with at most 40 digits on each side of the point" : "";
+  throw malformed(what, `a string such as "12.50 USD"${digits}`, money);
 }
 
 /** A database's column may have more decimals than the currency. */

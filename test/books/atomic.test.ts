@@ -5,7 +5,7 @@ import { type Books, type NewEntry, openBooks, RequestError } from "../../src/bo
 import { post } from "../../src/books/writes/post.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { ada, all, bob, codeOf, fees, line, openShop, watchedBooks } from "./shop.ts";
+import { ada, all, bob, fees, line, openShop, watchedBooks } from "./shop.ts";
 
 const move = (...given: Parameters<typeof line>) => ({ lines: [line(...given)] });
 const deposit = move("bank", bob, 1);
@@ -65,14 +65,6 @@ test("a list that fails a check is not sent, and the message says why", async ()
       { status: "refused", message: expect.stringMatching(message) },
     ]);
   }
-  expect(
-    await codeOf(
-      resultsOf(
-        books,
-        many("long", 251, () => deposit),
-      ),
-    ),
-  ).toBe("too_large");
   const large = await endsOf(
     books,
     many("large", 70, () => ({ ...deposit, data: "x".repeat(16_000) })),

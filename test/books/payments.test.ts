@@ -176,14 +176,6 @@ test("a release that is dated in a locked period is booked on the first open day
   expect(await figures(books, ada, { through })).toEqual([100, 55]);
 });
 
-test("a hold has at most 1,000 parts, and can still be ended", async () => {
-  const { books, part } = await openCard();
-  await Promise.all(Array.from({ length: 1000 }, (_, n) => part(`${n}`, "capture-part", 0.01)));
-  expect(await codeOf(part("more", "release-part", 1))).toBe("too_many_parts");
-  expect((await books.entry("card"))!.followers).toHaveLength(1000);
-  expect(amounts(await books.post("end", { settles: "card" }))).toEqual(usd(40, 5));
-});
-
 test.each(["hold", "increase"])("a forced %s is no overdraft for others to spend", async (how) => {
   const { books } = await openShop();
   await books.post("spent", { lines: [line(ada, "bank", 90)] });

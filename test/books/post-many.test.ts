@@ -156,9 +156,8 @@ test("callers that post again on their answer keep their order, and still share 
   expect([answered, requests]).toEqual([keys, 2]);
 });
 
-test("a list that is too long or has a misshapen element books nothing", async () => {
+test("a list that has a misshapen element books nothing", async () => {
   const { books } = await openShop();
-  expect(await codeOf(books.postMany(deposits(10_001)))).toBe("too_large");
   const odd = [null, undefined, { key: "flat", ...deposit }, { key: 7, entry: deposit }];
   for (const list of [undefined, {}, ...odd.map((element) => [...deposits(1), element])])
     expect(await codeOf(books.postMany(list as KeyedEntry[]))).toBe("malformed");

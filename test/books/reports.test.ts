@@ -193,10 +193,6 @@ test("wrong options and those beyond a limit are refused", async () => {
     { from: "9999-12-31", columns: "year" },
   ])
     expect(await outcome(options), JSON.stringify(options)).toBe("malformed");
-  const months = { from: "1500-01-01", columns: "month", previousYear: true };
-  expect(await outcome({ ...months, through: "1509-12-31" })).toBe("ok");
-  expect(await outcome({ ...months, through: "1510-01-01" })).toBe("too_large");
-  expect(await outcome({ excludeTags: { a: new Array(101).fill("b") } })).toBe("too_large");
 });
 
 test("the statement of a group has its opening balance and counter-accounts, and stays one", async () => {

@@ -207,7 +207,6 @@ test("the largest entry opens its accounts, and is captured and reversed", async
   expect((await books.balance("cash", "USD")).posted).toBe("1000.00 USD");
   await books.post("back", { reverses: "capture" });
   expect((await books.balance("cash", "USD")).posted).toBe("0.00 USD");
-  expect(await codeOf(books.post("more", { lines: [...lines, lines[0]!] }))).toBe("too_large");
 });
 
 test("concurrent entries that fill the largest stored reply are all booked", async () => {

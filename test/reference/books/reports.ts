@@ -1,5 +1,14 @@
 /** What the library must answer about one book at one moment. All sums are formed anew from the lines of its entries. */
-import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, type Resolved, sum } from "./book.ts";
+import {
+  type Book,
+  type Booked,
+  heldBy,
+  isUnder,
+  knownAt,
+  postedBy,
+  type Resolved,
+  sum,
+} from "./book.ts";
 import type { Rule } from "./chart.ts";
 import { itemsLeft } from "./items.ts";
 import { deadlineOf } from "./rules.ts";
