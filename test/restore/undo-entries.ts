@@ -10,10 +10,10 @@ import { temporaryFolder } from "../support/processes/server.ts";
 
 export const fresh = () => join(temporaryFolder(), "new");
 
-/** `changes` are the rows of the saved list, in short. */
-export async function attempt(ledger: Ledger, names: string, ...args: string[]) {
-  const [backup, file, path] = [fresh(), fresh(), fresh()];
-  await ledger.backup(backup);
+/** `changes` are the rows of the saved list, in short. @param old - Or the folder of its backup. */
+export async function attempt(old: Ledger | string, names: string, ...args: string[]) {
+  const [backup, file, path] = [typeof old === "string" ? old : fresh(), fresh(), fresh()];
+  if (typeof old !== "string") await old.backup(backup);
   writeFileSync(file, names);
   const options = [`--from=${backup}`, `--without=${file}`, ...args];
   const result = await pacioliHere(["restore", ...options, path]);
@@ -25,7 +25,7 @@ export async function attempt(ledger: Ledger, names: string, ...args: string[]) 
   return { ...result, path, rows, changes };
 }
 
-export async function undo(old: Ledger, names: string, ...args: string[]) {
+export async function undo(old: Ledger | string, names: string, ...args: string[]) {
   const result = await attempt(old, names, "--accept=all", ...args);
   expect(result.status, result.stderr).toBe(0);
   const ledger = await openLedger(result.path);

@@ -90,7 +90,7 @@ function changeText(row: Change): string {
 
 /** @throws {CommandError} if the restore must not go on. */
 async function review(
-  { list, accounts }: Undo,
+  { list, accounts, openingHolds }: Undo,
   accept: Without["accept"],
   { settings, print, warn }: RestoreRun,
 ): Promise<void> {
@@ -117,6 +117,8 @@ async function review(
     print(
       `  ${JSON.stringify(name)} of book ${book} now counts ${side}s of ${currency} as positive`,
     );
+  if (openingHolds > 0)
+    print(`holds of zero that open accounts for later entries: ${formatCount(openingHolds)}`);
   print(`accounts whose balances change: ${formatCount(accounts)}`);
   if (list.differences === 0) print("every other event has the same result");
   if (!settings.dryRun || !isAllShown) {

@@ -2,6 +2,7 @@
  * The export of books: JSON Lines with what `books.records()` returns, and the field `book`. Books follow each other.
  * The last line is a summary (formats/tables/summary.ts), whose digest covers the lines without their ends.
  * A file that lacks the earlier records also notes what each chart, lock or settings changed (../record-changes.ts).
+ * Every file notes the sides that the guards of its entries had (../guard-sides.ts).
  *
  * Invariant: a file has all entries of a list that was booked all or none, or none of them.
  */
@@ -16,6 +17,7 @@ import { formatSummary } from "../../../formats/tables/summary.ts";
 import { placedRecordAt } from "../../../protocol/books/decode.ts";
 import { momentText } from "../../../protocol/books/texts.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
+import { GuardSides } from "../guard-sides.ts";
 import { latestTimestamp, type Source } from "../history/snapshot.ts";
 import { changeNotes } from "../record-changes.ts";
 import type { Exported, ExportOptions } from "./export-file.ts";
@@ -95,8 +97,12 @@ export async function exportBooks(
     let text = "";
     for (const book of names) {
       const noteOf = since > 0n ? changeNotes(book) : null;
-      for await (const record of recordsOf(new Channel(send, book, ""), since, until)) {
-        const line = JSON.stringify({ book, ...record, ...noteOf?.(record) });
+      const channel = new Channel(send, book, "");
+      const sides = new GuardSides(channel);
+      for await (const record of recordsOf(channel, since, until)) {
+        const guards = record.type === "entry" ? record.entry.expect : undefined;
+        const note = guards === undefined ? noteOf?.(record) : await sides.noteOf(guards);
+        const line = JSON.stringify({ book, ...record, ...note });
         hash.update(line);
         rows += 1;
         text += `${line}\n`;

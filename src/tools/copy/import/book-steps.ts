@@ -5,7 +5,8 @@
  * - An entry states its date. It is posted as a copy, so a retry of the original still matches it.
  *   The copy books the amounts that the ledger had worked out for the original.
  * - An import does not judge expectations again. A part of a file meets other balances, so its bounds are judged. A
- *   record does not say whether one was about a branch, so that is assumed unless its line says `exact`.
+ *   record does not say whether one was about a branch, so that is assumed unless its line says `exact`. From
+ *   level 7 on, each is judged on the side that it had (../guard-sides.ts).
  * - A hold that ends within the file has no deadline, or it could expire before its capture is imported.
  * - Any other hold keeps its deadline in an import (deadlines.ts). In a part of a file, its time starts again.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
@@ -22,7 +23,13 @@ import {
   refuseFault,
   textOf,
 } from "../../../books/input.ts";
-import { type FormatLevel, levelOfExtensions, levelOfMarks } from "../../../core/format-level.ts";
+import { sideCodeOf } from "../../../books/writes/encode-extensions.ts";
+import {
+  type FormatLevel,
+  levelOfExtensions,
+  levelOfMarks,
+  levelOfSides,
+} from "../../../core/format-level.ts";
 import type { Summary } from "../../../formats/tables/summary.ts";
 import { errorAt } from "../../../formats/tables/table.ts";
 import { isObject } from "../../../protocol/books/chart.ts";
@@ -32,10 +39,11 @@ import { bookLimits } from "../../../protocol/books/format.ts";
 import { Refused } from "../../../protocol/books/refused.ts";
 import { Rules } from "../../../protocol/books/rules.ts";
 import { dayText } from "../../../protocol/books/texts.ts";
+import { hadSideOf } from "../guard-sides.ts";
 import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
-import { extensionIn, markIn, type Needs } from "./needed-level.ts";
+import { extensionIn, markIn, type Needs, sideIn } from "./needed-level.ts";
 
 export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly line: number;
@@ -95,7 +103,7 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
   const holds = new Map<string, OpenHold>();
   const locks = new Map<string, string>();
   const charts = new Map<string, Rules>();
-  /** By account: the last line that expects a maximum of it. */
+  /** By account: the last line that expects a maximum of it. Below level 6, that is judged, on the available balance. */
   const bounded = new Map<string, number>();
   const onEnd = ({ since, until }: Summary, isEdited: boolean): void => {
     Object.assign(checked, { since, until, isEdited });
@@ -118,6 +126,7 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
         ? errorAt({ path, unit: "line" }, line, null, `${error.message}; export again.`)
         : error;
     }
+    need(isPart ? levelOfSides : levelOfMarks, sideIn(record, isPart));
     need(levelOfExtensions, extensionIn(record, locks.get(book) ?? ""));
     if (record.type === "lock") locks.set(book, record.through);
     if (record.type === "expiry") holds.delete(`${book} ${record.key}`);
@@ -165,6 +174,7 @@ function checkEntry({ recorded, entry, lines, undone }: FileRecord & { type: "en
     for (const bound of [min, max])
       if (typeof bound !== "string") throw malformed("min and max", "an amount", bound);
   }
+  for (const { side } of [...expect, ...asked]) sideCodeOf(side);
   if (settles !== undefined || action !== undefined) keyOf("settles", settles);
   if (action !== undefined && !actionNames.includes(action))
     throw malformed("action", `one of ${actionNames.join(", ")}`, action);
@@ -200,10 +210,14 @@ function checkValues(record: FileRecord): void {
   new Zone(record.chart.zone);
 }
 
-/** @param zones - By book, until the file has a chart. */
+/**
+ * @param zones - By book, until the file has a chart.
+ * @param marksSides - The ledger takes the side that a guard had.
+ */
 export async function* stepsOf(
   { path, isPart, timedHolds }: CheckedBooks,
   zones = new Map<string, Zone>(),
+  marksSides = false,
 ): AsyncGenerator<Step> {
   const locks = new Map<string, number>();
   for await (const { record, line } of readBooks(path, isPart)) {
@@ -211,7 +225,11 @@ export async function* stepsOf(
     if (record.type === "entry") {
       const entry = { ...record.entry, date: record.date };
       if (isPart && entry.expect?.some(({ min, max }) => (min ?? max) !== undefined))
-        entry.expect = entry.expect.map((each) => ({ ...each, exact: each.exact ?? false }));
+        entry.expect = entry.expect.map((each) => ({
+          ...each,
+          exact: each.exact ?? false,
+          ...(marksSides && { hadSide: hadSideOf(each, record)?.side }),
+        }));
       const secondsMin = entry.hold && timedHolds.get(`${book} ${record.key}`);
       if (entry.hold !== undefined && secondsMin === undefined) entry.hold = {};
       yield { ...record, entry, line, ...(secondsMin !== undefined && !isPart && { secondsMin }) };

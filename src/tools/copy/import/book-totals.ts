@@ -75,7 +75,10 @@ export class BookTotals {
     reserve(moves, 1, timed);
   }
 
-  /** Whether the account alone is within the bounds. @throws {Refused} */
+  /**
+   * Whether a level below 6 would accept the bounds. It judges the available balance of the account alone, also for `max`,
+   * and on the account's own side. @throws {Refused}
+   */
   meets({ account, min, max }: Expectation, type: Rule["type"]): boolean {
     const surplus = (bound: string): bigint => {
       const { code, units } = amountIn(bound.replace(/^-/, ""));

@@ -7,10 +7,11 @@ import { parseSummary, type Summary } from "../../../formats/tables/summary.ts";
 import { errorAt } from "../../../formats/tables/table.ts";
 import { bookNamePattern, isObject } from "../../../protocol/books/chart.ts";
 import type { Written } from "../export/export-books.ts";
+import { isSideNote, type SideNote } from "../guard-sides.ts";
 import { type ChangeNote, isChangeNote } from "../record-changes.ts";
 import { keepsListsWhole, listContinues } from "./entry-lists.ts";
 
-export type FileRecord = Written & ChangeNote & { readonly book: string };
+export type FileRecord = Written & ChangeNote & SideNote & { readonly book: string };
 
 /** Characters. The largest entry has its 1,000 lines twice. */
 const lineSizeMax = 4 * 2 ** 20;
@@ -46,7 +47,7 @@ function isRecord(value: Record<string, unknown>): boolean {
   const { book, by, type, chart, account, settings, key, entry, lines } = value;
   if (typeof book !== "string" || !bookNamePattern.test(book) || typeof by !== "string")
     return false;
-  if (!isChangeNote(value)) return false;
+  if (!isChangeNote(value) || !isSideNote(value)) return false;
   if (type === "chart") return isObject(chart);
   if (type === "settings") return typeof account === "string" && isObject(settings);
   if (type === "entry") return typeof key === "string" && isObject(entry) && Array.isArray(lines);

@@ -1,4 +1,4 @@
-/** Finds the records of a file that need format level 5 or 6, so that a cluster below it is refused before any write. */
+/** Finds the records of a file that need format level 5 or later, so that a cluster below it is refused before any write. */
 import { listBooks } from "../../../books/list-books.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import { type FormatLevel, formatLevel } from "../../../core/format-level.ts";
@@ -44,14 +44,31 @@ export function markIn(
   return failing && `the expectation on ${oneLine(failing.account)} and the accounts below it`;
 }
 
+/**
+ * Below level 6, the ledger would judge a copy without regard to the side. A part of a file is judged, which takes level 7
+ * for the side of an expectation. A copy works out no amount, so that of a line is only stored.
+ */
+export function sideIn(record: Written, isJudged: boolean): string | undefined {
+  if (record.type !== "entry") return undefined;
+  const { expect = [], lines = [] } = record.entry;
+  const guard = expect.find(({ side }) => side != null);
+  if (guard !== undefined) return `the side of the expectation on ${oneLine(guard.account)}`;
+  return !isJudged && lines.some(({ side }) => side != null) ? "the side of an upTo" : undefined;
+}
+
+/** Undefined if the client cannot tell. @throws {RequestError} */
+export async function levelOf(send: SendRequest): Promise<number | undefined> {
+  if (send.levelSeen !== undefined) await listBooks(send);
+  return send.levelSeen?.();
+}
+
 /** @throws {UserError | RequestError} */
 export async function checkLevel(
   send: SendRequest,
   { path, needs }: { readonly path: string; readonly needs: Needs },
 ): Promise<void> {
-  if (needs.size === 0 || send.levelSeen === undefined) return;
-  await listBooks(send);
-  const level = send.levelSeen();
+  const level = needs.size === 0 ? undefined : await levelOf(send);
+  if (level === undefined) return;
   const highest = [...needs.keys()].sort((a, b) => b.number - a.number)[0]!;
   const { number } = highest;
   // A level that this release does not know is a later one.

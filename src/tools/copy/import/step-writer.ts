@@ -2,6 +2,9 @@
  * Sends steps (book-steps.ts) in their order. Neighbours of one kind share their requests. Settings need the same poster
  * for that, and so do entries below level 5. A list is sent as a list, and below level 6 entry by entry.
  *
+ * A part of a file may lack the entries that had opened the accounts of a list or a large entry, which then no longer fits
+ * one request. Those accounts are opened first (../opening-holds.ts), and it is sent again.
+ *
  * Invariant: nothing is sent after a request has failed, or after a run in which a step was refused.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -9,17 +12,19 @@ import { dayOf } from "../../../books/calendar.ts";
 import { Channel, readSettings } from "../../../books/channel.ts";
 import { findEntry } from "../../../books/entries.ts";
 import { keyOf } from "../../../books/input.ts";
+import { forEachAccount } from "../../../books/totals.ts";
 import { sendChange } from "../../../books/writes/change.ts";
 import { undoneLines } from "../../../books/writes/encode-entry.ts";
 import { post, takesPosters } from "../../../books/writes/post.ts";
 import { postAtomic } from "../../../books/writes/post-atomic.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import { chartJson } from "../../../protocol/books/chart-notes.ts";
-import { BookStatus, ItemKind } from "../../../protocol/books/format.ts";
+import { BookStatus, ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
 import { writeChart, writeLock, writeSettings } from "../../../protocol/books/items.ts";
 import { Refused } from "../../../protocol/books/refused.ts";
 import type { Line } from "../../../protocol/books/values.ts";
 import { statusName } from "../../../protocol/status.ts";
+import { currencyOf, openingHolds } from "../opening-holds.ts";
 import { type Step, sizeOf } from "./book-steps.ts";
 import { withSecondsLeft } from "./deadlines.ts";
 import { listContinues } from "./entry-lists.ts";
@@ -30,9 +35,15 @@ const runSizeMax = 4000;
 /** Characters of JSON. A larger list might not fit one request with a poster in each entry, so it begins a run. */
 const mixedListSizeMax = 100_000;
 
+/** With more lines, opening the accounts may use up the room of a request, or with large settings its work. */
+const fewLinesMax = 60;
+
 type EntryStep = Step & { type: "entry" };
 
 export const holdExpired = "the hold that this entry settles has expired";
+
+/** An entry that is dated before the newest of an account takes room for that account's sums. */
+const lateAdvice = 'or give it today\'s date in both of its fields "date"';
 
 /** After a request has failed, a later one would leave a hole that `--resume` cannot fill. */
 function untilFailure(send: SendRequest): SendRequest {
@@ -57,7 +68,9 @@ const posterOf = ({ poster }: Channel, { by }: Step): string | undefined =>
 
 const bookedBy = (step: EntryStep): readonly Line[] => (step.undone ? undoneLines : step.lines);
 
-const reasonOf = ({ code, message }: { code: string; message: string }): string =>
+type Fault = { readonly code?: string; readonly message: string };
+
+const reasonOf = ({ code, message }: Fault): string =>
   code === "hold_expired" ? holdExpired : message;
 
 /** Why the booked entry may have other amounts than listed, or null. A retry matches whatever was worked out. */
@@ -69,7 +82,7 @@ function doubtAbout({ entry }: EntryStep, replayed: boolean): string | null {
 }
 
 /** Returns why the entry is not booked as listed, or null. */
-async function writeEntry(channel: Channel, step: EntryStep): Promise<string | null> {
+async function writeEntry(channel: Channel, step: EntryStep): Promise<Fault | null> {
   try {
     const by = posterOf(channel, step);
     const { lines, replayed } = await post(
@@ -81,20 +94,17 @@ async function writeEntry(channel: Channel, step: EntryStep): Promise<string | n
       by,
     );
     const doubt = doubtAbout(step, replayed);
-    return doubt === null || isDeepStrictEqual(lines, step.lines) ? null : doubt;
+    return doubt === null || isDeepStrictEqual(lines, step.lines) ? null : { message: doubt };
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     // A hold from before a restore expires by itself, and a deleted one needs no release.
     if (step.expires !== undefined && !(await isHeld(channel, step.expires))) return null;
-    return reasonOf(error);
+    return error;
   }
 }
 
 /** The same for each entry of a list. */
-async function writeList(
-  channel: Channel,
-  steps: readonly EntryStep[],
-): Promise<(string | null)[]> {
+async function writeList(channel: Channel, steps: readonly EntryStep[]): Promise<(Fault | null)[]> {
   const copies = steps.map((step) => ({
     key: step.key,
     entry: step.entry,
@@ -103,15 +113,51 @@ async function writeList(
   const results = await postAtomic(channel, copies, posterOf(channel, steps[0]!));
   return Promise.all(
     results.map(async (result, at) => {
-      if (result.status === "refused") return reasonOf(result);
+      if (result.status === "refused") return result;
       const step = steps[at]!;
       const doubt = doubtAbout(step, result.status === "replayed");
       if (doubt === null) return null;
       return isDeepStrictEqual((await findEntry(channel, step.key))?.lines, step.lines)
         ? null
-        : doubt;
+        : { message: doubt };
     }),
   );
+}
+
+/** Opens those accounts of the entries that are not open. Returns false if it has opened none. */
+async function openAccounts(channel: Channel, steps: readonly EntryStep[]): Promise<boolean> {
+  const named = new Set<string>();
+  const isNew = async (text: string, code: string): Promise<boolean> => {
+    const currency = channel.chart!.rules.currencies.indexOf(code);
+    if (currency < 0 || named.has(`${code} ${text}`)) return false;
+    named.add(`${code} ${text}`);
+    let isOpen = false;
+    await forEachAccount(channel, { text, currency, flags: QueryFlag.exact }, () => {
+      isOpen = true;
+    });
+    return !isOpen;
+  };
+  const lines = steps.flatMap((step) => step.lines);
+  const opens = await Promise.all(
+    lines.map((line) =>
+      Promise.all([line.debit, line.credit].map((name) => isNew(name, currencyOf(line)))),
+    ),
+  );
+  const firstUses = lines.filter((_, at) => opens[at]!.includes(true));
+  const force = steps.flatMap(({ entry }) => entry.force ?? []);
+  // A release in the list may have a locked date.
+  const date = steps
+    .map((step) => step.date)
+    .toSorted()
+    .at(-1)!;
+  const posts = [...openingHolds(steps[0]!.recorded, date, firstUses, force)].map(
+    ({ key, entry }) =>
+      post(channel, key, entry).then(
+        () => true,
+        (error: unknown) => (error instanceof Refused ? false : Promise.reject(error)),
+      ),
+  );
+  return (await Promise.all(posts)).includes(true);
 }
 
 export class Writer {
@@ -124,10 +170,14 @@ export class Writer {
   private channel: Channel | null = null;
   private takesPosters: boolean | undefined;
 
-  /** @param errorFor - Gets the steps of a run that failed, in order, with their reasons. */
+  /**
+   * @param errorFor - Gets the steps of a run that failed, in order, with their reasons.
+   * @param mayOpen - It may add entries that open accounts.
+   */
   constructor(
     send: SendRequest,
     private readonly errorFor: (faults: ReadonlyMap<Step, string>) => Error,
+    private readonly mayOpen = false,
   ) {
     this.send = untilFailure(send);
   }
@@ -136,6 +186,9 @@ export class Writer {
     this.list.push(step);
     if (listContinues(step)) return;
     const steps = this.list.splice(0);
+    const size = steps.reduce((sum, each) => sum + sizeOf(each), 0);
+    if (this.mayOpen && size - steps.length > fewLinesMax)
+      return this.writeLarge(steps as EntryStep[]);
     const [first = step] = this.run;
     const mayMix = steps.length === 1 || JSON.stringify(steps).length <= mixedListSizeMax;
     const isAlike =
@@ -145,7 +198,23 @@ export class Writer {
     if (!isAlike || step.type === "chart" || step.type === "lock" || this.size >= runSizeMax)
       await this.flush();
     this.run.push(...steps);
-    for (const each of steps) this.size += sizeOf(each);
+    this.size += size;
+  }
+
+  /** It is a run of its own, so that no later step passes it. */
+  private async writeLarge(steps: readonly EntryStep[]): Promise<void> {
+    await this.flush();
+    const lacksRoom = (faults: readonly (Fault | null)[]): boolean =>
+      faults.some((fault) => fault?.code === "too_large");
+    let faults = await this.writeRun(steps);
+    if (lacksRoom(faults) && (await openAccounts(this.channel!, steps)))
+      faults = await this.writeRun(steps);
+    this.refuse(
+      steps,
+      faults.map((fault) =>
+        fault?.code === "too_large" ? { message: `${fault.message}, ${lateAdvice}` } : fault,
+      ),
+    );
   }
 
   private async mixesPosters(first: Step): Promise<boolean> {
@@ -162,6 +231,18 @@ export class Writer {
     if (run.length === 0) return;
     this.run = [];
     this.size = 0;
+    this.refuse(run, await this.writeRun(run));
+    if (run[0]!.type === "chart") await this.channel!.readChart();
+  }
+
+  private refuse(run: readonly Step[], faults: readonly (Fault | null)[]): void {
+    const reasons = new Map(
+      faults.flatMap((fault, at) => (fault === null ? [] : [[run[at]!, reasonOf(fault)] as const])),
+    );
+    if (reasons.size > 0) throw this.errorFor(reasons);
+  }
+
+  private async writeRun(run: readonly Step[]): Promise<(Fault | null)[]> {
     const channel = await this.channelFor(run[0]!);
     const versions = new Map<string, number>();
     await Promise.all(
@@ -173,7 +254,7 @@ export class Writer {
     const hasLists =
       run.some(({ list }) => list) && (channel.level.hasMarks ?? (await channel.askLevel()));
     const steps = await withSecondsLeft(channel, run);
-    const writes: Promise<string | null | (string | null)[]>[] = [];
+    const writes: Promise<Fault | null | (Fault | null)[]>[] = [];
     for (let at = 0; at < steps.length; ) {
       const step = steps[at]!;
       // An import that began below level 6 may be resumed within a list.
@@ -182,12 +263,7 @@ export class Writer {
       writes.push(size > 1 ? writeList(channel, list) : this.write(channel, step, versions));
       at += size;
     }
-    const reasons = (await Promise.all(writes)).flat();
-    const faults = new Map(
-      reasons.flatMap((reason, at) => (reason === null ? [] : [[run[at]!, reason] as const])),
-    );
-    if (faults.size > 0) throw this.errorFor(faults);
-    if (run[0]!.type === "chart") await channel.readChart();
+    return (await Promise.all(writes)).flat();
   }
 
   /** It has the newest chart, and the step's poster. */
@@ -207,7 +283,7 @@ export class Writer {
     channel: Channel,
     step: Step,
     versions: Map<string, number>,
-  ): Promise<string | null> {
+  ): Promise<Fault | null> {
     if (step.type === "entry") return writeEntry(channel, step);
     const version =
       step.type === "settings" ? versions.get(step.account)! : (channel.chart?.version ?? 0);
@@ -218,6 +294,6 @@ export class Writer {
       else if (step.type === "chart") writeChart(writer, version, chartJson(step.chart));
       else writeSettings(writer, version, step.account, JSON.stringify(step.settings));
     });
-    return status === BookStatus.ok ? null : `${statusName(BookStatus, status)}`;
+    return status === BookStatus.ok ? null : { message: `${statusName(BookStatus, status)}` };
   }
 }

@@ -38,7 +38,7 @@ async function* writtenTo(send: SendRequest, book: string): AsyncGenerator<Writt
 
 function isWrittenAs(record: Written, step: Step): boolean {
   // Below level 6, the entries of a list are booked one by one.
-  const { book, line, secondsMin, expires, reopen, list, ...wanted } = step;
+  const { book, line, secondsMin, expires, reopen, list, sides, ...wanted } = step;
   const { recorded, by, verified } = wanted;
   const { list: _, ...found } = { ...record, recorded, by, verified };
   // Its seconds depend on when it was imported.

@@ -12,17 +12,19 @@ import type { Zone } from "../../../books/calendar.ts";
 import { Channel, readSettings } from "../../../books/channel.ts";
 import { findEntry } from "../../../books/entries.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
+import { levelOfSides } from "../../../core/format-level.ts";
 import { UserError } from "../../../core/user-error.ts";
 import { oneLine } from "../../../formats/sheets/text-forms.ts";
 import type { Chart, Settings } from "../../../protocol/books/chart.ts";
 import { dayText } from "../../../protocol/books/texts.ts";
 import { recordsOf } from "../export/export-books.ts";
 import { type CheckedBooks, type Step, stepsOf } from "../import/book-steps.ts";
-import { checkLevel } from "../import/needed-level.ts";
+import { checkLevel, levelOf } from "../import/needed-level.ts";
 import { holdExpired, Writer } from "../import/step-writer.ts";
 import { changedPaths, replacementOf, withChanges } from "../record-changes.ts";
 import { holdsWithoutEnd, linesStillBooked, lookupsMax } from "./book-checks.ts";
 import { undoAdvice } from "./resubmit.ts";
+import { TurnedGuards } from "./turned-guards.ts";
 
 /** A chart, a lock, or the settings of one name. */
 interface Subject {
@@ -170,7 +172,7 @@ export async function resubmitBooks(
   for (const line of late) blame(line, holdExpired);
   if (late.length > 0)
     throw new UserError(`nothing was submitted, because holds have expired since; ${undoAdvice}`);
-  const failure = await writeSteps(new Writer(send, stop), books, present, stop).then(
+  const failure = await writeSteps(send, books, present, stop).then(
     () => null,
     (error: unknown) => (error instanceof UserError ? error : Promise.reject(error)),
   );
@@ -182,13 +184,16 @@ export async function resubmitBooks(
 }
 
 async function writeSteps(
-  writer: Writer,
+  send: SendRequest,
   books: CheckedBooks,
   present: Present,
   stop: (faults: ReadonlyMap<Step, string>) => UserError,
 ): Promise<void> {
-  for await (const step of stepsOf(books, present.zones)) {
-    const change = await changeFor(step, present, books);
+  const writer = new Writer(send, stop, true);
+  const marksSides = ((await levelOf(send)) ?? 0) >= levelOfSides.number;
+  const turned = marksSides ? null : new TurnedGuards(send, () => writer.flush());
+  for await (const step of stepsOf(books, present.zones, marksSides)) {
+    const change = (await turned?.faultOf(step)) ?? (await changeFor(step, present, books));
     if (typeof change === "string") {
       await writer.flush();
       throw stop(new Map([[step, change]]));

@@ -8,8 +8,6 @@ import { findEntry } from "../../../books/entries.ts";
 import { forEachAccount } from "../../../books/totals.ts";
 import { assert } from "../../../core/assert.ts";
 import { formatCount } from "../../../core/count-text.ts";
-import { EntryView, type Movements } from "../../../protocol/books/entry.ts";
-import { entryAt, itemEnd } from "../../../protocol/books/envelope.ts";
 import { ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";
 import { dayText, momentText } from "../../../protocol/books/texts.ts";
@@ -21,7 +19,8 @@ import type { Change, ChangeList } from "./change-list.ts";
 import { type Consulted, consultedBy } from "./consulted.ts";
 import type { Findings } from "./findings.ts";
 import { GroupSides } from "./group-sides.ts";
-import { entryId, entryOfId } from "./id-set.ts";
+import { asSent } from "./guards.ts";
+import { accountIdAt, entryId, entryOfId } from "./id-set.ts";
 import { hadEffect, type Item, isEntry, statusOf, type WatchedBooks } from "./watched-books.ts";
 
 const linesText = (lines: readonly Line[]): string =>
@@ -37,23 +36,11 @@ const contentOf = ({
     ? `${action} of ${linesText(differences)}`
     : linesText(lines);
 
-const partsOf = (moves: Movements, account: number): string[] =>
-  textAt(moves.memory, moves.nameAt(account)).split(":");
-
-/** With `parts`, that of a branch above the account. */
-const accountId = (book: string, moves: Movements, account: number, parts?: number): string =>
-  JSON.stringify([
-    book,
-    moves.currency(account),
-    partsOf(moves, account).slice(0, parts).join(":"),
-  ]);
-
 export class BookComparison {
   /** The `accountId`s of the entries that differ. */
   private readonly touched = new Set<string>();
   /** Those of the names above them. */
   private readonly touchedBranches = new Set<string>();
-  private readonly sent = new EntryView();
   /** By book and date: how many entries differ. A lock may follow them, so only the end tells which are locked. */
   private readonly dates = new Map<string, Map<Day, number>>();
   /** The `entryId`s of the holds that have lost a part, or the entry that ended them. */
@@ -89,16 +76,6 @@ export class BookComparison {
     this.list.add({ change: "now_fails", timestamp, book, content, status: statusOf(now) });
   }
 
-  /** The booked entry with its marks. Valid until the next call. */
-  private asSent(logged: Words, { at }: Item): EntryView {
-    const { words } = logged;
-    assert(
-      this.sent.open(logged, entryAt(words, at), itemEnd(words, at)),
-      "a booked entry is sound",
-    );
-    return this.sent;
-  }
-
   private async listEmptied(logged: Words, item: Item, removed: RemovedEntries): Promise<void> {
     const { book, time } = item;
     assert(this.after.open(time).moves.accounts === 0, "an emptied entry moves nothing");
@@ -110,14 +87,15 @@ export class BookComparison {
     const change = removed.get(time);
     if (change !== undefined) return this.list.add({ ...row, change });
     this.list.add({ ...row, change: "now_fails", status: this.findings.dropped.get(time)! });
-    this.list.dropped.addEntry(book, record, this.asSent(logged, item));
+    const sides = await this.before.sidesAt(item);
+    await this.list.dropped.addEntry(book, record, asSent(logged, item), sides);
   }
 
   private async listIfStale(logged: Words, item: Item): Promise<void> {
     const { book, time: timestamp } = item;
-    const sent = this.asSent(logged, item);
+    const sent = asSent(logged, item);
     const isTouched = ({ account, parts }: Consulted): boolean => {
-      const id = accountId(book, sent.moves, account, parts || undefined);
+      const id = accountIdAt(book, sent.moves, account, parts || undefined);
       return this.touched.has(id) || (parts > 0 && this.touchedBranches.has(id));
     };
     if (!consultedBy(sent).some(isTouched)) return;
@@ -131,9 +109,10 @@ export class BookComparison {
     const { moves } = this.before.open(time);
     if (moves.accounts === 0) return;
     for (let account = 0; account < moves.accounts; account += 1) {
-      this.touched.add(accountId(book, moves, account));
-      for (let parts = partsOf(moves, account).length - 1; parts > 0; parts -= 1)
-        this.touchedBranches.add(accountId(book, moves, account, parts));
+      this.touched.add(accountIdAt(book, moves, account));
+      const depth = textAt(moves.memory, moves.nameAt(account)).split(":").length;
+      for (let parts = depth - 1; parts > 0; parts -= 1)
+        this.touchedBranches.add(accountIdAt(book, moves, account, parts));
     }
     const dates = this.dates.get(book) ?? new Map<Day, number>();
     this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));

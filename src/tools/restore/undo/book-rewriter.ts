@@ -10,6 +10,9 @@
  *
  * An entry whose amounts the ledger has worked out becomes a copy too, with those amounts in its lines. A payout of "all"
  * has left the bank with its amount, so it books that again or fails. A copy keeps its marks, which its record lacks.
+ *
+ * A removed entry may have opened the first account of a branch, whose side a guard then had. From level 7 on, the guard
+ * gets that side as a mark. For earlier ops, see lost-accounts.ts.
  */
 
 import { BackupError } from "../../../backup/backup-error.ts";
@@ -31,6 +34,7 @@ import {
   BookStatus,
   bookLimits,
   EntryFlag,
+  ExpectFlag,
   ItemKind,
   linkFlags,
 } from "../../../protocol/books/format.ts";
@@ -39,11 +43,12 @@ import { listBits } from "../../../protocol/books/marks.ts";
 import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
 import { writeUndone } from "../../../protocol/books/undone.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../../protocol/books/words.ts";
-import { headerOp } from "../../../wal/headers.ts";
 import { consultedBy } from "./consulted.ts";
 import { EntryJudge } from "./entry-judge.ts";
 import type { Findings } from "./findings.ts";
+import { sidelessGuards, takesSides } from "./guards.ts";
 import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
+import { type AddedEntry, LostAccounts } from "./lost-accounts.ts";
 import { hadEffect, type Item, isEntry } from "./watched-books.ts";
 import type { Ledgers } from "./watched-ledger.ts";
 
@@ -102,6 +107,9 @@ export class BookRewriter {
   readonly removed = new Set<string>();
   /** Those in the last op. */
   readonly removedTimes = new Map<bigint, "removed" | "removed_with_list">();
+  /** By the word at which an emptied item of the op begins: the entries that must precede it. */
+  readonly openers = new Map<number, readonly AddedEntry[]>();
+  private readonly lost: LostAccounts;
   /** Null unless the rewrite keeps refusals. */
   private readonly judge: EntryJudge | null;
 
@@ -114,8 +122,9 @@ export class BookRewriter {
     private readonly keepsRefusals: boolean,
   ) {
     const { before, after } = ledgers;
+    this.lost = new LostAccounts(before.books, after.books, findings);
     this.judge = keepsRefusals
-      ? new EntryJudge(before.books, after.books, findings, this.removedTimes)
+      ? new EntryJudge(before.books, after.books, findings, this.removedTimes, this.lost)
       : null;
   }
 
@@ -163,22 +172,35 @@ export class BookRewriter {
   }
 
   /** For every op from the first removal on. */
-  adjust(): void {
+  async adjust(logged: Words): Promise<void> {
     const { keepsRefusals, findings } = this;
     const { books, batches } = this.ledgers.before;
     const { words } = this.prepare;
+    this.openers.clear();
     for (const item of books.items) {
       const { at, time } = item;
       if (!hadEffect(item)) {
         if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
-      } else if (this.removedTimes.has(time) || (keepsRefusals && findings.dropped.has(time)))
+      } else if (this.removedTimes.has(time) || (keepsRefusals && findings.dropped.has(time))) {
         makeUndone(words, at);
-      else if (isEntry(item.kind)) makeCopy(words, at, books.open(time), books.dayOf(time));
+        const openers = await this.lost.openersFor(item);
+        if (openers.length > 0) this.openers.set(at, openers);
+      } else if (isEntry(item.kind)) {
+        makeCopy(words, at, books.open(time), books.dayOf(time));
+        if (takesSides(logged)) await this.markSides(logged, item);
+      }
     }
     let spare = roomMax - books.tableRows;
     for (const { count } of batches) spare -= count;
     for (const at of books.rooms) spare -= words[at]!;
     for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));
+  }
+
+  private async markSides(logged: Words, item: Item): Promise<void> {
+    for (const { flagsAt, name, currency } of sidelessGuards(logged, item)) {
+      const side = await (await this.ledgers.before.books.sidesAt(item)).of(name, currency);
+      if (side !== undefined) this.prepare.words[flagsAt]! |= ExpectFlag[side];
+    }
   }
 
   /** Otherwise the op must be divided, or the items before a shorter one would get other times. */
@@ -195,8 +217,8 @@ export class BookRewriter {
   }
 
   /** @param first - The index of the part's first item. */
-  afterPart(logged: Words, first: number): void {
-    this.judge?.judge(headerOp(logged.words, 0), first);
+  async afterPart(logged: Words, first: number): Promise<void> {
+    await this.judge?.judge(logged, first);
   }
 
   /** For the items that `after` has yet to execute. */

@@ -5,21 +5,41 @@
  * Invariant: every event and item keeps its order and its time. An item's time counts back from the end of its request,
  * so a part that ends at the time of its last item gives each of them the old one. An item whose span has shrunk begins
  * a part, so that no other counts back over it. No part ends within a list of entries.
+ *
+ * Entries that open accounts for an emptied item (lost-accounts.ts) become parts of their own, at the start of its span.
  */
 import { readU64 } from "../../../backup/prepares.ts";
 import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
 import { assert } from "../../../core/assert.ts";
 import { headerSize, headerWords } from "../../../core/limits.ts";
 import { u128Copy } from "../../../core/u128.ts";
-import { itemEnd, itemSpan, roomMax } from "../../../protocol/books/envelope.ts";
-import { cellWords } from "../../../protocol/books/format.ts";
+import { itemEnd, itemSpan, roomMax, writeEnvelopeHead } from "../../../protocol/books/envelope.ts";
+import { cellWords, ItemKind } from "../../../protocol/books/format.ts";
 import { wordsOf } from "../../../protocol/books/integers.ts";
 import { listPosition } from "../../../protocol/books/marks.ts";
+import { textAt, WordWriter } from "../../../protocol/books/words.ts";
 import type { Memory } from "../../../wal/headers.ts";
 import { frame, prepareHeader } from "../../../wire/header.ts";
+import type { AddedEntry } from "./lost-accounts.ts";
 import { type BookWrite, bookWritesOf, listWordAt, writesBook } from "./watched-books.ts";
 
 const { word, at: byte } = prepareHeader;
+
+interface Division {
+  readonly itemsMax: number;
+  /** By the word at which an item begins: the entries that must precede it. */
+  readonly openers: ReadonlyMap<number, readonly AddedEntry[]>;
+  /** Of the last op of the new log. */
+  lastTime(): bigint;
+}
+
+interface Body {
+  readonly bodySize: number;
+  readonly time: bigint;
+  readonly isLast: boolean;
+  /** The logged op does not have its item. */
+  readonly isAdded: boolean;
+}
 
 /**
  * Writes one part after the other into `part`, and yields it. The caller links and seals it.
@@ -29,27 +49,22 @@ export function* divideOp(
   logged: Memory,
   whole: Memory,
   requests: PrepareRequests,
-  itemsMax: number,
+  division: Division,
   part: Memory,
-): Generator<Memory> {
+): Generator<{ part: Memory; isAdded: boolean }> {
   assert(requests.open(logged), "a committed prepare has a sound table");
   while (requests.next()) {
     if (writesBook(requests.operation)) {
       const writes = bookWritesOf(logged, requests);
       for (const write of writes) {
-        for (const { bodySize, time, isLast } of divideWrite(
-          logged,
-          whole,
-          write,
-          itemsMax,
-          part,
-        )) {
+        const bodies = divideWrite(logged, whole, write, division, part);
+        for (const { bodySize, time, isLast, isAdded } of bodies) {
           writeHeader(whole, requests, part, bodySize, time);
           part.bytes[byte.operation] = write.operation;
           // A session executes each request once. The prepare's checksum is no client's id.
           if (!isLast || write !== writes.at(-1))
             u128Copy(part.words, word.client, whole.words, frame.word.checksum);
-          yield part;
+          yield { part, isAdded };
         }
       }
       continue;
@@ -57,7 +72,7 @@ export function* divideOp(
     const { bodyAt, bodySize, timestamp } = requests;
     writeHeader(whole, requests, part, bodySize, readU64(timestamp, 0));
     part.bytes.set(whole.bytes.subarray(bodyAt, bodyAt + bodySize), headerSize);
-    yield part;
+    yield { part, isAdded: false };
   }
 }
 
@@ -66,9 +81,9 @@ function* divideWrite(
   logged: Memory,
   { words }: Memory,
   write: BookWrite,
-  itemsMax: number,
+  { itemsMax, openers, lastTime }: Division,
   part: Memory,
-): Generator<{ bodySize: number; time: bigint; isLast: boolean }> {
+): Generator<Body> {
   const { items, itemsAt } = write.envelope;
   const head = words.subarray(write.at, itemsAt);
   let time = write.timeBefore;
@@ -76,11 +91,14 @@ function* divideWrite(
   let left = items;
   do {
     const first = at;
+    // Only an opening hold of an earlier undo has a span that is not free.
+    if (left > 0 && openers.has(at) && lastTime() <= time)
+      yield* writeAdded(write, openers.get(at)!, time, part);
     let count = 0;
     for (; count < left; count += 1, at = itemEnd(words, at)) {
       if (count >= itemsMax && listPosition(listWordAt(words, at)) === 0) break;
       const loggedSpan = itemSpan(logged.words, at);
-      if (count > 0 && loggedSpan !== itemSpan(words, at)) break;
+      if (count > 0 && (loggedSpan !== itemSpan(words, at) || openers.has(at))) break;
       time += BigInt(loggedSpan);
     }
     left -= count;
@@ -89,8 +107,29 @@ function* divideWrite(
     body.set(head);
     body.set([roomMax, count]);
     body.set(words.subarray(first, at), head.length);
-    yield { bodySize: 4 * bodyWords, time, isLast: left === 0 };
+    yield { bodySize: 4 * bodyWords, time, isLast: left === 0, isAdded: false };
   } while (left > 0);
+}
+
+/** They have no poster. @param timeBefore - The first one's nanoseconds follow it. */
+function* writeAdded(
+  { envelope: { memory, bookAt, chartVersion, today } }: BookWrite,
+  entries: readonly AddedEntry[],
+  timeBefore: bigint,
+  part: Memory,
+): Generator<Body> {
+  const head = { rows: roomMax, items: 1, book: textAt(memory, bookAt), chartVersion, today };
+  let time = timeBefore;
+  for (const { content, nanoseconds } of entries) {
+    const writer = new WordWriter().open(part, headerWords);
+    writeEnvelopeHead(writer, head);
+    writer.word(ItemKind.entry);
+    writer.word(content.end - content.at);
+    writer.copy(content.memory.words, content.at, content.end - content.at);
+    while ((writer.at - headerWords) % cellWords !== 0) writer.word(0);
+    time += BigInt(nanoseconds);
+    yield { bodySize: 4 * (writer.at - headerWords), time, isLast: false, isAdded: true };
+  }
 }
 
 function writeHeader(

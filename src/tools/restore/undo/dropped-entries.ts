@@ -7,10 +7,12 @@
  */
 import { createHash } from "node:crypto";
 import { formatSummary } from "../../../formats/tables/summary.ts";
+import { sideNames } from "../../../protocol/books/decode-extensions.ts";
 import type { EntryView } from "../../../protocol/books/entry.ts";
 import { bookLimits } from "../../../protocol/books/format.ts";
 import { Mark } from "../../../protocol/books/marks.ts";
-import type { BookRecord, Expectation } from "../../../protocol/books/values.ts";
+import type { BookRecord, Expectation, Side } from "../../../protocol/books/values.ts";
+import type { GuardSides, SideNote } from "../../copy/guard-sides.ts";
 import { entryId } from "./id-set.ts";
 import { Spool } from "./spool.ts";
 
@@ -20,13 +22,22 @@ function newKey(key: string, recorded: string): string {
   return key.slice(0, new TextEncoder().encodeInto(key, room).read) + suffix;
 }
 
-/** A version of the old ledger could never match again. */
-function boundsOf(expect: readonly Expectation[], sent: EntryView): Expectation[] {
+/** A version of the old ledger could never match again. With each bound comes the side of its mark. */
+function boundsOf(
+  expect: readonly Expectation[],
+  sent: EntryView,
+): { bounds: Expectation[]; marked: (Side | undefined)[] } {
   // An import no longer knew which were about a branch.
   const isExact = (at: number) => (sent.marks & Mark.unguarded) === 0 && !sent.guardsBranch(at);
-  return expect
-    .map((each, at) => ({ ...each, version: undefined, exact: isExact(at) || undefined }))
-    .filter(({ min, max }) => min !== undefined || max !== undefined);
+  const kept = [...expect.entries()].filter(([, { min, max }]) => (min ?? max) !== undefined);
+  return {
+    bounds: kept.map(([at, each]) => ({
+      ...each,
+      version: undefined,
+      exact: isExact(at) || undefined,
+    })),
+    marked: kept.map(([at]) => sideNames[sent.sideOfGuard(at)]),
+  };
 }
 
 export class DroppedEntries {
@@ -48,8 +59,13 @@ export class DroppedEntries {
     return this.hash.copy().digest("hex").slice(0, 32);
   }
 
-  /** @param sent - Its item, which has the marks. */
-  addEntry(book: string, record: BookRecord & { type: "entry" }, sent: EntryView): void {
+  /** @param sent - Its item, which has the marks. @param sides - Of the old ledger. */
+  async addEntry(
+    book: string,
+    record: BookRecord & { type: "entry" },
+    sent: EntryView,
+    sides: GuardSides,
+  ): Promise<void> {
     const entry = { ...record.entry, date: record.date };
     // It has happened with these amounts. A program that posts it must not get others worked out.
     const isWorkedOut = entry.lines?.some(({ upTo }) => upTo !== undefined) ?? true;
@@ -58,11 +74,12 @@ export class DroppedEntries {
       const target = entry[link];
       if (target !== undefined) entry[link] = this.newKeys.get(entryId(book, target)) ?? target;
     }
-    const bounds = boundsOf(entry.expect ?? [], sent);
+    const { bounds, marked } = boundsOf(entry.expect ?? [], sent);
     entry.expect = bounds.length > 0 ? bounds : undefined;
+    const note = await sides.noteOf(bounds, marked);
     const key = newKey(record.key, record.recorded);
     this.newKeys.set(entryId(book, record.key), key);
-    this.write({ book, ...record, key, entry, replaces: record.key });
+    this.write({ book, ...record, key, entry, replaces: record.key, ...note });
   }
 
   /** Of any hold of the old ledger. Without it, a dropped hold that had expired would be posted as an open one. */
@@ -72,7 +89,7 @@ export class DroppedEntries {
       this.write({ book, type: "expiry", recorded, by: "", verified: false, key });
   }
 
-  private write(record: BookRecord & { book: string; replaces?: string }): void {
+  private write(record: BookRecord & SideNote & { book: string; replaces?: string }): void {
     const line = JSON.stringify(record);
     this.hash.update(line);
     this.rows += 1;

@@ -13,10 +13,12 @@ import { u128IsZero } from "../../../core/u128.ts";
 import type { Movements } from "../../../protocol/books/entry.ts";
 import { BookStatus, EntryFlag, linkFlags } from "../../../protocol/books/format.ts";
 import type { Line } from "../../../protocol/books/values.ts";
-import { textAt } from "../../../protocol/books/words.ts";
+import { textAt, type Words } from "../../../protocol/books/words.ts";
 import { statusName } from "../../../protocol/status.ts";
+import { headerOp } from "../../../wal/headers.ts";
 import type { Findings } from "./findings.ts";
 import { entryId } from "./id-set.ts";
+import type { LostAccounts } from "./lost-accounts.ts";
 import {
   hadEffect,
   type Item,
@@ -48,6 +50,7 @@ export class EntryJudge {
     private readonly after: WatchedBooks,
     private readonly findings: Findings,
     private readonly removed: ReadonlyMap<bigint, unknown>,
+    private readonly lost: LostAccounts,
   ) {}
 
   /** Drops and returns those of the next items that would book other amounts. It may miss some. */
@@ -73,13 +76,16 @@ export class EntryJudge {
   }
 
   /** After a part of an op, for its items from `first` on. */
-  judge(op: number, first: number): void {
+  async judge(logged: Words, first: number): Promise<void> {
     const { before, after, findings } = this;
+    const op = headerOp(logged.words, 0);
     const count = before.items.length;
     for (let index = first; index < after.items.length; index += 1) {
       const [old, now] = [before.items[index]!, after.items[index]!];
       const { time } = old;
       assert(now.time === time, "items keep their times");
+      if (index === old.first && isEntry(old.kind) && hadEffect(old) && !this.isEmptied(old))
+        await this.lost.noteNeeds(logged, old);
       if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
       else if (hadEffect(now)) {
         if (!isEntry(old.kind) || this.isEmptied(old)) continue;
@@ -91,7 +97,7 @@ export class EntryJudge {
       } else {
         // Settings fail if an entry of the same op now opens their name.
         const suspectsOp = now.status === unexecuted || !isEntry(old.kind);
-        if (findings.divides(op, count, suspectsOp) || !isEntry(old.kind)) continue;
+        if (findings.retries(op, count, suspectsOp) || !isEntry(old.kind)) continue;
         assert(!this.isEmptied(old), "an empty entry can take the place of a booked one");
         findings.drop(time, statusOf(now));
         this.noteLoss(old);

@@ -1,9 +1,10 @@
 /**
  * Finds the groups whose sign an undo changes. A group without a type counts on the side of its first account
- * (books/totals.ts), and a removed entry opens no account. The undo cannot prevent that, so it tells the operator.
+ * (books/totals.ts), and a removed entry opens no account. Programs may rely on the sign, so the undo tells the operator.
  */
-import { forEachAccount, sideOf } from "../../../books/totals.ts";
 import { lineageOf, type Rules } from "../../../protocol/books/rules.ts";
+import type { Side } from "../../../protocol/books/values.ts";
+import { firstAccountOf } from "../../copy/guard-sides.ts";
 import type { WatchedBooks } from "./watched-books.ts";
 
 export interface TurnedGroup {
@@ -12,25 +13,6 @@ export interface TurnedGroup {
   readonly currency: string;
   /** The one that now counts as positive. */
   readonly side: Side;
-}
-
-type Side = ReturnType<typeof sideOf>;
-
-async function firstSide(
-  books: WatchedBooks,
-  book: string,
-  query: { text: string; currency: number },
-): Promise<Side | undefined> {
-  let side: Side | undefined;
-  await forEachAccount(
-    books.channel(book),
-    { ...query, limit: 1 },
-    (_name, type) => {
-      side ??= sideOf(type);
-    },
-    () => side !== undefined,
-  );
-  return side;
 }
 
 export class GroupSides {
@@ -51,9 +33,10 @@ export class GroupSides {
       const id = `${book} ${currency} ${name}`;
       if (rules.of(name) !== null || this.seen.has(id)) continue;
       this.seen.add(id);
-      const query = { text: name, currency };
-      const side = await firstSide(this.after, book, query);
-      if (side !== undefined && side !== (await firstSide(this.before, book, query)))
+      const sideIn = async (books: WatchedBooks): Promise<Side | undefined> =>
+        (await firstAccountOf(books.channel(book), name, currency))?.side;
+      const side = await sideIn(this.after);
+      if (side !== undefined && side !== (await sideIn(this.before)))
         yield { book, name, currency: rules.currencies[currency]!, side };
     }
   }

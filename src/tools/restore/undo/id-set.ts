@@ -1,5 +1,8 @@
 /** What an undo removes: 128-bit ids in their wire form, and entries. Asking for another id almost never allocates. */
+
 import { readU64 } from "../../../backup/prepares.ts";
+import type { Movements } from "../../../protocol/books/entry.ts";
+import { textAt } from "../../../protocol/books/words.ts";
 
 const filterBitsLog2 = 26;
 
@@ -80,4 +83,18 @@ export function* pagesOf(keys: Iterable<string>, idsMax: number): Generator<Uint
     size = 0;
   }
   if (size > 0) yield words.subarray(0, size / 4);
+}
+
+export const accountId = (book: string, currency: number, name: string): string =>
+  JSON.stringify([book, currency, name]);
+
+/** With `parts`, that of a branch above the account. */
+export function accountIdAt(
+  book: string,
+  moves: Movements,
+  account: number,
+  parts?: number,
+): string {
+  const name = textAt(moves.memory, moves.nameAt(account));
+  return accountId(book, moves.currency(account), name.split(":", parts).join(":"));
 }

@@ -40,6 +40,7 @@ import { BookRewriter, isRefusal, type RemovedEntries } from "./book-rewriter.ts
 import { divideOp } from "./divide-op.ts";
 import type { Findings } from "./findings.ts";
 import type { IdSet } from "./id-set.ts";
+import { hadEffect } from "./watched-books.ts";
 import type { Batch, Ledgers } from "./watched-ledger.ts";
 
 const { recordWords, codeFlagsWord, debitWord, creditWord, ledgerWord } = recordConstants;
@@ -74,6 +75,8 @@ export class Rewriter {
   found = 0;
   /** Whether an event was rejected in the first changed op or later. */
   sawRejection = false;
+  /** The entries that it has added to open accounts. */
+  added = 0;
   readonly books: BookRewriter;
   /** A `Removal` for each event of the op. */
   private readonly removals = new Uint8Array(eventsMax);
@@ -110,7 +113,7 @@ export class Rewriter {
       }
       for (const batch of before.batches) this.spoil(batch);
       this.sawRejection ||= before.books.items.some(isRefusal);
-      this.books.adjust();
+      await this.books.adjust(logged);
     }
     after.beginOp();
     await (this.found > 0 ? this.appendInParts(logged) : this.append(this.memory));
@@ -123,14 +126,19 @@ export class Rewriter {
     const { books, memory } = this;
     const itemsMax = findings.itemsMax.get(headerOp(logged.words, 0)) ?? Number.POSITIVE_INFINITY;
     await books.beforePart(logged, itemsMax);
-    const staysWhole = itemsMax === Number.POSITIVE_INFINITY && books.keepsSpans(logged);
+    const { openers } = books;
+    const staysWhole =
+      itemsMax === Number.POSITIVE_INFINITY && openers.size === 0 && books.keepsSpans(logged);
+    const division = { itemsMax, openers, lastTime: () => this.last.time };
     const parts = staysWhole
-      ? [memory]
-      : divideOp(logged, memory, this.requests, itemsMax, this.part);
-    for (const part of parts) {
+      ? [{ part: memory, isAdded: false }]
+      : divideOp(logged, memory, this.requests, division, this.part);
+    for (const { part, isAdded } of parts) {
       const first = after.books.items.length;
       await this.append(part);
-      books.afterPart(logged, first);
+      // The items of both ledgers are compared by their positions.
+      if (isAdded) this.added += after.books.items.splice(first).filter(hadEffect).length;
+      await books.afterPart(logged, first);
       await books.beforePart(logged, itemsMax);
     }
   }

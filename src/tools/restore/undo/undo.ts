@@ -54,6 +54,8 @@ export interface Undo {
   readonly list: ChangeList;
   /** The number of accounts whose balances differ. */
   readonly accounts: number;
+  /** The number of holds that open accounts in the place of an emptied entry. */
+  readonly openingHolds: number;
   /** The timestamp of the last transfer in the old ledger, which may be a removed one. */
   readonly lastTransfer: bigint;
 }
@@ -209,7 +211,13 @@ class Undoing {
     this.sawRejection = rewriter.sawRejection;
     const accounts = await comparison.finish();
     const lastTransfer = ledgers.before.replay.lastRows.transfers.time;
-    return { plan: { ...plan, log }, list, accounts, lastTransfer };
+    return {
+      plan: { ...plan, log },
+      list,
+      accounts,
+      openingHolds: rewriter.added / 2,
+      lastTransfer,
+    };
   }
 
   private listRejections(ledgers: Ledgers, list: ChangeList): Promise<void> {

@@ -24,6 +24,7 @@ import {
   cellWords,
   ItemKind,
   RecordKind,
+  recordHeadWords,
   recordLayout,
 } from "../../../protocol/books/format.ts";
 import { listPosition, listSize } from "../../../protocol/books/marks.ts";
@@ -32,6 +33,8 @@ import { allocateWords, textAt } from "../../../protocol/books/words.ts";
 import { isOfBooks, isRead } from "../../../protocol/operations.ts";
 import { statusName } from "../../../protocol/status.ts";
 import { headerMessageSize, type Memory } from "../../../wal/headers.ts";
+import { GuardSides } from "../../copy/guard-sides.ts";
+import { accountId } from "./id-set.ts";
 
 const head = recordLayout.word;
 
@@ -69,6 +72,8 @@ export function bookWritesOf(prepare: Memory, request: PrepareRequests): BookWri
 
 export interface Item {
   readonly book: string;
+  /** The one that its request names. */
+  readonly chartVersion: number;
   /** The word of the prepare at which it begins, with its kind. */
   readonly at: number;
   readonly kind: number;
@@ -103,6 +108,9 @@ export class WatchedBooks {
   private cellsEnd = 0;
   /** By its time: where an entry or an expiry begins in `cells`. */
   readonly records = new Map<bigint, number>();
+  /** By the time of an entry: where the records of the accounts that it has opened begin. */
+  private readonly openings = new Map<bigint, number[]>();
+  private readonly sides = new Map<string, GuardSides>();
   private readonly channels = new Map<string, Channel>();
   private readonly view = new EntryView();
   private knownNames: readonly string[] = [];
@@ -114,6 +122,7 @@ export class WatchedBooks {
     this.tableRows = 0;
     this.items.length = 0;
     this.records.clear();
+    this.openings.clear();
     this.cellsEnd = 0;
   }
 
@@ -131,7 +140,7 @@ export class WatchedBooks {
 
   /** @param results - Empty if the write was not executed. */
   private noteWrite(prepare: Memory, write: BookWrite, results: Uint32Array): void {
-    const { bookAt, items, itemsAt } = write.envelope;
+    const { bookAt, chartVersion, items, itemsAt } = write.envelope;
     const { words } = prepare;
     const book = textAt(prepare, bookAt);
     let time = write.timeBefore;
@@ -144,7 +153,7 @@ export class WatchedBooks {
       const list = status === BookStatus.ok ? listWordAt(words, at) : 0;
       const first = this.items.length - listPosition(list);
       const end = first + Math.max(1, listSize(list));
-      this.items.push({ book, at, kind: words[at]!, time, status, first, end });
+      this.items.push({ book, chartVersion, at, kind: words[at]!, time, status, first, end });
     }
   }
 
@@ -169,7 +178,27 @@ export class WatchedBooks {
       const kind = words[at + head.kind];
       if (kind === RecordKind.entry || kind === RecordKind.expiry)
         this.records.set(readU64(words, at + head.time), at);
+      if (kind !== RecordKind.account) continue;
+      const time = readU64(words, at + head.time);
+      if (!this.openings.has(time)) this.openings.set(time, []);
+      this.openings.get(time)!.push(at);
     }
+  }
+
+  /** As `accountId`s. */
+  openedBy({ book, time }: Item): string[] {
+    const { cells } = this;
+    return (this.openings.get(time) ?? []).map((at) =>
+      accountId(book, cells.words[at + head.detail]!, textAt(cells, at + recordHeadWords)),
+    );
+  }
+
+  /** For the guards of an entry that this ledger has judged. */
+  async sidesAt({ book, chartVersion }: Item): Promise<GuardSides> {
+    const channel = this.channel(book);
+    if ((channel.chart?.version ?? 0) < chartVersion) await channel.readChart();
+    if (!this.sides.has(book)) this.sides.set(book, new GuardSides(channel));
+    return this.sides.get(book)!;
   }
 
   /** One of `records`. Valid until the next call. */
