@@ -75,9 +75,9 @@ test.each(["debits_posted", "credits_posted", "debits_pending"] as const)(
 const hourMs = 3_600_000;
 
 /** A book whose clock is ten hours behind that of the cluster into which it is imported. */
-async function importedLater(entries: Record<string, NewEntry>) {
+async function importedLater(entries: Record<string, NewEntry>, level: { levelMax?: number } = {}) {
   const startMs = Date.now() - 10 * hourMs;
-  const ledger = await openLedger(":memory:", { now: () => startMs });
+  const ledger = await openLedger(":memory:", { now: () => startMs, ...level });
   onTestFinished(() => ledger.close());
   const old = await openBooks(ledger);
   await old.define({ ...chart, revision: 7, fiscalYearStart: "04-01" });
@@ -114,10 +114,12 @@ test("open holds keep their deadlines, and their retries still match", async () 
 });
 
 test("an overdue hold outlasts the import of an entry that expects it", async () => {
-  const { books, again } = await importedLater({
+  const entries = {
     overdue: hold(3),
     sweep: { lines: [line(ada, bob, 80)], expect: [{ account: ada, max: "0.00 USD" }] },
-  });
+  };
+  // Up to this level, `max` bounds the available balance.
+  const { books, again } = await importedLater(entries, { levelMax: 6 });
   expect(await books.entry("overdue")).toMatchObject({ hold: { seconds: 61 } });
   expect(await again()).toMatchObject({ books: { lateSecondsMax: 61 } });
 });

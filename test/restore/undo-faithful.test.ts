@@ -34,7 +34,8 @@ const ways: Record<string, (books: Books, entries: Entries) => Promise<unknown>>
 };
 
 test.for(Object.keys(ways))("captures and reversals of a changed rest, posted %s", async (way) => {
-  const { ledger, books } = await openShop(fresh());
+  // From level 7 on, the deposit that is held again would rightly refuse `bounded`.
+  const { ledger, books } = await openShop(fresh(), { levelMax: 6 });
   const entries: Entries = {
     right: { lines: [line("bank", bob, 100)] },
     wrong: { lines: [line("bank", bob, 2000)] },
