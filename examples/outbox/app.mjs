@@ -3,6 +3,9 @@
 import { createInterface } from "node:readline";
 import { db, transaction } from "./database.mjs";
 
+/** A customer's text as one part of a name: ":" would begin another part, and "*" stands for any. */
+const part = (text) => encodeURIComponent(text.normalize()).replaceAll("*", "%2A");
+
 const entry = (debit, credit, amount) => ({ lines: [{ debit, credit, amount: `${amount} USD` }] });
 const entriesOf = {
   "top-up": (wallet, amount) => [entry("bank", wallet, amount)],
@@ -16,7 +19,7 @@ async function accept(id, customer, kind, amount) {
     [id, customer, kind, amount],
   );
   if (rowCount === 0) return; // The request was delivered before.
-  const entries = JSON.stringify(entriesOf[kind](`wallets:${customer}`, amount));
+  const entries = JSON.stringify(entriesOf[kind](`wallets:${part(customer)}`, amount));
   await db.query("insert into outbox (key, entries) values ($1, $2)", [`payment-${id}`, entries]);
 }
 

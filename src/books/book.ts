@@ -8,6 +8,7 @@ import { bookLimits, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
+import { requireExplicit, strictnessOfCall } from "./ambiguous.ts";
 import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
@@ -103,33 +104,55 @@ export function stoppable(books: Books, check: () => void): Books {
   return { ...books, ...limitedReads(channelOf(books), readsOver, check) };
 }
 
-function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
-  const closing = new AbortController();
-  let closed: Promise<void> | null = null;
+type Writes = Pick<Books, "define" | "post" | "postMany" | "update" | "lock">;
+
+export function writesOver(channel: Channel, ofBook = channel.strictness): Writes {
   const warn = (warning: Warning): void => warnOfLimits(channel.book, warning);
-  const viewFor = (options: unknown): WriteChannel =>
-    hasLimits(options)
-      ? new StoppableChannel(channel, new CallLimits(channel, [options]))
-      : channel;
-  const write = <T, Options extends Nullable<WriteOptions> | undefined>(
+  const viewFor = (options: unknown, strictness = ofBook): WriteChannel => {
+    const limits = hasLimits(options) ? new CallLimits(channel, [options]) : null;
+    if (limits === null && strictness === channel.strictness) return channel;
+    return new StoppableChannel(channel, limits, undefined, strictness);
+  };
+  const change = <T, Options extends Nullable<WriteOptions> | undefined>(
+    method: "define" | "update" | "lock",
     options: Options,
     work: (view: WriteChannel, rest: WithoutNull<Options>) => Promise<T>,
   ): Promise<T> => {
     const view = viewFor(options);
-    const done = view.calls.during(() => work(view, plainOptions(options)));
+    const done = view.calls.during(() => {
+      requireExplicit(ofBook, method, options);
+      return work(view, plainOptions(options));
+    });
     return options?.dryRun
       ? done.catch((error) => Promise.reject(withOutcome(error, "none")))
       : done;
   };
   return {
-    ...limitedReads(channel, readsOver),
     define: (chart, options) =>
-      write(options, (view, rest) => define(view, chart, rest, rest?.dryRun ? {} : { warn })),
-    post: (key, entry, options) => post(viewFor(options), key, entry, plainOptions(options)),
-    postMany: (entries, options) => write(options, (view, rest) => postMany(view, entries, rest)),
+      change("define", options, (view, rest) => {
+        requireExplicit(ofBook, "a chart", chart);
+        return define(view, chart, rest, rest?.dryRun ? {} : { warn });
+      }),
+    post(key, entry, options) {
+      const view = viewFor(options, strictnessOfCall(ofBook, "post", options));
+      return post(view, key, entry, plainOptions(options));
+    },
+    postMany(entries, options) {
+      const view = viewFor(options, strictnessOfCall(ofBook, "postMany", options));
+      return view.calls.during(() => postMany(view, entries, plainOptions(options)));
+    },
     update: (account, settings, options) =>
-      write(options, (view, rest) => update(view, account, settings, rest)),
-    lock: (period, options) => write(options, (view, rest) => lock(view, period, rest)),
+      change("update", options, (view, rest) => update(view, account, settings, rest)),
+    lock: (period, options) => change("lock", options, (view, rest) => lock(view, period, rest)),
+  };
+}
+
+function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
+  const closing = new AbortController();
+  let closed: Promise<void> | null = null;
+  return {
+    ...limitedReads(channel, readsOver),
+    ...writesOver(channel),
     events: (options) =>
       bookEvents(client.readEvents, channel, closing.signal, copyOf(options, eventFields)),
     backup(path, options) {
@@ -144,10 +167,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   };
 }
 
-type Reads = Omit<
-  Books,
-  "define" | "post" | "postMany" | "update" | "lock" | "events" | "backup" | "close"
->;
+type Reads = Omit<Books, keyof Writes | "events" | "backup" | "close">;
 
 function readsOver(channel: ReadChannel): Reads {
   const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);

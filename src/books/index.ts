@@ -8,6 +8,7 @@ import type { LedgerOptions } from "../embedded/ledger.ts";
 import { shareLedger } from "../embedded/open-ledger.ts";
 import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
+import { requireExplicit } from "./ambiguous.ts";
 import { bookOf, openBook } from "./book.ts";
 import type { ChartNames } from "./chart-names.ts";
 import { checkFields, copyOf, flagOf } from "./input.ts";
@@ -54,6 +55,9 @@ export async function openBooks<
   checkFields("the options", options, [...fields, ...ledgerOptionNames]);
   const { book, by, chart, strict, ...ofLedger } = copyOf(options, fields) as OpenBooksOptions;
   const strictness = flagOf("strict", strict) ? Strictness.strict : Strictness.warning;
+  requireExplicit(strictness, "openBooks", options);
+  // Before a file is created.
+  requireExplicit(strictness, "a chart", chart);
   const books = await openAt(where, bookOf({ book, by }), strictness, ofLedger);
   try {
     if (chart !== undefined) await books.define(chart);

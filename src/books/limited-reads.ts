@@ -3,7 +3,11 @@
  * channel of its own (stoppable-channel.ts), so no read knows about them. Other calls go straight to the shared channel.
  *
  * Each page of a list is a call. It has the options of the list and its own.
+ *
+ * Filters are judged here (ambiguous.ts), because the reads get them without their nulls.
  */
+import { isObject } from "../protocol/books/chart.ts";
+import { judge, type Place } from "./ambiguous.ts";
 import { CallLimits, hasLimits, plainOptions } from "./call-limits.ts";
 import type { Channel, ReadChannel } from "./channel.ts";
 import { listOf } from "./lists.ts";
@@ -28,6 +32,13 @@ function untilAborted<T>(list: List<T>, limits: CallLimits): List<T> {
   };
 }
 
+/** A read over it fails as any other does: a promise rejects, and a list fails at each page. */
+function refusing(channel: Channel, refusal: Error): ReadChannel {
+  return new StoppableChannel(channel, null, () => {
+    throw refusal;
+  });
+}
+
 /** @param check - See `StoppableChannel`. */
 export function limitedReads<Reads extends object>(
   channel: Channel,
@@ -41,6 +52,9 @@ export function limitedReads<Reads extends object>(
     const readWith = (options: readonly CallOptions[], given: unknown[]): ReturnType<Read> =>
       over(new StoppableChannel(channel, limitsOf(options), check))[name]!(...given);
     return (...given) => {
+      const refusal = judge(channel.strictness, name as Place, given.find(isObject));
+      if (refusal !== null)
+        return over(refusing(channel, refusal))[name]!(...given.map(plainOptions));
       const last = given.at(-1);
       const own = hasLimits(last) ? [{ signal: last.signal, timeoutMs: last.timeoutMs }] : [];
       const result = own.length === 0 ? plain(...given) : readWith(own, given.map(plainOptions));

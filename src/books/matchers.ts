@@ -15,6 +15,9 @@ function folded(text: string): string {
 /** Runs of letters and digits, with one space before and after each. */
 const spaced = (text: string): string => ` ${text} `.replace(/[^\p{L}\p{N}]+/gu, " ");
 
+/** Null if there are none, and the search then finds everything. */
+export const wordsOf = (wanted: string): string[] | null => folded(wanted).match(/\S+/g);
+
 /**
  * Each word must be a part of one of the texts, or a whole word in one of the ids. Many ids are random digits and letters,
  * among which "fee" or "1042" would occur by chance. No character is a wildcard.
@@ -22,7 +25,7 @@ const spaced = (text: string): string => ` ${text} `.replace(/[^\p{L}\p{N}]+/gu,
 export function wordMatcher(
   wanted: string,
 ): (texts: readonly (string | null | undefined)[], ids?: readonly string[]) => boolean {
-  const words = folded(wanted).match(/\S+/g);
+  const words = wordsOf(wanted);
   if (words === null) return () => true;
   return (texts, ids = []) => {
     const text = folded(texts.join(" "));

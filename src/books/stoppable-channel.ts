@@ -24,6 +24,7 @@ export class StoppableChannel implements WriteChannel {
     private readonly shared: Channel,
     private readonly limits: CallLimits | null,
     private readonly check?: () => void,
+    readonly strictness: Strictness = shared.strictness,
   ) {
     this.book = shared.book;
     this.calls = limits ?? shared.calls;
@@ -65,10 +66,6 @@ export class StoppableChannel implements WriteChannel {
 
   async askLevel(): Promise<boolean> {
     return this.share(() => this.shared.askLevel());
-  }
-
-  get strictness(): Strictness {
-    return this.shared.strictness;
   }
 
   get poster(): Poster {

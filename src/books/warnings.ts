@@ -26,9 +26,19 @@ export function warnOnce(notice: Notice): void {
 
 /** What a book does about an ambiguous call. Our own tools are silent: their user cannot change their calls. */
 export class Strictness {
-  static readonly silent = new Strictness();
-  static readonly warning = new Strictness();
-  static readonly strict = new Strictness();
+  static readonly silent = new Strictness(false);
+  static readonly warning = new Strictness(false);
+  static readonly strict = new Strictness(true);
+
+  private constructor(
+    private readonly refuses: boolean,
+    readonly ofEveryEntry: Refused | null = null,
+  ) {}
+
+  /** For one call of a strict book, whose options are ambiguous. */
+  static refusingEntries(refusal: Refused): Strictness {
+    return new Strictness(true, refusal);
+  }
 
   /** For what `strict` allows too. */
   warn(notice: Notice): void {
@@ -37,7 +47,7 @@ export class Strictness {
 
   /** Null if the call may go on. */
   refusalOf(notice: Notice): Refused | null {
-    if (this === Strictness.strict) return new Refused("malformed", notice.text);
+    if (this.refuses) return new Refused("malformed", notice.text);
     this.warn(notice);
     return null;
   }

@@ -336,3 +336,33 @@ test("silent connections make way for a caller, and one with a request stays", a
   busy.socket.write("{}");
   expect(await busy.answer).toContain("204");
 });
+
+test("with strict, an ambiguous null is refused unless its entry is booked", async () => {
+  const { api, books, put } = await shop();
+  const refund = { reverses: "order", lines: null };
+  await books.post("order", { lines });
+  await books.post("cart", { lines, hold: {} });
+  const capture = { settles: "cart", action: "capture", lines: [] };
+  for (const entry of [refund, capture, { lines: [{ ...lines[0], upTo: null }] }])
+    expect(await put("refund?strict=true", entry)).toBe("400 malformed");
+  const entries = [
+    { key: "plain", lines, memo: null },
+    { key: "refund", ...refund },
+  ];
+  const statuses = async (atomic: boolean | null) => {
+    const { body } = await api.send("POST", `${book}/entries?strict=true`, { atomic, entries });
+    return body.results.map(({ status }: { status: number }) => status);
+  };
+  expect(await statuses(true)).toEqual([422, 400]);
+  expect(await statuses(null)).toEqual([400, 400]);
+  expect(await statuses(false)).toEqual([201, 400]);
+  expect(await put("refund", refund)).toBe("201");
+  expect(await put("refund?strict=true", refund)).toBe("200");
+  expect(await statuses(true)).toEqual([200, 200]);
+  expect(await put("end?strict=true", { key: "end", settles: "cart" })).toBe("201");
+
+  for (const query of ["entries?account=", "accounts?under=", "balances?currency=USD&match="])
+    expect((await api.get(`${book}/${query}`)).outcome).toBe("400 malformed");
+  expect((await api.get(`${book}/entries?account=null`)).body.code).toBe("unknown_account");
+  expect((await api.get(`${book}/search/entries?text=&tags=%7B%7D`)).outcome).toBe("200");
+});

@@ -178,6 +178,10 @@ const chartRoutes = [
   ),
 ];
 
+const strict = optional(
+  schemas.flag("Refuses a `null` that would move more or drop a guard, such as that of `lines`."),
+);
+
 const entryRoutes = [
   route(
     {
@@ -188,7 +192,7 @@ const entryRoutes = [
       summary: "Post an entry",
       description: "Books all lines or none. After a 503 or no answer, repeat it unchanged.",
       params: { book, key },
-      query: { dryRun: optional(schemas.flag("Only checks the entry.")) },
+      query: { dryRun: optional(schemas.flag("Only checks the entry.")), strict },
       body: schemas.NewEntry,
       result: schemas.Posted,
       conditional: true,
@@ -197,7 +201,8 @@ const entryRoutes = [
     async ({ caller, params: { book, key }, query, body, reply }) => {
       const { key: stated, ...fields } = body;
       // A key alone must not pass for `{}`, which books an empty entry.
-      const entry = stated === undefined ? fields : { ...fields, lines: fields.lines };
+      const isKeyAlone = stated !== undefined && Object.keys(fields).length === 0;
+      const entry = isKeyAlone ? { lines: undefined } : fields;
       if (stated !== undefined && stated.normalize() !== key.normalize()) throw keyMismatch(key);
       const { request } = reply;
       // An entry never goes away, so If-Match can be judged first. Only posting shows that a key is still free.
@@ -224,13 +229,14 @@ const entryRoutes = [
         "Each is booked or refused on its own, in order, or with `atomic` all or none. Check every result. " +
         "If the body does not fit its schema, none is booked.",
       params: { book },
+      query: { strict },
       body: schemas.Bulk,
       result: schemas.BulkResults,
       weight: 4 * limits.listBytes,
     },
-    ({ caller, params, body }) =>
+    ({ caller, params, query, body: { entries, ...manner } }) =>
       caller.write(params.book, (books) =>
-        (body.atomic ? postAtomic : postAll)(books, body.entries),
+        (manner.atomic ? postAtomic : postAll)(books, entries, { ...manner, ...query }),
       ),
   ),
   route(

@@ -1,8 +1,10 @@
 /** Posts the entries of a request: one, many on their own, or a list that is booked all or none. */
-import { channelOf } from "../../books/book.ts";
+import { strictnessOfCall } from "../../books/ambiguous.ts";
+import { channelOf, writesOver } from "../../books/book.ts";
 import { hasCode } from "../../books/channel.ts";
 import { withOutcome } from "../../books/lane.ts";
 import type { Books, PostRefusal } from "../../books/types.ts";
+import { Strictness } from "../../books/warnings.ts";
 import { readBack } from "../../books/writes/post.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
@@ -11,16 +13,32 @@ import type { NewEntry } from "../../protocol/books/values.ts";
 import { failedWith } from "./caller.ts";
 import { preconditionFailed } from "./conditions.ts";
 import { Problem, problemOf } from "./problem.ts";
+import { withNulls } from "./spellings.ts";
 
 type Keyed = NewEntry & { key: string };
 type Posting = ReturnType<Books["post"]>;
 
+/** What a request says besides its entries. */
+interface Manner {
+  readonly strict?: boolean;
+  /** Present but undefined if it was `null`. */
+  readonly atomic?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** Generated clients write `null` for every unset field, so only a caller that asks for it gets a strict book's refusals. */
+function writesFor(books: Books, manner: Manner): Pick<Books, "post" | "postMany"> {
+  if (!manner.strict) return books;
+  const strictness = strictnessOfCall(Strictness.strict, "postMany", withNulls(manner));
+  return writesOver(channelOf(books), strictness);
+}
+
 /**
  * If a client sends `[]` for every unset list, its empty lines do not ask for a release. But a body that release 0.2.0
  * accepted keeps its meaning: it has no `force`, and no `null`, which is `undefined` by now. With the action
- * "capture", such a client's empty lines are unset too, although the library would refuse them.
+ * "capture", such a client's empty lines are unset too, although the library would refuse them. A strict caller is no such client.
  */
-function asMeant(entry: NewEntry): NewEntry {
+function asMeant(entry: NewEntry, { strict }: Manner): NewEntry {
   const { settles, action, lines, expect, force } = entry;
   const fillsLists =
     force?.length === 0 || (expect?.length === 0 && Object.values(entry).includes(undefined));
@@ -29,17 +47,13 @@ function asMeant(entry: NewEntry): NewEntry {
       'lines and other lists are empty, as if they were unset; give the action "capture" or "release"';
     throw new Refused("malformed", detail);
   }
+  if (strict) return withNulls(entry);
   const capturesAll = action === "capture" && lines?.length === 0;
   return capturesAll ? { ...entry, lines: undefined } : entry;
 }
 
-export async function post(
-  books: Books,
-  key: string,
-  entry: NewEntry,
-  options?: { dryRun?: boolean },
-): Posting {
-  return books.post(key, asMeant(entry), options);
+export async function post(books: Books, key: string, entry: NewEntry, manner: Manner): Posting {
+  return writesFor(books, manner).post(key, asMeant(entry, manner), { dryRun: manner.dryRun });
 }
 
 export async function onlyIfNew(posting: Posting): Posting {
@@ -61,11 +75,11 @@ function ownProblem(error: unknown, { force = [] }: NewEntry): Problem | null {
 }
 
 /** If the cluster leaves one entry unanswered, the whole call fails, so that no caller overlooks it in a 200. */
-export async function postAll(books: Books, entries: readonly Keyed[]) {
+export async function postAll(books: Books, entries: readonly Keyed[], manner: Manner) {
   const failures: unknown[] = [];
   const results = await Promise.all(
     entries.map(({ key, ...entry }) =>
-      post(books, key, entry).then(
+      post(books, key, entry, manner).then(
         (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
         (error: unknown) => {
           const problem = ownProblem(error, entry);
@@ -92,13 +106,13 @@ function problemOfResult({ code, message, line, account }: PostRefusal): Problem
 }
 
 /** The library answers a list with short results, so the entries are read afterwards. */
-export async function postAtomic(books: Books, entries: readonly Keyed[]) {
+export async function postAtomic(books: Books, entries: readonly Keyed[], manner: Manner) {
   if (entries.length > bookLimits.listEntries) {
     const detail = `an atomic list may have at most ${bookLimits.listEntries} entries`;
     throw new Problem(413, "too_large", detail);
   }
-  const list = entries.map(({ key, ...entry }) => ({ key, entry: asMeant(entry) }));
-  const answers = await books.postMany(list, { atomic: true });
+  const list = entries.map(({ key, ...entry }) => ({ key, entry: asMeant(entry, manner) }));
+  const answers = await writesFor(books, manner).postMany(list, { atomic: true });
   // The cluster may not have seen this caller at all.
   if (answers.every(({ status }) => status === "refused")) await books.chart();
   const channel = channelOf(books);

@@ -50,6 +50,11 @@ export function respell(shape: Shape, value: unknown, writesUnset = false): unkn
   return value;
 }
 
+/** Of a body after `respell`: a copy with its unset fields as `null` again. JSON has no other `undefined`. */
+export function withNulls<T>(value: T): T {
+  return JSON.parse(JSON.stringify(value, (_name, field) => field ?? null));
+}
+
 function respellFields(
   shapes: Readonly<Record<string, Shape>>,
   fields: Record<string, unknown>,
