@@ -9,6 +9,7 @@ import {
   importJournal,
 } from "../../src/tools/journal-import/import-journal.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
+import { firstInCi } from "../support/sweeps.ts";
 
 const path = join(temporaryFolder(), "journal.csv");
 let ledger: Awaited<ReturnType<typeof openLedger>>;
@@ -78,7 +79,7 @@ const rereads: [string, ImportOptions, string, ImportOptions, string][] = [
   ],
 ];
 
-for (const layout of ["pairs", "rows"] as const) {
+for (const layout of firstInCi(1, ["pairs", "rows"])) {
   test.each(rereads)(
     `%s with %j is not booked again as %s with %j, in ${layout}`,
     async (first, wrong, second, right, balance) => {
