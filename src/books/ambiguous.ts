@@ -269,11 +269,22 @@ export function strictnessOfCall(
   return refusal === null ? strictness : Strictness.refusingEntries(refusal);
 }
 
+/** Looking up fields that are absent costs several times as much as this test, which nearly every entry fails. */
+function mayHaveNull(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  for (const field in value) if ((value as Given)[field] === null) return true;
+  // The getters of a class are not enumerable.
+  return value.constructor !== Object;
+}
+
+const judgePart: typeof judge = (strictness, place, value) =>
+  mayHaveNull(value) ? judge(strictness, place, value) : null;
+
 function judgeEach(strictness: Strictness, place: Place, list: unknown): Refused | null {
   // Any other list is refused later.
   if (!Array.isArray(list) || list.length > bookLimits.lines) return null;
   for (const element of list) {
-    const refusal = judge(strictness, place, element);
+    const refusal = judgePart(strictness, place, element);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -285,8 +296,8 @@ export function judgeEntry(strictness: Strictness, entry: object | undefined): R
   const { lines, hold, expect } = entry as Given;
   return (
     strictness.ofEveryEntry ??
-    judge(strictness, "an entry", entry) ??
-    judge(strictness, "a hold", hold) ??
+    judgePart(strictness, "an entry", entry) ??
+    judgePart(strictness, "a hold", hold) ??
     judgeEach(strictness, "a line", lines) ??
     judgeEach(strictness, "an expectation", expect)
   );

@@ -152,6 +152,17 @@ test("a null that the other fields leave without effect is harmless", async () =
     expect(await codeOf(strict.post("k", entry, { dryRun }))).toBe("ok");
 });
 
+test("a null from the getter of a class counts too", async () => {
+  const { strict } = await watchedShop();
+  class Refund {
+    readonly reverses = "top-up";
+    get lines() {
+      return null;
+    }
+  }
+  expect(await codeOf(strict.post("k", new Refund()))).toBe("malformed");
+});
+
 test("empty tags and a text without words are as ambiguous as null", async () => {
   const { books, strict } = await watchedShop();
   for (const search of [{ tags: {} }, { text: "" }, { text: " \u0301" }]) {
