@@ -4,12 +4,14 @@ import { firstInCi, nightlyTest, releaseTest } from "../support/sweeps.ts";
 import { runLife } from "./run-life.ts";
 import { steps } from "./steps/index.ts";
 
-const lives = [
+const lives: { seed: number; given: string[]; level?: number }[] = [
   { seed: 2, given: ["raise", "move", "books", "undo"] },
   { seed: 3, given: ["copy", "backup", "restore", "resize"] },
   { seed: 1, given: ["undo", "resubmit", "import"] },
   { seed: 4, given: ["payroll"] },
   { seed: 6, given: ["books", "backup", "raise", "undo", "import"] },
+  { seed: 7, given: ["undo", "resubmit", "import"], level: 6 },
+  { seed: 8, given: ["backup", "raise", "undo", "resubmit"], level: 6 },
 ];
 
 test("the lives below take every step", () => {
@@ -20,14 +22,14 @@ test("the lives below take every step", () => {
 
 test.for(firstInCi(2, lives))(
   "a ledger equals its model after each of $given",
-  async ({ seed, given }) => {
-    expect((await runLife(seed, given)).failure).toBeNull();
+  async ({ seed, given, level }) => {
+    expect((await runLife(seed, { steps: given, level })).failure).toBeNull();
   },
 );
 
 nightlyTest("a seed repeats its calls and steps", async () => {
   const choices = async (): Promise<string[]> => {
-    const { trace, failure } = await runLife(5, ["restore"]);
+    const { trace, failure } = await runLife(5, { steps: ["restore"] });
     expect(failure).toBeNull();
     return trace.filter((line) => /^(step| {4}\S)/.test(line));
   };

@@ -157,9 +157,12 @@ export class Life {
       this.model.callTogether(group),
     );
     for (const [index, call] of calls.entries()) {
-      const { status, moved } = outcomes[index]!;
+      const { status, moved, verdict } = outcomes[index]!;
       this.reach("a list is refused", status === "other_refused");
       this.reach("a branch refuses an entry", status === "expectation_failed");
+      this.reach("a guard is refused as backwards", verdict?.fault === "backwards");
+      this.reach("a guard's max refuses a hold", verdict?.fault === "max" && "hold" in call);
+      this.reach("a side is refused below its level", status === "level_too_low");
       if (index < 3) this.note(`    ${callText(call)}: ${status}`);
       const answer = answers[index]!;
       this.checkEqual(answer.status, status, "a call gets the model's answer");

@@ -1,15 +1,18 @@
 /** `npm run life`: runs a range of seeds, and says what they have failed or never reached. */
 import { parseArgs } from "node:util";
+import { formatLevel } from "../../src/core/format-level.ts";
 import { goals } from "./run-life.ts";
 import { steps } from "./steps/index.ts";
 import { serveLives, Worker } from "./workers.ts";
 
 const names = steps.map(({ name }) => name);
-const usage = `Usage: npm run life -- [--seed=FIRST] [--seeds=COUNT] [--steps=NAME,...] [--jobs=COUNT] [--bail] [--log]
+const usage = `Usage: npm run life -- [--seed=FIRST] [--seeds=COUNT] [--steps=NAME,...] [--level=LEVEL]
+                       [--jobs=COUNT] [--bail] [--log]
 
 Runs the lives of COUNT seeds (default 1) from FIRST on (default 1).
 
   --steps  Takes these steps instead of random ones: ${names.join(", ")}.
+  --level  Begins at this format level instead of a random one.
   --jobs   Runs so many lives side by side (default 1). A life mostly waits, so three fit on one core.
   --bail   Starts no further seed after a failure.
   --log    Also prints the steps of the lives that pass.`;
@@ -19,6 +22,7 @@ const { values } = parseArgs({
     seed: { type: "string", default: "1" },
     seeds: { type: "string", default: "1" },
     steps: { type: "string" },
+    level: { type: "string" },
     jobs: { type: "string", default: "1" },
     bail: { type: "boolean" },
     log: { type: "boolean" },
@@ -27,8 +31,10 @@ const { values } = parseArgs({
 });
 const [first, count, jobs] = [Number(values.seed), Number(values.seeds), Number(values.jobs)];
 const given = values.steps?.split(",");
+const level = values.level === undefined ? undefined : Number(values.level);
+const isLevel = level === undefined || formatLevel(level) !== null;
 const isRange = [first, count, jobs].every(Number.isSafeInteger) && count > 0 && jobs > 0;
-if (values.help || !isRange || given?.some((name) => !names.includes(name))) {
+if (values.help || !isRange || !isLevel || given?.some((name) => !names.includes(name))) {
   console.log(usage);
   process.exit(values.help ? 0 : 1);
 }
@@ -64,4 +70,4 @@ async function runSeeds(): Promise<void> {
 }
 
 if (process.send === undefined) await runSeeds();
-else serveLives(given);
+else serveLives({ steps: given, level });

@@ -25,6 +25,14 @@ export const goals: readonly string[] = [
   ...situations,
 ];
 
+/** What the seed does not draw. */
+export interface Given {
+  /** The names of the life's steps. */
+  readonly steps?: readonly string[] | undefined;
+  /** The format level at which it begins. It then has books, if that level keeps any and no step is about them. */
+  readonly level?: number | undefined;
+}
+
 export interface Lived {
   readonly reached: ReadonlySet<string>;
   readonly trace: readonly string[];
@@ -35,20 +43,20 @@ export interface Lived {
 /** A process keeps its ports until it ends, so its lives share them. */
 let sites: Promise<number[][]> | undefined;
 
-/**
- * One at a time: a life sets the clocks of its process.
- * @param given - The names of its steps. Default: the seed draws them.
- */
-export async function runLife(seed: number, given?: readonly string[]): Promise<Lived> {
+/** One at a time: a life sets the clocks of its process. */
+export async function runLife(seed: number, given: Given = {}): Promise<Lived> {
   sites ??= Promise.all([freePorts(3), freePorts(3)]);
   const folder = mkdtempSync(join(tmpdir(), "pacioli-life-"));
   const returnMemory = reuseMemory();
   const life = new Life(seed, folder, await sites);
+  const options = Object.entries(given).map(([name, value]) =>
+    value ? ` --${name}=${value}` : "",
+  );
   const failureOf = (error: unknown): string =>
     [
       `seed ${seed} failed: ${error instanceof Error ? error.stack : error}`,
       ...life.trace,
-      `repeat it with: npm run life -- --seed=${seed}${given ? ` --steps=${given}` : ""}`,
+      `repeat it with: npm run life -- --seed=${seed}${options.join("")}`,
     ].join("\n");
   // A failed assertion in a server ends the process, and its timing may not come again.
   const onCrash = (error: unknown): void => console.error(failureOf(error));
@@ -63,19 +71,35 @@ export async function runLife(seed: number, given?: readonly string[]): Promise<
   return { reached, trace, failure: errors.length === 0 ? null : failureOf(errors[0]) };
 }
 
-async function live(life: Life, given: readonly string[] | undefined): Promise<void> {
-  const { random } = life;
-  // Most lives begin with books. Only the others can be moved.
-  const isOld = given?.some((name) => /^(move|raise|books)$/.test(name)) ?? random.chance(0.2);
+/** Most lives begin with books. Only the others can be moved. */
+function drawBeginning(
+  { random }: Life,
+  { steps, level }: Given,
+): { level: number; hasBooks: boolean } {
   const { number: latest } = levelLatest;
-  life.level = isOld ? random.range(1, given?.includes("raise") ? latest - 1 : latest) : latest;
-  // Some books are from before the latest level.
-  if (given === undefined ? !isOld && random.chance(0.2) : given[0] === "books")
-    life.level = given === undefined ? random.range(booksLevel, latest - 1) : booksLevel;
+  const has = (pattern: RegExp) => steps?.some((name) => pattern.test(name));
+  if (level !== undefined)
+    return { level, hasBooks: level >= booksLevel && !has(/^(move|books)$/) };
+  if (steps?.[0] === "books") return { level: booksLevel, hasBooks: false };
+  if (has(/^(move|raise|books)$/) ?? random.chance(0.2))
+    return { level: random.range(1, has(/^raise$/) ? latest - 1 : latest), hasBooks: false };
+  if (steps !== undefined || random.chance(0.55)) return { level: latest, hasBooks: true };
+  // Most old books are from the level before the latest, which has guards with other rules.
+  return {
+    level: random.chance(0.6) ? latest - 1 : random.range(booksLevel, latest - 2),
+    hasBooks: true,
+  };
+}
+
+async function live(life: Life, all: Given): Promise<void> {
+  const { random } = life;
+  const { steps: given } = all;
+  const { level, hasBooks } = drawBeginning(life, all);
+  life.level = level;
   life.note(`begin at level ${life.level}`);
   await life.adopt(await life.emptyCluster(life.level), life.model);
   await openAccounts(life, 4);
-  if (!isOld) await booksStep.run(life);
+  if (hasBooks) await booksStep.run(life);
   for (let count = 0; count < (given?.length ?? stepsPerLife); count += 1) {
     await work(life, random.range(4, 10));
     const possible = steps.filter(

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Lived, runLife } from "./run-life.ts";
+import { type Given, type Lived, runLife } from "./run-life.ts";
 
 /** The first lives of a process are slow, and its memory grows with the later ones. */
 const livesMax = 50;
@@ -20,7 +20,7 @@ export interface Report extends Lived {
 }
 
 /** In the child process. */
-export function serveLives(given: readonly string[] | undefined): void {
+export function serveLives(given: Given): void {
   let usedS = 0;
   process.on("disconnect", () => process.exit());
   process.on("message", async (seed: number) => {

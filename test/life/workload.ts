@@ -10,6 +10,7 @@ import { AccountFlag, type Transfer, TransferFlag, u128Max } from "../reference/
 import type { Life } from "./life.ts";
 import type { Book, Entry } from "./model/book.ts";
 import {
+  type Bound,
   type Currency,
   dayAfter,
   dayAt,
@@ -17,11 +18,14 @@ import {
   guests,
   type Line,
   listsLevel,
+  opposite,
   type Post,
   paymentsLevel,
   type Settings,
+  type Side,
   secondsOf,
   sellers,
+  sidesLevel,
   walletBranch,
   wallets,
 } from "./model/calls.ts";
@@ -250,6 +254,94 @@ async function earn(caller: Caller): Promise<{ branch: string; payout: Line }> {
   return { branch, payout: caller.line(`${branch}:transfers`, "bank", 50) };
 }
 
+/** The lines that raise and lower each of a guest's accounts, by its side. */
+function movesOf(caller: Caller, guest: string): Record<Side, { raise: Line; lower: Line }> {
+  const [credit, unpaid] = [`${guest}:credit`, `${guest}:unpaid`];
+  const line = (debit: string, credit: string): Line => caller.line(debit, credit, 60);
+  return {
+    credit: { raise: line("bank", credit), lower: line(credit, "bank") },
+    debit: { raise: line(unpaid, "sales:fees"), lower: line("bank", unpaid) },
+  };
+}
+
+const drawSide = (life: Life): Side => life.pick(["debit", "credit"] as const);
+/** A program seldom tries it too early. */
+const statesSide = ({ level, random }: Life): boolean =>
+  random.chance(level >= sidesLevel ? 0.4 : 0.1);
+
+/** A guest uses both accounts, in either order. Returns the guest. */
+async function visit(caller: Caller): Promise<string> {
+  const { life } = caller;
+  const guest = life.pick(guests);
+  const { credit, debit } = movesOf(caller, guest);
+  const lines = [credit.raise, debit.raise];
+  if (life.random.chance(0.5)) lines.reverse();
+  for (const line of lines) await caller.post({ lines: [line] });
+  return guest;
+}
+
+/** Payments, holds and captures of any direction, with bounds that are meant for one side. */
+async function guardedVisit(caller: Caller): Promise<void> {
+  const { life, currency } = caller;
+  const { random } = life;
+  const guest = await visit(caller);
+  const name = random.chance(0.8) ? guest : "guests";
+  const meant = drawSide(life);
+  const drawBound = (): Bound => {
+    const branch = caller.book.branch(name, currency);
+    const min = random.chance(0.5) ? 0 : branch.lowest(meant) - random.range(0, 40);
+    const max = Math.max(min, branch.highest(meant) + random.range(0, 40));
+    const ends = life.pick([{ min }, { min }, { max }, { min, max }]);
+    return { name, currency, ...ends, side: statesSide(life) ? meant : undefined };
+  };
+  for (let count = 0; count < 4; count += 1) {
+    const line = movesOf(caller, guest)[drawSide(life)][life.pick(["raise", "lower"] as const)];
+    const hold = random.chance(0.5) && holdOf(life);
+    const { key } = await caller.post({ lines: [line], bound: drawBound(), ...(hold && { hold }) });
+    if (!hold || !caller.book.entries.has(key) || random.chance(0.7)) continue;
+    const lines = [{ ...line, amount: random.range(1, 60) }];
+    await caller.other().post({ settles: key, lines, bound: drawBound() });
+  }
+}
+
+/** Each hold alone is within the maximum of a wallet or a guest, but the third is one too many. */
+export async function holdsUnderMax(caller: Caller): Promise<void> {
+  const { life, wallet, currency } = caller;
+  const isGuest = life.level >= listsLevel && life.random.chance(0.5);
+  const name = isGuest ? life.pick(guests) : wallet;
+  const branch = caller.book.branch(name, currency);
+  const stated = life.level >= sidesLevel && statesSide(life) ? drawSide(life) : undefined;
+  const side = stated ?? branch.side ?? "credit";
+  const bound = { name, currency, max: branch.highest(side) + 20, side: stated };
+  const account = isGuest ? `${name}:credit` : name;
+  const [debit, credit] = side === "credit" ? ["bank", account] : [account, "bank"];
+  const lines = [{ debit, credit, amount: 10, currency }];
+  for (let count = 0; count < 3; count += 1)
+    await caller.post({ lines, bound, hold: holdOf(life) });
+}
+
+export const openerMemo = "First visit";
+
+/**
+ * A new guest's first entry gives the branch its side, and the second is on the other. Two payments follow, whose bound
+ * states no side. Without the first entry, just one of them is covered, and the other side would choose the wrong one.
+ * Returns the first entry, if it is booked.
+ */
+export async function newcomer(caller: Caller): Promise<Post | null> {
+  const { life, currency } = caller;
+  const name = `guests:new-${life.next("guest")}`;
+  const side = drawSide(life);
+  const moves = movesOf(caller, name);
+  const post = (line: Line, amount: number, fields: Partial<Post> = {}) =>
+    caller.post({ lines: [{ ...line, amount }], ...fields });
+  const first = await post(moves[side].raise, 50, { texts: { memo: openerMemo } });
+  await post(moves[opposite(side)].raise, 10);
+  await post(moves[side].raise, 100);
+  for (let count = 0; count < 2; count += 1)
+    await post(moves[side].lower, 60, { bound: { name, currency, min: 0 } });
+  return caller.book.entries.has(first.key) ? first : null;
+}
+
 /** The kinds that change a book's rules. A later change often takes back an earlier one. */
 export const ruleChanges: readonly Kind[] = [
   ofBooks("settings", 3, changeSettings),
@@ -288,16 +380,8 @@ export const kinds: readonly Kind[] = [
     await topUp(caller);
     await spendAll(caller, life.random.chance(0.3) ? { hold: holdOf(life) } : {});
   }),
-  ofBooks("guest with accounts on both sides", 4, async (caller) => {
-    const { life } = caller;
-    const guest = life.pick(guests);
-    const lines = [
-      caller.line("bank", `${guest}:credit`, 50),
-      caller.line(`${guest}:unpaid`, "sales:fees", 50),
-    ];
-    if (life.random.chance(0.5)) lines.reverse();
-    for (const line of lines) await caller.post({ lines: [line] });
-  }),
+  ofBooks("guest with accounts on both sides", 2, visit),
+  ofBooks("holds under a guard's max", 4, holdsUnderMax),
   ofBooks("posters that take turns", 2, takeTurns),
   ofBooks("purchase", 3, (caller) => purchase(caller, caller.life.random.range(1, 30))),
   ofBooks("payments with versions", 3, async (caller) => {
@@ -391,7 +475,10 @@ export const kinds: readonly Kind[] = [
   ofLists("payout that a branch must cover", 5, async (caller) => {
     const { life, currency } = caller;
     const { branch, payout } = await earn(caller);
-    const guarded = { lines: [payout], bound: { branch, currency, min: life.pick([0, 0, 10]) } };
+    const guarded = {
+      lines: [payout],
+      bound: { name: branch, currency, min: life.pick([0, 0, 10]) },
+    };
     if (life.random.chance(0.5)) await caller.post(guarded);
     else await caller.postList([{ lines: [caller.line(`${branch}:cards`, "sales", 5)] }, guarded]);
   }),
@@ -399,6 +486,19 @@ export const kinds: readonly Kind[] = [
     const { branch, payout } = await earn(caller);
     const floor = caller.life.pick([0, 0, 10]);
     await caller.post({ lines: [{ ...payout, asks: "all", floor, branch }] });
+  }),
+  ofLists("guest under guards", 8, guardedVisit),
+  ofLists("newcomer whose first entry decides the side", 3, newcomer),
+  ofLists("payment of all that a guest has or owes", 4, async (caller) => {
+    const { life } = caller;
+    const branch = await visit(caller);
+    const side = drawSide(life);
+    const moves = movesOf(caller, branch);
+    await caller.post({ lines: [{ ...moves[side].raise, amount: 90 }] });
+    // It lowers the branch, although it raises its own account.
+    await caller.post({ lines: [moves[opposite(side)].raise], hold: holdOf(life) });
+    const limit = { branch, floor: life.pick([0, 10, -10]), statesSide: statesSide(life) };
+    await caller.post({ lines: [{ ...moves[side].lower, asks: "all", ...limit }] });
   }),
   ofLists("payments of all books in one request", 6, async ({ life, application }) => {
     const callers = [...life.model.books.keys()].map(
@@ -497,7 +597,7 @@ export async function coveredPayout(life: Life): Promise<Post | null> {
   const lines = [{ debit: `${branch}:transfers`, credit: "bank", amount, currency }];
   await caller.postList([
     { lines: [caller.line("bank", "sales", 5)] },
-    { lines, bound: { branch, currency, min: 0 } },
+    { lines, bound: { name: branch, currency, min: 0 } },
   ]);
   return caller.book.entries.has(sale.key) ? sale : null;
 }

@@ -7,7 +7,7 @@ import { momentOf } from "../../../src/books/calendar.ts";
 import type { Books } from "../../../src/books/index.ts";
 import { momentText } from "../../../src/protocol/books/texts.ts";
 import type { Life } from "../life.ts";
-import { type Event, secondsOf } from "../model/calls.ts";
+import { type Event, isAsset, secondsOf } from "../model/calls.ts";
 import { entryName } from "../model/undone.ts";
 import { figureOf } from "../world/application.ts";
 
@@ -58,7 +58,7 @@ async function checkPastEnd(life: Life, books: Books, key: string): Promise<void
   const { debit, amount } = last!.remaining![0]!;
   const code = amount.split(" ")[1]!;
   const lowers = (line: { debit: string; credit: string; amount: string }): boolean =>
-    (debit === "bank" ? line.credit : line.debit) === debit && line.amount.endsWith(code);
+    (isAsset(debit) ? line.credit : line.debit) === debit && line.amount.endsWith(code);
   const left = last!
     .remaining!.filter(lowers)
     .reduce((sum, line) => sum + figureOf(line.amount), 0);

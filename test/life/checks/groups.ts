@@ -1,15 +1,23 @@
 /**
  * What no tool may lose although the ledger does not store it as such: the side of a group, which its first account
- * decides, and which limits of a chart are inherited.
+ * decides, and which limits of a chart are inherited. A mixed group is also read on its other side.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Life } from "../life.ts";
 import type { Book } from "../model/book.ts";
-import { accountRules, type Currency, guests, isAsset } from "../model/calls.ts";
+import { accountRules, type Currency, guests, isAsset, isMixed, opposite } from "../model/calls.ts";
 import { figureOf } from "../world/application.ts";
 
 /** `sales` has postings of its own, and an account below it. */
-const groups = ["guests", ...guests, "sales"];
+const lasting = ["guests", ...guests, "sales"];
+
+/** Newcomers count only in the currency that they have used. */
+function groupsOf({ balances }: Book, currency: Currency): string[] {
+  const newcomers = [...balances.keys()].flatMap((id) =>
+    id.endsWith(currency) ? (/^guests:[^:]+/.exec(id) ?? []) : [],
+  );
+  return [...new Set([...lasting, ...newcomers])];
+}
 
 function figuresOf(book: Book, group: string, currency: Currency): string {
   const isIn = (name: string): boolean => name === group || name.startsWith(`${group}:`);
@@ -39,12 +47,21 @@ export async function checkGroups(life: Life): Promise<void> {
     life.checkEqual(`${subject} ${figureOf(posted)} ${side}`, expected, "a group keeps its side");
     const closing = `${subject} ${figureOf(summary!.closing)} ${summary!.side}`;
     life.checkEqual(closing, expected, "a statement ends at the balance");
+    if (!isMixed(group) || side === undefined) return;
+    const other = opposite(side);
+    const stated = await books.balance(group, currency, { side: other });
+    const branch = book.branch(group, currency);
+    life.checkEqual(
+      [subject, figureOf(stated.available), figureOf(stated.posted) + figureOf(stated.incoming!)],
+      [subject, branch.lowest(other), branch.highest(other)],
+      "a balance on a stated side has the figures that a guard bounds",
+    );
   };
   await auditor.connected(() =>
     Promise.all(
       [...model.books].flatMap(([name, book]) =>
         [...book.currencies].flatMap((currency) =>
-          groups.map((group) => check(name, book, group, currency)),
+          groupsOf(book, currency).map((group) => check(name, book, group, currency)),
         ),
       ),
     ),

@@ -1,18 +1,55 @@
 /**
  * A queue delivers every acknowledged call of the surviving history again. One that is still booked must be recognized,
  * and one that a tool has removed or dropped must be refused because its key or id is used up.
+ * From level 7 on, the retry may come from another version of the program, which adds or omits `side`.
  */
 import type { Life } from "../life.ts";
-import type { Call } from "../model/calls.ts";
+import {
+  byList,
+  type Call,
+  listsLevel,
+  type Post,
+  sidesLevel,
+  type Verdict,
+} from "../model/calls.ts";
+
+interface Repeat {
+  readonly call: Call;
+  readonly name: string;
+  readonly answer: RegExp;
+}
+
+function otherVersionOf(post: Post, verdict: Verdict | undefined): Post {
+  const { bound, lines } = post;
+  if (bound) return { ...post, bound: { ...bound, side: bound.side ? undefined : verdict?.side } };
+  if (!lines?.[0]?.branch) return post;
+  return { ...post, lines: lines.map((line) => ({ ...line, statesSide: !line.statesSide })) };
+}
 
 export async function checkKeys(life: Life): Promise<void> {
   const { history, plain } = life.model;
-  const repeats: { call: Call; name: string; answer: RegExp }[] = [];
+  const repeats: Repeat[] = [];
+  const others: Repeat[] = [];
+  const hasSides = life.level >= sidesLevel;
+  let level = 0;
   for (const { event, outcome, acknowledged: call } of history) {
+    if (event.kind === "raise") level = event.level;
     const isBooked = event.kind === call?.kind && outcome.status === "ok";
     if (call?.kind === "post") {
       const answer = isBooked ? /^replayed$/ : /^key_reused$/;
-      repeats.push({ call, name: `entry ${call.key} of ${call.book}`, answer });
+      const name = `entry ${call.key} of ${call.book}`;
+      repeats.push({ call, name, answer });
+      const other = hasSides ? otherVersionOf(call, outcome.verdict) : call;
+      if (hasSides) others.push({ call: other, name: `${name} from another version`, answer });
+      life.reach(
+        "a retry adds a side to an entry of level 6",
+        Boolean(other.bound?.side) && level === listsLevel,
+      );
+      life.reach("a retry omits a side", call.bound?.side !== undefined);
+      life.reach(
+        "an entry that only level 6 would pass is sent again at level 7",
+        hasSides && outcome.verdict?.isOutdated === true,
+      );
       life.reach("a removed entry is sent again", !isBooked);
     } else if (call?.kind === "transfers") {
       const name = `transfer ${call.chain[0]!.id}`;
@@ -30,6 +67,15 @@ export async function checkKeys(life: Life): Promise<void> {
       }
     }
   }
+  await sendAgain(life, repeats);
+  const changed = byList(others, ({ call }) => call).filter((group) => group.some(hasLimit));
+  await sendAgain(life, changed.flat());
+}
+
+const hasLimit = ({ call }: Repeat): boolean =>
+  call.kind === "post" && Boolean(call.bound ?? call.lines?.[0]?.branch);
+
+async function sendAgain(life: Life, repeats: readonly Repeat[]): Promise<void> {
   const answers = await life.pick(life.posters).send(repeats.map(({ call }) => call));
   const wrong = repeats.flatMap(({ name, answer }, at) =>
     answer.test(answers[at]!.status) ? [] : `${name}: ${answers[at]!.status}, not ${answer}`,

@@ -1,8 +1,8 @@
 /** Sums by pattern, accounts by balance, balances in events and what is left to reverse are those of the model. */
 import type { Books } from "../../../src/books/index.ts";
 import type { Life } from "../life.ts";
-import type { Balance, Book } from "../model/book.ts";
-import { type Currency, isAsset } from "../model/calls.ts";
+import type { Book } from "../model/book.ts";
+import { type Balance, type Currency, isAsset } from "../model/calls.ts";
 import { figureOf } from "../world/application.ts";
 import { isExpiryKey } from "../world/observe.ts";
 

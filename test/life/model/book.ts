@@ -6,6 +6,7 @@
  */
 import {
   type AskedLine,
+  type Balance,
   type BookCall,
   type BookEffect,
   type Currency,
@@ -15,6 +16,7 @@ import {
   isAsset,
   isPart,
   type Line,
+  limitedBy,
   linesText,
   minByRule,
   type Outcome,
@@ -22,9 +24,12 @@ import {
   paymentsLevel,
   type Settings,
   settingsFact,
+  sideOf,
+  sidesLevel,
   walletBranch,
   wallets,
 } from "./calls.ts";
+import { type Balances, Branch, judge } from "./guards.ts";
 
 export interface Entry {
   /** Null if a tool has only used up the key. */
@@ -36,16 +41,7 @@ export interface Entry {
   /** Of each line, what no reversal has taken back, or what a hold still holds. */
   left: number[];
   /** Of the accounts that it has moved, right after it. By name, space, currency. */
-  readonly balances: ReadonlyMap<string, Balance>;
-}
-
-/** Credits count as positive. */
-export interface Balance {
-  posted: number;
-  /** The sum of its posted debits. */
-  debits: number;
-  debitsHeld: number;
-  creditsHeld: number;
+  readonly balances: Balances;
 }
 
 interface Plan {
@@ -133,6 +129,9 @@ export class Book {
 
   private post(post: Post, hour: number, level: number): Outcome {
     if (post.refused !== undefined) return { status: post.refused };
+    const { bound } = post;
+    if (level < sidesLevel && (bound?.side || post.lines?.some(({ statesSide }) => statesSide)))
+      return { status: "level_too_low" };
     if (this.entries.has(post.key)) return { status: "key_reused" };
     if (post.action === "capture" && post.lines?.length === 0) return { status: "malformed" };
     const releases =
@@ -144,12 +143,14 @@ export class Book {
     if (typeof plan === "string") return { status: plan };
     const { target } = plan;
     const released = post.settles === undefined ? [] : linesLeft(target!);
-    const lines = this.workOut(post, plan.lines, released);
+    const lines = this.workOut(post, plan.lines, released, level);
     const passes = (name: string, setting: "limits" | "frozen"): boolean =>
       post.force?.account === name && post.force.past.includes(setting);
     const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
     if (!releases && lines.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
       return { status: "account_frozen" };
+    if (!post.copied && plan.lines.some((line) => this.raisesItsBranch(line)))
+      return { status: "malformed" };
     if (post.guard?.stale) return { status: "version_changed" };
     const adjusts = isPart(post) && post.action !== "capture-part";
     const renewed = isPart(post) ? linesLeft({ ...target!, left: plan.left! }) : [];
@@ -159,9 +160,9 @@ export class Book {
     const limited = [...after].filter(([id]) => !passes(id.split(" ")[0]!, "limits"));
     if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
-    const { bound } = post;
-    if (bound && this.available(bound.branch, bound.currency, after) < bound.min)
-      return { status: "expectation_failed" };
+    const branch = (changed?: Balances) => this.branch(bound!.name, bound!.currency, changed);
+    const verdict = bound && judge(bound, branch(), branch(after), level);
+    if (verdict?.fault) return { status: "expectation_failed", verdict };
 
     this.commit(after);
     if (target !== undefined) {
@@ -177,7 +178,13 @@ export class Book {
       post: { ...post, date },
       ...booked(lines, deadline, state, after),
     });
-    return { ...ok, moved: [linesText(lines)], date, lines };
+    return { ...ok, moved: [linesText(lines)], date, lines, verdict };
+  }
+
+  private raisesItsBranch(line: AskedLine): boolean {
+    if (line.branch === undefined || line.statesSide) return false;
+    const own = sideOf(limitedBy(line));
+    return (this.branch(line.branch, line.currency).side ?? own) !== own;
   }
 
   private isFrozen(name: string): boolean {
@@ -187,10 +194,16 @@ export class Book {
   }
 
   /** Each line sees the balances after the release of the hold, and after the lines before it. */
-  private workOut(post: Post, asked: readonly AskedLine[], released: readonly Line[]): Line[] {
+  private workOut(
+    post: Post,
+    asked: readonly AskedLine[],
+    released: readonly Line[],
+    level: number,
+  ): Line[] {
     const lines: Line[] = [];
     let rest = 0;
-    for (const { debit, credit, currency, amount: stated, floor, branch, asks } of asked) {
+    for (const line of asked) {
+      const { debit, credit, currency, amount: stated, floor, branch, asks } = line;
       let amount = stated;
       if (!post.copied) {
         const wanted = asks === "all" ? Number.POSITIVE_INFINITY : asks === "rest" ? rest : stated;
@@ -199,12 +212,13 @@ export class Book {
           const soFar = post.hold
             ? this.balancesAfter([], lines, released)
             : this.balancesAfter(lines, [], released);
+          const account = limitedBy(line);
           const above = (name: string, least: number): number =>
-            Math.max(0, this.available(name, currency, soFar) - least);
+            Math.max(0, this.branch(name, currency, soFar).lowest(sideOf(account), level) - least);
           amount = Math.min(
             wanted,
-            above(branch ?? debit, floor),
-            above(debit, Math.min(0, floor)),
+            above(branch ?? account, floor),
+            above(account, Math.min(0, floor)),
           );
         }
         rest = wanted - amount;
@@ -262,18 +276,32 @@ export class Book {
     );
   }
 
-  private commit(after: ReadonlyMap<string, Balance>): void {
+  private commit(after: Balances): void {
     for (const [id, balance] of after) this.balances.set(id, balance);
   }
 
   /** What a liability, with the accounts below it, can pay without an overdraft. */
-  available(name: string, currency: Currency, changed = new Map<string, Balance>()): number {
-    let sum = 0;
-    for (const [id, { posted, debitsHeld }] of new Map([...this.balances, ...changed])) {
-      const [account, code] = id.split(" ");
-      if (code === currency && `${account}:`.startsWith(`${name}:`)) sum += posted - debitsHeld;
-    }
-    return sum;
+  available(name: string, currency: Currency): number {
+    return this.branch(name, currency).lowest("credit");
+  }
+
+  branch(name: string, currency: Currency, changed: Balances = new Map()): Branch {
+    return new Branch(name, currency, new Map([...this.balances, ...changed]));
+  }
+
+  /** Whether the copy of an entry, or of a list, has a bound whose name would now count on another side. */
+  turns(posts: readonly Post[]): boolean {
+    const opened = this.balancesAfter(
+      posts.flatMap(({ lines = [] }) => lines),
+      [],
+      [],
+    );
+    return posts.some(
+      ({ bound }) =>
+        bound !== undefined &&
+        bound.side === undefined &&
+        (this.branch(bound.name, bound.currency, opened).side ?? bound.hadSide) !== bound.hadSide,
+    );
   }
 
   addBalances(book: string, facts: Facts): void {

@@ -37,6 +37,14 @@ export const accountRules = {
 /** Groups without a type of their own, whose accounts are on both sides. */
 export const guests = ["guests:ines", "guests:tom"] as const;
 export const isAsset = (name: string): boolean => name === "bank" || name.endsWith(":unpaid");
+/** Any guest, and the name above them. */
+export const isMixed = (name: string): boolean => /^guests(:[^:]+)?$/.test(name);
+export const isUnder = (account: string, name: string): boolean =>
+  `${account}:`.startsWith(`${name}:`);
+export type Side = "debit" | "credit";
+/** The side that raises a name that is not mixed. */
+export const sideOf = (name: string): Side => (isAsset(name) ? "debit" : "credit");
+export const opposite = (side: Side): Side => (side === "debit" ? "credit" : "debit");
 /** A wallet that has a limit only if its settings give it one. */
 export const card = "cards:cy";
 export const wallets = ["wallets:ada", "wallets:bob", card] as const;
@@ -51,6 +59,17 @@ export const plainLedger = 1;
 export const paymentsLevel = 5;
 /** The lowest level with lists, and with limits over a branch. */
 export const listsLevel = 6;
+/** The lowest level at which a limit may state its side, and counts every hold that moves towards it. */
+export const sidesLevel = 7;
+
+/** Credits count as positive. */
+export interface Balance {
+  posted: number;
+  /** The sum of its posted debits. */
+  debits: number;
+  debitsHeld: number;
+  creditsHeld: number;
+}
 
 export interface Line {
   readonly debit: string;
@@ -59,14 +78,41 @@ export interface Line {
   readonly currency: Currency;
 }
 
-/** A line as it is sent. Only a liability's debit has a `floor`, at which its available balance stops. */
+/** A line as it is sent. At its `floor`, the available balance of `limitedBy` stops. */
 export interface AskedLine extends Line {
   readonly floor?: number;
-  /** The floor is that of this branch above the debit. */
+  /** The floor is that of this branch above one of the accounts. */
   readonly branch?: string;
+  /** It states the side of the branch, which is that of its account. */
+  readonly statesSide?: boolean;
   /** In place of the amount. */
   readonly asks?: "rest" | "all";
   readonly memo?: string;
+}
+
+/** The account that a line with a floor lowers. */
+export const limitedBy = ({ debit, credit, branch = debit }: AskedLine): string =>
+  isUnder(debit, branch) ? debit : credit;
+
+/** What an entry expects a name to have afterwards, with the accounts below it. */
+export interface Bound {
+  readonly name: string;
+  readonly currency: Currency;
+  readonly min?: number;
+  readonly max?: number;
+  readonly side?: Side | undefined;
+  /** In a tool's copy: the side on which the original was judged. */
+  readonly hadSide?: Side;
+}
+
+export interface Verdict {
+  readonly side: Side;
+  /** "backwards" if the entry would pass only because the name counts on the side of its first account. */
+  readonly fault: "min" | "max" | "backwards" | undefined;
+  /** It states no side, and the name now has another than it had. */
+  readonly isTurned: boolean;
+  /** It passes, but would not at level 7. */
+  readonly isOutdated: boolean;
 }
 
 export interface Post {
@@ -88,8 +134,7 @@ export interface Post {
   readonly texts?: { memo?: string; tags?: Record<string, string>; data?: string };
   /** Expects the present version of this balance, or a wrong one. */
   readonly guard?: { account: string; currency: Currency; stale: boolean };
-  /** Expects that a branch has at least so much afterwards. */
-  readonly bound?: { branch: string; currency: Currency; min: number };
+  readonly bound?: Bound;
   /** The same object in all entries that are booked all or none. They follow each other. */
   readonly list?: { readonly size: number };
   /** Why it was refused with its list. On its own, it might succeed. */
@@ -122,10 +167,11 @@ export function byList<Item>(items: readonly Item[], eventOf: (item: Item) => Ev
   return groups;
 }
 
-/** What a tool must post for an entry: its date and amounts are those that it had got. */
-export function asBooked(post: Post, { date, lines: booked }: Outcome): Post {
+/** What a tool must post for an entry: its date, its amounts and the side of its bound are those that it had got. */
+export function asBooked(post: Post, { date, lines: booked, verdict }: Outcome): Post {
   const lines = post.lines?.map((line, at) => ({ ...line, amount: booked![at]!.amount }));
-  return { ...post, ...(lines && { lines }), date: date!, copied: true };
+  const bound = post.bound && { ...post.bound, hadSide: verdict!.side };
+  return { ...post, ...(lines && { lines }), ...(bound && { bound }), date: date!, copied: true };
 }
 
 export type Transfers = { readonly kind: "transfers"; readonly chain: readonly Transfer[] };
@@ -160,6 +206,8 @@ export interface Outcome {
   /** What an entry has booked, and on which day. */
   readonly date?: string;
   readonly lines?: readonly Line[];
+  /** Of an entry's bound, unless something else has refused it before. */
+  readonly verdict?: Verdict | undefined;
   /** False if a book accepts the call without a new record. */
   readonly recorded?: boolean;
   /** The settings that differ from those before. */

@@ -1,6 +1,7 @@
 /**
  * What `resubmit` must do with the events that a restore has left out (docs/operating/export.md): each happens again at
- * the present hour, with its old date and amounts. An item stands for one line of the restore's files, or one chain.
+ * the present hour, with its old date and amounts, and a bound on its old side. An item stands for one line of the
+ * restore's files, or one chain.
  *
  * Invariant: an item holds only what its call had changed, so nothing brings a deleted one back.
  */
@@ -14,7 +15,7 @@ import {
   byList,
   type Call,
   isPart,
-  type Post,
+  sidesLevel,
   type Transfers,
 } from "./calls.ts";
 import type { Model, Past } from "./model.ts";
@@ -85,9 +86,11 @@ export function resubmit<Kind extends BookItem | PlainItem>(
     if (now.status !== "ok") model.dropRefusal();
     return now.status !== "ok" || (moved !== undefined && `${now.moved}` !== `${moved}`);
   };
-  return byList(items, ({ event }) => event).flatMap((group) =>
-    group.length > 1 && model.refusalsOf(group.map(({ event }) => event as Post)) !== null
-      ? group
-      : group.filter(isFaulty),
-  );
+  return byList(items, ({ event }) => event).flatMap((group) => {
+    const posts = group.flatMap(({ event }) => (event.kind === "post" ? event : []));
+    // Such a ledger cannot be told the side that a bound had.
+    if (model.level < sidesLevel && posts[0] && model.books.get(posts[0].book)!.turns(posts))
+      return group;
+    return group.length > 1 && model.refusalsOf(posts) !== null ? group : group.filter(isFaulty);
+  });
 }

@@ -14,7 +14,7 @@ import {
   resubmit,
   withoutEndedDeadlines,
 } from "../model/resubmitted.ts";
-import { kinds, ruleChanges } from "../workload.ts";
+import { kinds, openerMemo, ruleChanges } from "../workload.ts";
 import { countIn, linesOf, type Printed } from "../world/commands.ts";
 import { goBack } from "./restore.ts";
 import type { Step } from "./step.ts";
@@ -23,8 +23,8 @@ export const resubmitStep: Step = {
   name: "resubmit",
   weight: 10,
   async run(life) {
-    const lists = kinds.filter(({ name }) => name.startsWith("list"));
-    const favoured = [...ruleChanges, ...lists];
+    const fragile = kinds.filter(({ name }) => /^(list|newcomer)/.test(name));
+    const favoured = [...ruleChanges, ...fragile];
     const { later, transfersPath, booksPath } = await goBack(life, false, favoured);
     for (const { event } of later) if (event.kind === "accounts") await life.perform([event]);
     const [plain, records] = [plainItems(later), bookItems(later)];
@@ -102,6 +102,11 @@ function drawMistake(life: Life, items: readonly BookItem[]): BookItem | undefin
   const suspects = items.filter(({ event }) => event.kind === "post" || event.kind === "update");
   // A new title must not bring a deleted limit or freeze back.
   const change = suspects.find(({ event }) => event.kind === "update" && !event.settings.title);
+  // Without it, a later bound may find its branch on the other side.
+  const opener = suspects.find(
+    ({ event }) => event.kind === "post" && event.texts?.memo === openerMemo,
+  );
+  if (opener !== undefined && life.random.chance(0.6)) return opener;
   const inList = suspects.find(({ event }) => event.kind === "post" && event.list);
   if (inList !== undefined && life.random.chance(0.3)) return inList;
   const mistake = life.random.chance(0.7) ? (change ?? suspects[0]) : life.pick(suspects);
@@ -168,7 +173,12 @@ export async function resubmitBooks(
 
   noteReversedChanges(life, items);
   // An entry with other amounts stops the command too, but stays booked.
+  const { length } = life.model.history;
   const faults = new Set(resubmit(life.model, items));
+  life.reach(
+    "resubmit books an entry whose guarded branch has turned",
+    life.model.history.slice(length).some(({ outcome }) => outcome.verdict?.isTurned),
+  );
   const isOfList = ({ event }: BookItem): boolean => event.kind === "post" && Boolean(event.list);
   life.reach(
     "resubmit books a list",
@@ -215,6 +225,10 @@ export async function resubmitBooks(
     }
     life.check(blamed.length > 0, "resubmit names the line at which it stops");
     life.reach("resubmit stops at an entry");
+    life.reach(
+      "resubmit stops at a guard whose side it cannot keep",
+      /would now count/.test(printed.text),
+    );
     left = left.filter((item) => !blamed.includes(item));
   }
 }

@@ -11,18 +11,20 @@ import {
   listsLevel,
   type Post,
   paymentsLevel,
+  sidesLevel,
   type Transfers,
 } from "../model/calls.ts";
 import type { Model } from "../model/model.ts";
 import type { BookItem } from "../model/resubmitted.ts";
 import { entryName, undone } from "../model/undone.ts";
-import { Caller, coveredPayout, payroll, windfall } from "../workload.ts";
+import { Caller, coveredPayout, newcomer, payroll, windfall } from "../workload.ts";
 import { linesOf, type Printed } from "../world/commands.ts";
 import { backUp, backUpCalls } from "./backup.ts";
 import { resubmitBooks } from "./resubmit.ts";
 import type { Step } from "./step.ts";
 import { judgeKeyClaim, judgeList } from "./undo-claims.ts";
 import { writeMistakes } from "./undo-lists.ts";
+import { adoptOpenings } from "./undo-openings.ts";
 
 export const undoStep: Step = { name: "undo", weight: 20, run: (life) => undo(life, []) };
 
@@ -48,6 +50,11 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
   await life.cluster.stop();
 
   const old = life.model;
+  const replayed = old.history.slice(life.backup!.marks[0]!.events);
+  life.reach(
+    "an undo at level 7 replays an entry that only level 6 would pass",
+    life.level >= sidesLevel && replayed.some(({ outcome }) => outcome.verdict?.isOutdated),
+  );
   const expected = undone(old, named);
   const acceptsAll = life.random.chance(0.5);
   const first = await life.attempt([...args, ...(acceptsAll ? ["--accept=all"] : [])]);
@@ -69,6 +76,7 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
     last = await life.command([...args, accept!]);
   }
   await life.adopt(await life.start(files), expected.model);
+  await adoptOpenings(life, old);
   await judgeKeyClaim(life, mistakes, first);
   if (expected.dropped.length > 0) await postAgain(life, old, expected.dropped, last);
 }
@@ -84,6 +92,8 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
   const hasLists = life.model.books.size > 0 && life.level >= listsLevel;
   const sale = hasLists && life.random.chance(0.5) && (await coveredPayout(life));
   if (sale) mistakes.add(sale);
+  const opener = hasLists && life.random.chance(0.7) && (await newcomer(new Caller(life)));
+  if (opener) mistakes.add(opener);
   const { folder, marks } = await backUpCalls(life);
   const booked = life.model.history
     .slice(marks[0]!.events)

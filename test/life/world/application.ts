@@ -7,23 +7,29 @@ import { momentOf } from "../../../src/books/calendar.ts";
 import {
   type Books,
   type Entry,
+  type Expectation,
   type NewEntry,
+  type NewLine,
   openBooks,
   Refused,
 } from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
 import {
+  type AskedLine,
   accountRules,
+  type Bound,
   byList,
   type Call,
   type Currency,
   decimals,
   type Line,
+  limitedBy,
   linesText,
   type Outcome,
   type Post,
   secondsOf,
+  sideOf,
 } from "../model/calls.ts";
 import { statusName } from "../model/model.ts";
 import { clusterId } from "./cluster.ts";
@@ -147,6 +153,8 @@ export class Application {
           return { status: "ok" };
       }
     } catch (error) {
+      if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL)
+        return { status: "level_too_low" };
       if (!(error instanceof Refused)) throw error;
       return refusalOf(error);
     }
@@ -170,23 +178,36 @@ async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   return {
     ...post.texts,
     date: post.backdated ? post.date : undefined,
-    lines: lines?.map(({ currency, floor, branch, asks, ...line }) => ({
-      ...line,
-      amount: asks === "rest" ? asks : `${asks ?? line.amount} ${currency}`,
-      ...(floor !== undefined && { upTo: branch ?? line.debit, floor: `${floor} ${currency}` }),
-    })),
+    lines: lines?.map(newLineOf),
     hold: hold && (hold.hours === undefined ? {} : { seconds: secondsOf(hold.hours) }),
     settles,
     action,
     reverses,
     force: force && [{ account: force.account, past: [...force.past] }],
     expect: bound
-      ? [{ account: bound.branch, min: `${bound.min} ${bound.currency}` }]
+      ? [expectationOf(bound)]
       : guard && [
           { account: guard.account, currency: guard.currency, version: versions.get(post) },
         ],
   };
 }
+
+function newLineOf(asked: AskedLine): NewLine {
+  const { currency, floor, branch, statesSide, asks, ...line } = asked;
+  return {
+    ...line,
+    amount: asks === "rest" ? asks : `${asks ?? line.amount} ${currency}`,
+    ...(floor !== undefined && { upTo: branch ?? line.debit, floor: `${floor} ${currency}` }),
+    ...(statesSide && { side: sideOf(limitedBy(asked)) }),
+  };
+}
+
+const expectationOf = ({ name, currency, min, max, side }: Bound): Expectation => ({
+  account: name,
+  ...(min !== undefined && { min: `${min} ${currency}` }),
+  ...(max !== undefined && { max: `${max} ${currency}` }),
+  ...(side && { side }),
+});
 
 export const figureOf = (money: string): number => Number.parseFloat(money);
 

@@ -38,6 +38,10 @@ export async function readBalances(reader: Application, names: Iterable<string>)
           add("debits of", account, debits);
         }
       }),
+      (async () => {
+        for await (const { account, held } of books.balances(currency, { match: "guests:*:*" }))
+          add("held of", account, held);
+      })(),
       ...["bank", "sales", ...wallets].map(async (account) =>
         add("held of", account, (await books.balance(account, currency)).held),
       ),
