@@ -120,6 +120,16 @@ test("a name is compared with the sign of its balance, even if its accounts have
   expect(await reconciled(text, march, "card")).toMatchObject({ agrees: true, books: "-5.00 USD" });
 });
 
+test("a first account that has only held does not turn the sign of a group", async () => {
+  const accounts = { "till:cash": { type: "asset" }, "till:owed": { type: "liability" } } as const;
+  await books.define({ accounts });
+  await books.post("held", { hold: {}, lines: [line(fees, "till:owed", 1)] });
+  await books.post("release", { settles: "held", action: "release" });
+  await books.post("cash", { date: "2024-03-05", lines: [line("till:cash", fees, 40)] });
+  const text = "Date,Amount,Balance\n2024-03-05,40,40\n";
+  expect(await reconciled(text, march, "till")).toMatchObject({ agrees: true, books: "40.00 USD" });
+});
+
 test("two memos do not link other amounts, and the exact date wins", async () => {
   await pay("phone", "03-10", -98, { memo: "Telekom R-778" });
   await pay("early", "03-19", -30);

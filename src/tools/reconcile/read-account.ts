@@ -3,7 +3,7 @@ import { isUnder, nameOf } from "../../books/input.ts";
 import type { Books } from "../../books/types.ts";
 import { UserError } from "../../core/user-error.ts";
 import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
-import type { AccountType } from "../../protocol/books/account-types.ts";
+import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import type { Entry, Moment } from "../../protocol/books/values.ts";
 import {
@@ -60,8 +60,8 @@ export async function findAccount(
       `${name} has accounts of the types ${type} and ${other}; name one account.`,
     );
   const usual = [used, codes].find(({ length }) => length === 1)?.[0];
-  // The name's own rule, or an account that is no longer used, may give it another side than its accounts have.
-  const { side } = await books.balance(name, used[0] ?? codes[0]!, { knownAt });
+  // The name's own rule may give it another side than its accounts have.
+  const side = sideOf((await books.account(name))?.type ?? type);
   return { books, chart, name, sign: side === "credit" ? -1n : 1n, usual, knownAt };
 }
 

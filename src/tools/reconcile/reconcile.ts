@@ -3,6 +3,7 @@
  *
  * Invariant: the parts of the explanation add up to the difference, exactly.
  */
+import { signOfSide } from "../../books/totals.ts";
 import type { Books, Period } from "../../books/types.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";
@@ -243,7 +244,9 @@ async function compare(
   const { books, chart, name, knownAt } = account;
   const { days } = options;
   const period = periodOf(statement, options);
-  const { posted } = await books.balance(name, code, { through: dateOf(period.through), knownAt });
+  const balance = await books.balance(name, code, { through: dateOf(period.through), knownAt });
+  // A group counts on the side of its first account, which may have no postings, and so not be the one to reconcile.
+  const posted = account.sign * signOfSide(balance.side ?? "debit") * unitsOf(balance.posted);
   const closing = closingOf(statement, period, chart, code, options);
   const span = { from: period.from - days, through: period.through + days };
   const keeps = (item: StatementItem | BookItem): boolean =>
@@ -259,7 +262,7 @@ async function compare(
   }
   const gapOf = (matching: Matching): bigint =>
     closing -
-    unitsOf(posted) -
+    posted -
     excessOf(inside) -
     excessAmong(crossing(matching, period), ({ day }) => day < period.from);
   const matching = await withOutstanding(account, code, first, period, days, gapOf(first));
@@ -267,7 +270,7 @@ async function compare(
     period,
     inside,
     matching,
-    figures: [unitsOf(posted), closing] as const,
+    figures: [posted, closing] as const,
     earlier: gapOf(matching),
   };
 }
