@@ -4,6 +4,7 @@
  * Invariant: with a stated side, no figure depends on the accounts' types or on the order in which they were opened.
  */
 
+import { sideOf } from "../protocol/books/account-types.ts";
 import { type AccountType, dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
 import { accountTotals, incomingTag, sumsTag, TotalsFlag } from "../protocol/books/items.ts";
@@ -13,15 +14,7 @@ import type { ReadChannel } from "./channel.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
-import {
-  forEachAccount,
-  netAt,
-  periodOf,
-  sideOf,
-  sides,
-  signOfSide,
-  statedSide,
-} from "./totals.ts";
+import { forEachAccount, netAt, periodOf, sides, signOfSide, statedSide } from "./totals.ts";
 import type { BalanceOptions } from "./types.ts";
 
 export const balanceFields = ["through", "knownAt", "exact", "side"];

@@ -74,9 +74,6 @@ export function signOf(type: AccountType): bigint {
 
 export const sides = ["debit", "credit"] as const;
 
-/** The side that raises an account of this type. */
-export const sideOf = (type: AccountType): Side => (signOf(type) > 0n ? "debit" : "credit");
-
 export const signOfSide = (side: Side): bigint => (side === "debit" ? 1n : -1n);
 
 export function statedSide(given: unknown): Side | undefined {

@@ -5,6 +5,7 @@
  * Invariant: the first page decides whether it is a group, how it is read, and in which direction it counts. The cursor's
  * check carries all that, so that an account that opens between two pages changes nothing.
  */
+import { sideOf } from "../../protocol/books/account-types.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
 import { type AccountType, ItemKind, QueryFlag, queryRowMax } from "../../protocol/books/format.ts";
@@ -32,7 +33,6 @@ import {
   periodOf,
   ruleOf,
   type Sum,
-  sideOf,
   signOfSide,
   statedSide,
   sumAt,

@@ -1,6 +1,7 @@
 /** Says in a sentence why the ledger refused an entry. */
 import { type FormatLevel, levelOfExtensions, levelOfSides } from "../../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { sideOf } from "../../protocol/books/account-types.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
@@ -12,7 +13,6 @@ import { textAt } from "../../protocol/books/words.ts";
 import { isUnder, unknownAccount } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import type { Result } from "../lane.ts";
-import { sideOf } from "../totals.ts";
 import type { PostRefusal } from "../types.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import type { EntryItem } from "./entry-item.ts";

@@ -4,12 +4,12 @@
  *
  * Accounts are read only if the chart allows some of the other side below a new rule, which is rare.
  */
-import type { AccountType } from "../../protocol/books/account-types.ts";
+import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { fixedPrefixOf, lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { ReadChannel } from "../channel.ts";
 import { isUnder } from "../input.ts";
-import { forEachAccount, sideOf } from "../totals.ts";
+import { forEachAccount } from "../totals.ts";
 
 export async function checkGroupSides(
   channel: ReadChannel,
