@@ -179,11 +179,11 @@ export interface Balance<N extends Names = Names> {
   held: Money<N>;
   /** `posted` less `held`. */
   available: Money<N>;
-  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`. */
+  /** What open holds may still add. No part of `available`. Only in a present `balance()` or `balances()`, or with a stated `side`. */
   incoming?: Money<N>;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
-  /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group that has no account yet. */
+  /** The side that counts as positive. Only from `balance()` and `balances()`, and absent for a group without accounts, unless it was stated. */
   side?: Side;
 }
 
