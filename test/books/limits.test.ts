@@ -107,7 +107,7 @@ const branchAccounts = check("accounts_below", (count, books) =>
   books.post("k", { lines: star(count + 1, "teams:a"), expect: [guard("teams:a")] }),
 );
 
-/** By the row of limits.md, and a clause of it with "#" for the number. */
+/** By the row of docs/operating/limits.md, and a clause of it with "#" for the number. */
 const ofTables: Record<string, Check> = {
   "Ledger: # books": ledgerBooks,
   "Ledger: # of charts": check(
@@ -301,7 +301,7 @@ const ofPowers: Record<string, (units: bigint, books: Books) => Promise<unknown>
   },
 };
 
-/** By the words around a limit in books.md. Null for the length of a page, which refuses nothing. */
+/** By the words around a limit in docs/books.md. Null for the length of a page, which refuses nothing. */
 const ofGuide: Record<string, Check | null> = {
   "up to # books": ledgerBooks,
   "up to # digits": check("malformed", (count) =>
