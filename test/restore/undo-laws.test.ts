@@ -3,19 +3,13 @@
  * undo: it posts the other booked calls to a new ledger, in which every branch has the side that it had.
  */
 import { afterAll, expect, test } from "vitest";
-import {
-  type Books,
-  type Chart,
-  type KeyedEntry,
-  type NewEntry,
-  openBooks,
-} from "../../src/books/index.ts";
+import { type Chart, type KeyedEntry, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import type { Expectation, Side } from "../../src/protocol/books/values.ts";
 import { all, line } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
-import { firstInCi } from "../support/sweeps.ts";
+import { firstInCi, isNightly } from "../support/sweeps.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -33,21 +27,28 @@ class Story {
     currencies: { USD: 2 },
     accounts: { bank: { type: "asset" } },
   };
-  /** The calls before it are posted at level 6. */
-  readonly raise: number;
+  readonly book: string;
+  /** By the format level at which they are posted. */
+  readonly calls = new Map<number, Call[]>();
   private readonly random: Prng;
   private readonly holds: string[] = [];
   private keys = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, levels: readonly number[]) {
     this.random = new Prng(seed);
-    this.raise = [0, callCount, callCount / 3][seed % 3]!;
+    this.book = `seed-${seed}`;
     for (const branch of branches) {
       for (const leaf of ["a", "b", "c"]) {
         const limit = this.random.chance(0.15) && { min: "0" };
         this.chart.accounts[`${branch}:${leaf}`] = { type: this.pick(types), ...limit };
       }
     }
+    const length = callCount / levels.length;
+    for (const level of levels)
+      this.calls.set(
+        level,
+        Array.from({ length }, () => this.call(level > 6)),
+      );
   }
 
   pick<T>(from: readonly T[]): T {
@@ -55,7 +56,7 @@ class Story {
   }
 
   /** @param mayState - The level takes sides. */
-  call(mayState: boolean): Call {
+  private call(mayState: boolean): Call {
     const size = this.random.chance(0.25) ? this.random.range(2, 3) : 1;
     const call = Array.from({ length: size }, () => this.entry(mayState)).map((entry) => {
       this.keys += 1;
@@ -90,89 +91,116 @@ class Story {
   }
 }
 
-/** A ledger that is reopened when a call has a higher level. */
-class Rising {
-  ledger!: Ledger;
-  books!: Books;
-  private level = 0;
-
-  /** @param backup - The folder for one. */
-  constructor(
-    private readonly chart: Chart,
-    private readonly path: string,
-    private readonly backup?: string,
-  ) {}
-
-  async close(): Promise<void> {
-    if (this.backup !== undefined) await this.ledger.backup(this.backup);
-    await this.ledger.close();
+/** Posts each story's calls to its own book, side by side. Returns the booked ones. */
+async function tell(
+  ledger: Ledger,
+  stories: readonly Story[],
+  chartOf: (story: Story) => Chart,
+  callsOf: (story: Story) => readonly Call[],
+  backup?: string,
+): Promise<Call[]> {
+  const books = await Promise.all(
+    stories.map((story) => openBooks(ledger, { book: story.book, chart: chartOf(story) })),
+  );
+  const calls = stories.map(callsOf);
+  const booked: Call[] = [];
+  for (let round = 0; calls.some(({ length }) => length > round); round += 1) {
+    // The journal is short, and a backup must have no gap.
+    if (backup !== undefined && round % 5 === 0) await ledger.backup(backup);
+    const posts = calls.map(async ({ [round]: call }, at) => {
+      if (call === undefined) return;
+      const [result] = await books[at]!.postMany(call, { atomic: call.length > 1 });
+      if (result!.status === "booked") booked.push(call);
+    });
+    await Promise.all(posts);
   }
-
-  async post(call: Call, level: number): Promise<boolean> {
-    if (level !== this.level) {
-      if (this.level > 0) await this.close();
-      this.ledger = await openLedger(this.path, { levelMax: level });
-      this.books = await openBooks(this.ledger, { chart: this.chart });
-      if (this.backup !== undefined) await this.ledger.backup(this.backup);
-      this.level = level;
-    }
-    const [result] = await this.books.postMany(call, { atomic: call.length > 1 });
-    return result!.status === "booked";
-  }
+  return booked;
 }
 
-async function bookedKeys(books: Books): Promise<string[]> {
-  return (await all(books.records())).flatMap((record) =>
+async function outcome(ledger: Ledger, { book, chart }: Story) {
+  const books = await openBooks(ledger, { book });
+  const keys = (await all(books.records())).flatMap((record) =>
     record.type === "entry" && !record.undone && !record.key.startsWith("opening:")
-      ? `${record.key} ${record.list?.size ?? 1}`
+      ? `${record.key} of ${record.list?.size ?? 1}`
       : [],
   );
+  const balances = Object.keys(chart.accounts).map(async (name) => {
+    const { posted, held } = await books.balance(name, "USD");
+    return `${name} ${posted} ${held}`;
+  });
+  return { keys, balances: await Promise.all(balances) };
 }
 
-/** With the first, a branch gets a first account of the other side, and that decides about entries. */
-const seeds = Array.from({ length: 150 }, (_, index) => index + 3);
+/** An undo is slow to start, so each takes many books. With two levels, the log spans the raise. */
+const runs = [[6, 7], [7], [6]].flatMap((levels, kind) =>
+  [0, 1, 2].map((round) => ({ levels, first: 1000 * kind + 100 * round + 1 })),
+);
 
-test.each(firstInCi(1, seeds))(
-  "an undo keeps exactly the entries that stay valid, seed %i",
-  async (seed) => {
-    const story = new Story(seed);
-    const backup = fresh();
-    const old = new Rising(story.chart, fresh(), backup);
-    const booked: { call: Call; level: number }[] = [];
-    for (let at = 0; at < callCount; at += 1) {
-      const level = at < story.raise ? 6 : 7;
-      const call = story.call(level === 7);
-      if (await old.post(call, level)) booked.push({ call, level });
-    }
-    const sides = new Map<string, Side | undefined>();
-    for (const branch of branches) sides.set(branch, (await old.books.balance(branch, "USD")).side);
-    // The first calls open the accounts.
-    const wrong = [booked[0]!, story.pick(booked.slice(0, 4)), story.pick(booked)];
-    await old.close();
-    const undone = await undo(
-      backup,
-      `key\n${wrong.map(({ call }) => story.pick(call).key).join("\n")}`,
+test.each(firstInCi(1, runs))(
+  "an undo keeps exactly the entries that stay valid, at levels $levels from seed $first",
+  async ({ levels, first }) => {
+    const stories = Array.from(
+      { length: isNightly ? 50 : 6 },
+      (_, at) => new Story(first + at, levels),
     );
+    const [oldPath, newPath, backup] = [fresh(), fresh(), fresh()];
+    const booked = new Set<Call>();
+    const sides = new Map<string, Side | undefined>();
+    for (const level of levels) {
+      const ledger = await openLedger(oldPath, { levelMax: level });
+      await ledger.backup(backup);
+      for (const call of await tell(
+        ledger,
+        stories,
+        ({ chart }) => chart,
+        ({ calls }) => calls.get(level)!,
+        backup,
+      ))
+        booked.add(call);
+      await ledger.backup(backup);
+      for (const { book } of level === levels.at(-1) ? stories : []) {
+        const books = await openBooks(ledger, { book });
+        for (const name of branches)
+          sides.set(`${book} ${name}`, (await books.balance(name, "USD")).side);
+      }
+      await ledger.close();
+    }
+    const rows = stories.flatMap((story) => {
+      const calls = [...story.calls.values()].flat().filter((call) => booked.has(call));
+      // The first calls open the accounts.
+      const wrong = [calls[0]!, story.pick(calls.slice(0, 4)), story.pick(calls)];
+      for (const call of wrong) booked.delete(call);
+      return wrong.map((call) => `${story.book},${story.pick(call).key}`);
+    });
+    const undone = await undo(backup, `book,key\n${rows.join("\n")}`);
 
     // Level 6 takes no side, but a type of its own gives a branch one.
-    const accounts = { ...story.chart.accounts };
-    for (const [branch, side] of story.raise > 0 ? sides : [])
-      if (side !== undefined) accounts[branch] = { type: side === "debit" ? "asset" : "liability" };
-    const oracle = new Rising(
-      { ...story.chart, accounts },
-      story.raise % callCount === 0 ? ":memory:" : fresh(),
-    );
-    const stated = ({ key, entry }: KeyedEntry): KeyedEntry => {
-      const guards = entry.expect!.map((each) => ({ side: sides.get(each.account), ...each }));
+    const typed = ({ book, chart }: Story): Chart => {
+      const accounts = { ...chart.accounts };
+      for (const name of levels.includes(6) ? branches : [])
+        accounts[name] = {
+          type: sides.get(`${book} ${name}`) === "credit" ? "liability" : "asset",
+        };
+      return { ...chart, accounts };
+    };
+    const stated = (book: string, { key, entry }: KeyedEntry): KeyedEntry => {
+      const guards = entry.expect!.map((each) => ({
+        side: sides.get(`${book} ${each.account}`),
+        ...each,
+      }));
       return { key, entry: { ...entry, expect: guards } };
     };
-    for (const { call, level } of booked.filter((each) => !wrong.includes(each)))
-      await oracle.post(level === 7 ? call.map(stated) : call, level);
-    expect(await bookedKeys(undone.books)).toEqual(await bookedKeys(oracle.books));
-    for (const name of Object.keys(story.chart.accounts)) {
-      const { posted, held } = await oracle.books.balance(name, "USD");
-      expect(await undone.books.balance(name, "USD"), name).toMatchObject({ posted, held });
+    for (const level of levels) {
+      const oracle = await openLedger(newPath, { levelMax: level });
+      await tell(oracle, stories, typed, ({ book, calls }) => {
+        const kept = calls.get(level)!.filter((call) => booked.has(call));
+        return level === 6 ? kept : kept.map((call) => call.map((each) => stated(book, each)));
+      });
+      for (const story of level === levels.at(-1) ? stories : [])
+        expect(await outcome(undone.ledger, story), story.book).toEqual(
+          await outcome(oracle, story),
+        );
+      await oracle.close();
     }
-    await oracle.close();
   },
 );
