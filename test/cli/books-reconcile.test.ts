@@ -194,6 +194,53 @@ test("equal totals are not enough, and neither are equal payments", async () => 
   expect((await reconciled(usual, ["--invert"])).stderr).toContain("without --invert");
 });
 
+test("two unknown words beside amounts without a sign lead to options that work", async () => {
+  await pay("fee", "03-21", -5);
+  await pay("tip", "03-22", 7);
+  const rows = [
+    "2024-03-04,1200.50,Masuk,1300.50",
+    "2024-03-20,30,Keluar,1270.50",
+    "2024-03-21,5,Keluar,1265.50",
+    "2024-03-22,7,Masuk,1272.50",
+  ];
+  const file = (from: number, to: number) =>
+    ["Date,Amount,Jenis,Balance", ...rows.slice(from, to)].join("\n");
+  const options = ["--columns=side=#3", "--words=debit=Keluar,credit=Masuk"];
+  for (const [text, stops, ...more] of [
+    [file(0, 3), true],
+    [file(0, 3), true, "--closing-balance=1265.50"],
+    [file(0, 4), true],
+    // No balance tells the side of the first row.
+    [file(2, 4), false],
+    [file(0, 4).replace(/,[^,]*$/gm, ""), false],
+  ] as const) {
+    const { status, stdout, stderr } = await printed(text, [...more]);
+    expect([status, stdout === ""], text).toEqual([1, stops]);
+    expect(stderr).toContain("--columns=side=#3 --words=debit=");
+    if (stops) expect(stderr).toContain(options.join(" "));
+    expect((await reconciled(text, [...options, ...more])).agrees).toBe(true);
+  }
+});
+
+test("a column of two words does not stop a statement of deposits", async () => {
+  await pay("a", "04-01", 10);
+  await pay("b", "04-02", 20);
+  await pay("c", "04-03", 30);
+  const file = (last: string, sign = "") =>
+    `Date,Amount,Via,Balance\n2024-04-01,10,Loket,${sign}1280.50\n2024-04-02,20,Giro,${sign}1300.50\n2024-04-03,30,${last},${sign}1330.50`;
+  for (const text of [file("Giro"), file("Loket"), file("Giro", "-")])
+    expect(await reconciled(text, [])).toMatchObject({ agrees: true, stderr: "" });
+  await pay("mistake", "04-02", 1);
+  expect((await reconciled(file("Loket"), [])).sideAdvice).toBeUndefined();
+  expect((await reconciled(file("Giro", "-"), [])).found).toEqual(["only_in_books mistake"]);
+  // An overdraft that is written without a minus.
+  await pay("car", "05-01", -2000);
+  await pay("d", "05-10", 10);
+  await pay("e", "05-11", 20);
+  const debt = "Date,Amount,Via,Balance\n2024-05-10,10,Loket,658.50\n2024-05-11,20,Giro,638.50";
+  expect((await reconciled(debt, [])).agrees).toBe(true);
+});
+
 test("a reference outranks the date, and joins several entries into one payout", async () => {
   await pay("a", "03-01", -9, { memo: "Cheque #1042." });
   await pay("b", "03-25", -9);

@@ -98,10 +98,9 @@ function nextStep({ findings }: Reconciliation, written?: string, given?: string
     : `Wrote ${name}.\n`;
 }
 
-function adviceOf(
-  { looksInverted, findings, explanation, compared }: Reconciliation,
-  invert: boolean,
-): string {
+function adviceOf({ sideAdvice, ...result }: Reconciliation, invert: boolean): string {
+  if (sideAdvice) return `${oneLine(sideAdvice)}; otherwise ${adviceOf(result, invert)}`;
+  const { looksInverted, findings, explanation, compared } = result;
   if (looksInverted)
     return `its signs seem to be the other way round, so try ${invert ? "without " : ""}--invert`;
   const inTransit = "a payment that was only in transit needs no correction";

@@ -246,6 +246,14 @@ test.each<[string, string, StatementRules?]>([
   [withColumn("Type", "Deposit", "Payment", "20.50"), "tells debits from credits"],
   [
     "Date,Amount,Balance,Way / 2025-03-14,9,9,x / 2025-03-15,2,7,y / 2025-03-16,1,8,x",
+    "--columns=side=#4 --words=debit=y,credit=x ",
+  ],
+  [
+    "Date,Amount,Balance,Code / 2025-03-14,9,9,to us / 2025-03-15,2,11, / 2025-03-16,1,10,TO US",
+    "--columns=side=#4 --words='debit=to us' --words=credit= ",
+  ],
+  [
+    "Date,Amount,Balance,Way / 2025-03-14,9,9,x / 2025-03-15,2,7,y / 2025-03-16,1,8,z",
     "--columns=side=NAME",
   ],
   [`${usual} / 2025-03-28,,Rent`, "no amount"],

@@ -19,7 +19,8 @@ import { byDay, none, referenceKey, type StatementItem, shortened } from "./item
 import { Usage } from "./limits.ts";
 import { mentionsInRow } from "./mentions.ts";
 import { type Label, RowKinds } from "./row-kinds.ts";
-import { balancesOf, type FileRow, type Stated } from "./statement-balances.ts";
+import { type SideAdvice, SideWords } from "./side-words.ts";
+import { type Balances, balancesOf, type FileRow, type Stated } from "./statement-balances.ts";
 import { chooseColumns, type StatementFile, statementKind } from "./statement-columns.ts";
 import { dayText, StatementDates } from "./statement-dates.ts";
 import { type Account, type FigureRules, StatementFigures } from "./statement-figures.ts";
@@ -53,6 +54,10 @@ export interface Statement {
   readonly lastDay: number | undefined;
   /** Pending and failed payments, and rows in other currencies than that of the rules. */
   readonly leftOut: number;
+  /** No amount has a sign, and the balances, if there are any, fit as well if a column gives the sides. */
+  readonly sides: SideAdvice | undefined;
+  /** Positive balances fit the amounts only as negative ones. */
+  readonly negatesBalances: boolean;
 }
 
 const noReference = /^(|-+|0|n\/a|none|null|nonref|notprovided)$/;
@@ -74,6 +79,7 @@ class RowReader {
   private readonly figures: StatementFigures;
   private readonly kinds: RowKinds;
   private readonly unused: UnusedColumns;
+  private readonly sideWords: SideWords;
 
   constructor(
     private readonly file: StatementFile,
@@ -86,6 +92,7 @@ class RowReader {
     this.figures = new StatementFigures(file, account, rules);
     this.kinds = new RowKinds(file, rules.statuses);
     this.unused = new UnusedColumns(file, this.figures);
+    this.sideWords = new SideWords(file, this.unused.columns);
   }
 
   /** For all rows before the first `read`, since any of them may show how the others are spelled. */
@@ -129,7 +136,8 @@ class RowReader {
     figures.refuseHalfSigned();
     if (this.rows.length === 0) figures.refuseUnknownCurrency();
     this.unused.refuse(figures.direction * this.account.sign > 0n);
-    const { rows, opening } = this.settle();
+    const sides = this.sideWords.advice(this.rows.length, (isDebit) => this.fitsSides(isDebit));
+    const { rows, opening, sign } = this.settle(sides);
     const counted = new Set(
       rows.length > this.rows.length ? this.unsure.map(({ line }) => line) : [],
     );
@@ -143,17 +151,39 @@ class RowReader {
       firstDay,
       lastDay,
       leftOut: setApart.filter(({ kind }) => /pending|failed|currency/.test(kind)).length,
+      sides,
+      negatesBalances: sign < 0n && figures.direction > 0n && this.hasPositiveBalance(),
     };
   }
 
+  private hasPositiveBalance(): boolean {
+    return this.rows.some(({ balance = 0n }) => balance > 0n);
+  }
+
+  private withFees(rows: FileRow[]): FileRow[] {
+    const { fees } = this;
+    return rows.map((row) =>
+      fees.has(row.line) ? { ...row, units: row.units + fees.get(row.line)! } : row,
+    );
+  }
+
+  /** Whether the balances, with the sign that they have in the file, follow if just these lines are debits. */
+  private fitsSides(isDebit: (line: number) => boolean): boolean {
+    const { direction } = this.figures;
+    const debitsRaise = this.account.sign < 0n && this.hasPositiveBalance();
+    const rows = this.rows.map((row) =>
+      isDebit(row.line) === debitsRaise ? row : { ...row, units: -row.units },
+    );
+    return (this.fees.size > 0 ? [rows, this.withFees(rows)] : [rows]).some((each) => {
+      const { faults, sign } = balancesOf(each, this.stated, direction);
+      return faults === 0 && sign === direction;
+    });
+  }
+
   /** The balances decide what the rows leave open: whether fees are included, and whether pending rows count. */
-  private settle(): { rows: FileRow[]; opening: bigint | undefined } {
+  private settle(sides: SideAdvice | undefined): Balances & { rows: FileRow[] } {
     const { figures, fees, file, stated } = this;
     const { fee, balance } = this.by;
-    const withFees = (rows: FileRow[]): FileRow[] =>
-      rows.map((row) =>
-        fees.has(row.line) ? { ...row, units: row.units + fees.get(row.line)! } : row,
-      );
     const lists = [this.rows];
     if (this.unsure.length > 0)
       lists.push([...this.rows, ...this.unsure].sort((a, b) => a.line - b.line));
@@ -161,7 +191,7 @@ class RowReader {
     for (const list of lists) {
       const hasFees = list.some(({ line }) => fees.has(line));
       const readings = (
-        !hasFees ? [list] : fee!.isChosen ? [withFees(list)] : [list, withFees(list)]
+        !hasFees ? [list] : fee!.isChosen ? [this.withFees(list)] : [list, this.withFees(list)]
       ).map((rows) => ({
         rows,
         ...balancesOf(rows, stated, figures.hasSides ? 1n : figures.direction),
@@ -177,6 +207,11 @@ class RowReader {
         );
       }
       failures.push(...readings);
+    }
+    if (sides !== undefined) {
+      throw file.error(
+        `the balances show that ${sides.column} tells debits from credits; add ${sides.use}.`,
+      );
     }
     const { line } = failures.sort((a, b) => a.faults - b.faults)[0]!;
     const isStated = stated.some((each) => each.line === line && !each.isInBalanceColumn);
@@ -214,6 +249,7 @@ class RowReader {
     const day = this.noteDay(date, units || fee ? "payment" : "balance");
     if (!units && !fee) this.setApart(row, balance === undefined ? "memo" : "balance");
     else this.unused.note(row, (units ?? 0n) + (this.by.fee?.isChosen ? fee : 0n));
+    if (units && figures.isUnsigned) this.sideWords.note(row);
     if (fee !== 0n) this.fees.set(row.line, fee);
     if (units) this.sums[units > 0n ? "received" : "paid"] += units;
     this.rows.push(this.itemOf(row, day, units ?? 0n, balance));

@@ -93,6 +93,8 @@ export interface Reconciliation {
   explanation: Record<FindingKind | "earlier", Money>;
   /** More amounts of the statement occur in the books with the opposite sign. */
   looksInverted: boolean;
+  /** Only if they disagree, no amount has a sign, and an unused column may give the sides: the options that use it. */
+  sideAdvice?: string;
   findings: Finding[];
 }
 
@@ -118,13 +120,27 @@ function periodOf({ rows, firstDay, lastDay, leftOut }: Statement, options: Peri
   return { from, through };
 }
 
+/**
+ * For a statement that disagrees. Repayments of a debt that is written without a minus look the same as withdrawals
+ * without one, so a statement that agrees is never refused for this.
+ * @throws {UserError} if the balances speak for the column.
+ */
+function sideAdviceOf({ sides, negatesBalances }: Statement): string | undefined {
+  if (sides === undefined) return undefined;
+  if (!negatesBalances) return `if ${sides.column} tells debits from credits, add ${sides.use}`;
+  throw new UserError(
+    `the balances fall, so ${sides.column} seems to tell debits from credits; add ${sides.use}, or if all amounts have one side, add ${sides.skip}.`,
+  );
+}
+
 function closingOf(
-  { opening, rows }: Statement,
+  statement: Statement,
   period: Span,
   chart: Chart,
   code: string,
   options: ReconcileOptions,
 ): bigint | undefined {
+  const { opening, rows } = statement;
   const ofFile =
     opening === undefined
       ? undefined
@@ -134,8 +150,9 @@ function closingOf(
     const { units } = new AmountReader(chart, options).read(options.closingBalance, code);
     if (ofFile === undefined || units === ofFile) return units;
     const money = moneyText(ofFile, { code, decimals: chart.currencies[code]! });
+    const advice = sideAdviceOf(statement);
     throw new UserError(
-      `--closing-balance differs from the file's own, ${money}; check that the file is complete, and write Pending as the balance of any row that the bank has not booked yet.`,
+      `--closing-balance differs from the file's own, ${money}; ${advice ? `${advice}; otherwise ` : ""}check that the file is complete, and write Pending as the balance of any row that the bank has not booked yet.`,
     );
   } catch (error) {
     throw error instanceof CellError ? new UserError(`--closing-balance: ${error.message}`) : error;
@@ -324,6 +341,7 @@ export async function reconcile(
     found.every(([kind, groups]) =>
       kind === "other_period" ? excessAmong(groups, isBeyondChosenEnd) === 0n : groups.length === 0,
     );
+  const sideAdvice = agrees ? undefined : sideAdviceOf(statement);
   if (options.writeMatches !== undefined) {
     const { byHand } = matching;
     const paired = new Set(byHand);
@@ -378,6 +396,7 @@ export async function reconcile(
       ...parts.map(([kind, units]) => [kind, money(units)]),
     ]),
     looksInverted: !agrees && looksInverted(inside),
+    ...(sideAdvice && { sideAdvice }),
     findings: found.flatMap(([kind, groups]) =>
       groups.map((group) => findingOf(kind, group, money)),
     ),

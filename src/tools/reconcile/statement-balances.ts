@@ -24,6 +24,8 @@ export interface Balances {
   /** How many balances contradict the one before them, and the line of the first. */
   readonly faults: number;
   readonly line: number;
+  /** What the figures in the column of balances are multiplied by. */
+  readonly sign: bigint;
 }
 
 /** @param ends - Balances of the whole file, wherever they stand. */
@@ -33,7 +35,7 @@ function follow(
   sign: bigint,
   isBefore = false,
 ): Balances {
-  const result = { opening: undefined as bigint | undefined, faults: 0, line: 0 };
+  const result = { opening: undefined as bigint | undefined, faults: 0, line: 0, sign };
   const note = (line: number, opening: bigint): void => {
     if (opening !== (result.opening ?? opening)) {
       result.faults += 1;

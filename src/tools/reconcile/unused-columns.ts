@@ -89,6 +89,10 @@ export class UnusedColumns {
     this.lacksBalance = !sample.some((cells) => cells[file.column("balance")?.at ?? -1]);
   }
 
+  get columns(): Column<Role>[] {
+    return this.tallies.map(({ column }) => column);
+  }
+
   /** @param units - What the payment adds to the account. */
   note(row: RawRow, units: bigint): void {
     const isPositive = units * this.figures.direction > 0n;
