@@ -53,6 +53,8 @@ const later = "|20/03/2025;1;c|21/03/2025;1;d|22/03/2025;1;e";
 const rereads: [string, ImportOptions, string, ImportOptions, string][] = [
   // Release 0.4.0 read the second file as the first.
   ["2025-03-14;0.50;a", {}, "2025-03-14;Rs.500;a", {}, "500.00"],
+  ["2025-03-14;0.50;a", {}, "2025-03-14;R.50;a", { words: ["INR=R."] }, "50.00"],
+  ["2025-03-14;1,200;a", { decimalMark: "point" }, "", { decimalMark: "comma" }, "1.20"],
   ["2025-11-03;5;a", {}, "3. listopada 2025.;5;a", { dateLanguage: "hr" }, "5.00"],
   ["2025-07-03;5;a", {}, "3 lip 2025;5;a|3 ruj 2025;1;b|4 ruj 2025;1;c", {}, "7.00"],
   ["2010-03-14;5;a", {}, "mar 14/10;5;a", { dateLanguage: "es", year: "2025" }, "5.00"],
@@ -89,7 +91,7 @@ for (const layout of firstInCi(1, ["pairs", "rows"])) {
       for (let left = first.split("|").length; left > 0; left -= 1) {
         const { booked, problems } = await again();
         expect([booked, problems.length]).toEqual([0, left]);
-        const [, key, date] = /another reading.* reverse (\S+) --date=(\S+)'/.exec(
+        const [, key, date] = /another reading.* check .* reverse (\S+) --date=(\S+)'/.exec(
           problems[0]!.message,
         )!;
         await books.post(`back-${left}`, { reverses: key!, date: date! });
@@ -100,11 +102,19 @@ for (const layout of firstInCi(1, ["pairs", "rows"])) {
   );
 }
 
-test("one misread entry among many is found if it lies ahead, and --book-similar books the file", async () => {
-  await load("2025-05-20;1;x|2025-05-21;1;y|2025-05-03;5;a", {});
-  const file = `05/03/2025;5;a${later}`;
-  expect(await load(file, {})).toMatchObject({ booked: 0, problems: [{ line: 2 }] });
-  expect(await load(file, { bookSimilar: true })).toMatchObject({ booked: 4 });
+test("one misread entry among many is found if it lies a month ahead, and --book-similar books the file", async () => {
+  await load("2025-11-20;1;x|2025-11-21;1;y|2025-11-03;5;a", {});
+  const file = "3 lis 2025;5;a|20 lis 2025;1;c|21 lis 2025;1;d";
+  const hr = { dateLanguage: "hr" };
+  expect(await load(file, hr)).toMatchObject({ booked: 0, problems: [{ line: 2 }] });
+  expect(await load(file, { ...hr, bookSimilar: true })).toMatchObject({ booked: 3 });
+});
+
+test("a whole file is not booked again although its payment recurs", async () => {
+  const file = "02/03/2026;5;Parking|09/03/2026;5;Parking";
+  await load(file, dmy);
+  await load("16/03/2026;5;Parking", {});
+  expect(await load(file, mdy)).toMatchObject({ booked: 0, problems: [{ line: 2 }, { line: 3 }] });
 });
 
 test.each<[string, string[], ImportOptions]>([
@@ -120,6 +130,18 @@ test.each<[string, string[], ImportOptions]>([
   [
     "sales of one day",
     ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale"],
+    {},
+  ],
+  ...[{}, { words: ["INR=x"] }].map((words): [string, string[], ImportOptions] => [
+    "a sale that no other reading gives",
+    ["2025-03-14;100.00;Sale|2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale|2025-03-14;10;Sale"],
+    { decimalMark: "point", ...words },
+  ]),
+  ["a sale in rupees", ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale"], {}],
+  ["February after March", ["02/03/2025;5;Fee", "03/02/2025;5;Fee|17/02/2025;5;Fee"], dmy],
+  [
+    "a monthly fee of February after March",
+    [`02/03/2025;5;Fee${later}`, "03/02/2025;5;Fee|20/02/2025;2;f"],
     {},
   ],
 ])("%s is booked", async (_, files, options) => {

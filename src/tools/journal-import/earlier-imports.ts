@@ -347,7 +347,7 @@ export class EarlierImports {
     for (const twin of twins) {
       this.refuse(
         twin.voucher,
-        `it seems to have been imported as ${twin.key} with ${twin.difference}, by another reading of the file; if that reading was wrong, run '${reverseCommand(twin)}' first, or else repeat its options. If they are two vouchers, add --book-similar.`,
+        `it seems to have been imported as ${twin.key} with ${twin.difference}, by another reading of the file; check that entry against its receipt or bank statement, and only if no such payment took place, run '${reverseCommand(twin)}' first. Otherwise repeat the earlier options, or if they are two vouchers, add --book-similar.`,
       );
       if (unmatched.has(twin.key)) this.unmatched.delete(unmatched.get(twin.key)!);
     }

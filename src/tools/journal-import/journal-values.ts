@@ -45,8 +45,8 @@ const noCents = /(?<=\d)([.,])[-–]{1,2}(?=$| \D+$)/;
 /** How a spreadsheet's accounting format shows zero. */
 const dash = /^\p{Sc}? ?[-−–—] ?\p{Sc}?$/u;
 
-/** Its mark could be a decimal mark or none: `1,200` and `Rs.500`. */
-const openMark = /^\D*\d{1,3}[.,]\d{3}\D*$|\p{L}\.\d/u;
+/** Its mark could be a decimal mark or none: `1,200` and `Rs.500`. The group is the digits after it. */
+const openMark = /(?:^\D*[1-9]\d{0,2}[.,](?=\d{3}\D*$)|\p{L}\.)(\d+)\D*$/u;
 
 interface Parts {
   readonly digits: string;
@@ -158,7 +158,7 @@ export class AmountReader {
   private readonly proven = { point: new Set<string>(), comma: new Set<string>() };
   /** The sides that occur with a minus, as in `-5 DR`, and without one. */
   private readonly sides = { signed: new Set<string>(), unsigned: new Set<string>() };
-  private readonly open = new Set<bigint>();
+  private readonly shifts = new Map<bigint, number>();
   private readonly codes = new Map<string, string>();
   private readonly currencyOf: (units: string[]) => string;
 
@@ -182,9 +182,9 @@ export class AmountReader {
     return signed.size > 1 || [...signed].some((side) => unsigned.has(side));
   }
 
-  /** Whether an amount of this size has been read from a text whose mark could mean something else. */
-  wasOpen(units: bigint): boolean {
-    return this.open.has(units) || this.open.has(-units);
+  /** If an amount of this size had a mark that could mean something else, the power of ten that would change it. */
+  shiftOf(units: bigint): number | undefined {
+    return this.shifts.get(units) ?? this.shifts.get(-units);
   }
 
   observe(amount: string, currency: string): void {
@@ -211,7 +211,8 @@ export class AmountReader {
     const digits = whole + fraction.slice(0, decimals).padEnd(decimals, "0");
     // A number holds 15 digits exactly, and is parsed faster.
     const units = BigInt(digits.length <= 15 ? Number(digits) : digits);
-    if (!openMark.test(amount)) return { units, code };
+    const places = openMark.exec(amount)?.[1]?.length;
+    if (places === undefined) return { units, code };
     // Nobody writes half a rupee as `INR.500`.
     if (fraction.length > Math.max(2, decimals) && amount.includes(`${unit}.${fraction}`) && unit) {
       throw faultOf(
@@ -219,7 +220,7 @@ export class AmountReader {
         `has a dot that may belong to ${shown(unit)}; add ${wordsOption(code, `${unit}.`)} if it does, or write a 0 before it`,
       );
     }
-    this.open.add(units);
+    this.shifts.set(units, fraction === "" ? -places : places);
     return { units, code };
   }
 

@@ -4,7 +4,7 @@
  * with the same memo, number and accounts, on another day that its date could be, or with its decimal mark or its sides
  * elsewhere.
  *
- * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. `areCopies` tells the two apart.
+ * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. `copiesAmong` tells the two apart.
  */
 import { createHash } from "node:crypto";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
@@ -17,8 +17,8 @@ import { type EntryMaker, type ImportedEntry, labelOf, type Voucher } from "./vo
 export interface Doubts {
   /** Each day of the file, with another that its text could mean. `10-17` is that day of any year. */
   otherDays(): Iterable<[read: Day, other: string]>;
-  /** Whether the voucher has an amount such as `1,200` or `Rs.500`. */
-  hasOpenAmount(voucher: Voucher): boolean;
+  /** The powers of ten by which another reading changes the voucher's amounts: -3 for `1,200` that was read as 1200. */
+  shiftsOf(voucher: Voucher): number[];
   /** Words give its sides. */
   readonly hasOpenSides: boolean;
 }
@@ -40,7 +40,7 @@ export interface Twin {
   readonly difference: string;
   readonly isReversed: boolean;
   readonly id: number;
-  /** No payment that recurs explains it: it has another decimal mark, or lies ahead of its voucher. */
+  /** Chance hardly explains it: it has another decimal mark, or lies whole months ahead of its voucher. */
   readonly isSure: boolean;
 }
 
@@ -53,6 +53,8 @@ function idOf({ memo = "", tags = {}, lines }: ImportedEntry): number {
   const text = [memo, labelOf(tags), ...digits].join("\n");
   return createHash("sha256").update(text).digest().readUIntLE(0, 6);
 }
+
+const sizeOf = ({ figures }: Facts): number => Math.max(...figures.split(",").map(Number));
 
 function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
   if (lists.has(key)) lists.get(key)!.push(value);
@@ -87,33 +89,39 @@ export class OtherReadings {
     const months = new Map<string, Day[]>();
     for (const day of [...meant.keys()].sort()) append(months, monthOf(day), day);
     const twins: Twin[] = [];
-    let neighbors = 0;
-    for (const [month, days] of months) {
-      const found: Twin[] = [];
+    for (const days of months.values()) {
       for await (const entry of this.book.between(days[0]!, days.at(-1)!)) {
         const twin = this.twinOf(entry, meant.get(entry.date) ?? []);
-        if (twin !== undefined) found.push(twin);
-      }
-      if (found.length === 0) continue;
-      const { count, recurring } = await this.restOf(month, found);
-      neighbors += count;
-      for (const twin of found) {
-        if (twin.date === twin.voucher.date || !recurring.has(twin.id)) twins.push(twin);
+        if (twin !== undefined) twins.push(twin);
       }
     }
-    return this.areCopies(twins, neighbors) ? twins.filter(({ isReversed }) => !isReversed) : [];
+    return (await this.copiesAmong(twins)).filter(({ isReversed }) => !isReversed);
   }
 
   /**
    * Chance makes a few twins among many other vouchers and entries. A misread file makes most of the new vouchers, or if
-   * it has grown since, most of the entries in their months. Reversed twins count, so that reversing some hides no others.
+   * it has grown since, several entries that are most of those in their months. Reversed twins count, so that reversing
+   * some hides no others.
    */
-  private areCopies(twins: readonly Twin[], neighbors: number): boolean {
-    return (
-      twins.some(({ isSure }) => isSure) ||
-      2 * twins.length > this.fresh.length ||
-      twins.length > neighbors
+  private async copiesAmong(all: Twin[]): Promise<Twin[]> {
+    // Any payment that recurs may give a file of one day all its twins.
+    if (all.length >= this.fresh.length && this.byDay.size > 1) return all;
+    const keys = new Set(all.map(({ key }) => key));
+    const recurring = new Set<string>();
+    let neighbors = 0;
+    for (const month of new Set(all.map(({ date }) => monthOf(date)))) {
+      for await (const entry of this.book.between(`${month}-01`, lastDayOf(month))) {
+        if (keys.has(entry.key) || entry.state === "reversed") continue;
+        neighbors += 1;
+        // Its day and month cannot be exchanged, so it proves that an equal payment recurs within the month.
+        if (entry.date > `${month}-12`) recurring.add(month + idOf(entry));
+      }
+    }
+    const twins = all.filter(
+      ({ date, voucher, id }) => date === voucher.date || !recurring.has(monthOf(date) + id),
     );
+    const isMost = twins.length > Math.min(this.fresh.length / 2, Math.max(1, neighbors));
+    return isMost || twins.some(({ isSure }) => isSure) ? twins : [];
   }
 
   /** For each day on which a twin may be, the days of its vouchers. */
@@ -125,7 +133,8 @@ export class OtherReadings {
         append(meant, day, read);
     };
     for (const [day, vouchers] of this.byDay)
-      if (doubts.hasOpenSides || vouchers.some(doubts.hasOpenAmount)) add(day, day);
+      if (doubts.hasOpenSides || vouchers.some((each) => doubts.shiftsOf(each).length > 0))
+        add(day, day);
     const [first, last] = [Number.parseInt(book.from, 10), Number.parseInt(book.through, 10)];
     for (const [read, other] of doubts.otherDays()) {
       if (!this.byDay.has(read)) continue;
@@ -149,7 +158,8 @@ export class OtherReadings {
       const [old, written] = [factsOf(entry), factsOf(this.maker.entryOf(voucher))];
       if (!this.mayMean(voucher, written, old)) continue;
       if (!isReversed) equal.pop();
-      const isSure = old.figures !== written.figures || date > day;
+      const isSure =
+        old.figures !== written.figures || (date > day && date.slice(8) === day.slice(8));
       const difference = differences(old, written);
       return { voucher, key, date, toReverse, difference, isReversed, id, isSure };
     }
@@ -157,7 +167,9 @@ export class OtherReadings {
   }
 
   private mayMean(voucher: Voucher, written: Facts, old: Facts): boolean {
-    if (old.figures !== written.figures && !this.doubts.hasOpenAmount(voucher)) return false;
+    const shift = Math.round(Math.log10(sizeOf(old) / sizeOf(written)));
+    if (old.figures !== written.figures && !this.doubts.shiftsOf(voucher).includes(shift))
+      return false;
     return old.accounts === written.accounts || this.doubts.hasOpenSides;
   }
 
@@ -170,23 +182,5 @@ export class OtherReadings {
       this.indexes.set(day, index);
     }
     return index;
-  }
-
-  /**
-   * The month's entries that are no twins. One after the 12th cannot have its day and month exchanged, so it proves that
-   * an equal payment recurs within the month.
-   */
-  private async restOf(
-    month: string,
-    twins: readonly Twin[],
-  ): Promise<{ count: number; recurring: Set<number> }> {
-    const keys = new Set(twins.map(({ key }) => key));
-    const rest = { count: 0, recurring: new Set<number>() };
-    for await (const entry of this.book.between(`${month}-01`, lastDayOf(month))) {
-      if (keys.has(entry.key) || entry.state === "reversed") continue;
-      rest.count += 1;
-      if (entry.date > `${month}-12`) rest.recurring.add(idOf(entry));
-    }
-    return rest;
   }
 }

@@ -61,13 +61,17 @@ async function group(
     grouping = new Grouping(file, chart, dateOf, rowAmounts);
     await file.read((row) => grouping.add(row), onShare);
   }
-  // A word takes the dot of `Rs.500` with it, before the amount is read.
-  const hasWords = !file.words.isEmpty;
   const doubts: Doubts = {
     otherDays: () => otherDaysOf(dates.distinct, dateOf, chart, rules),
-    hasOpenAmount: (voucher) =>
-      hasWords || postingsOf(voucher).some(({ units }) => amounts.wasOpen(units)),
-    hasOpenSides: hasWords || file.by.side !== undefined,
+    shiftsOf: (voucher) =>
+      postingsOf(voucher).flatMap(
+        ({ units, account }) =>
+          amounts.shiftOf(units) ??
+          // A word takes the dot of `Rs.500` with it, before the amount is read.
+          file.words.shiftOf(Number(units) / 10 ** account.currency.decimals) ??
+          [],
+      ),
+    hasOpenSides: !file.words.isEmpty || file.by.side !== undefined,
   };
   return { grouping, doubts };
 }

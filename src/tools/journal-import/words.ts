@@ -33,6 +33,7 @@ export class Words {
   private readonly meanings = new Map<string, string>();
   /** The words that were given with a final dot. */
   private readonly dotted = new Set<string>();
+  private readonly shifts = new Map<number, number>();
   /** Finds the words beside a figure, and their dots. */
   private readonly pattern: RegExp | undefined;
 
@@ -87,6 +88,11 @@ export class Words {
     return this.meanings.has(keyOf(word));
   }
 
+  /** The power of ten that would change the figure if the dot of `Rs.500` were a decimal mark. */
+  shiftOf(figure: number): number | undefined {
+    return this.shifts.get(Math.abs(figure));
+  }
+
   /** The meaning of a whole cell, or else the cell. */
   of(cell: string): string {
     return cell && this.inSide(cell);
@@ -110,9 +116,13 @@ export class Words {
       if (meaning === undefined) return whole;
       if (!isSide(meaning)) before += `${meaning} `;
       else if (meaning !== role) after += markOf(meaning);
-      const mayBeDecimal = dot !== "" && /^\d+\D*$/.test(cell.slice(at + whole.length));
+      const digits = dot && /^(\d+)\D*$/.exec(cell.slice(at + whole.length))?.[1];
+      if (!digits) return "";
       // As without the option, `Rs.500` is an abbreviation, and `$.50` is half a dollar.
-      if (!mayBeDecimal || this.dotted.has(keyOf(word)) || /\p{Ll}$/u.test(word)) return "";
+      if (this.dotted.has(keyOf(word)) || /\p{Ll}$/u.test(word)) {
+        this.shifts.set(Number(digits), -digits.length);
+        return "";
+      }
       if (!/\p{Sc}$/u.test(word)) {
         onOpenDot?.(
           `${shown(cell)} has a dot that may belong to ${shown(word)}; add ${wordsOption(meaning, `${word}.`)} if it does, or write a 0 before it.`,
