@@ -92,6 +92,21 @@ test("a guard that does its job needs no side, also on a top-up", async () => {
   expect(await tried(books, { ...loan, expect: [apart[0]!] })).toBe("expectation_failed");
 });
 
+test("a guard on a capture does not work backwards either", async () => {
+  const books = await openSellers();
+  const { expect: guards, lines } = guarded(debit("bob:earnings", 100));
+  await books.post("hold", { hold: {}, lines });
+  for (const capture of [{}, { action: "capture-part", lines }, { hold: {} }] as const)
+    expect(await tried(books, { settles: "hold", ...capture, expect: guards })).toBe(
+      "expectation_failed",
+    );
+});
+
+test("a top-up may bring a balance up to its minimum", async () => {
+  const books = await openSellers();
+  expect(await tried(books, guarded(credit("eve:earnings", 50), { min: "10 EUR" }))).toBe("ok");
+});
+
 test("giving back a part of a hold is no move in the wrong direction", async () => {
   const books = await openSellers();
   await books.post("tom", { lines: [debit("tom:owes", 100)] });
@@ -180,6 +195,9 @@ test("a strict book demands a side, but answers the retry of a booked entry", as
   });
   await books.post("pay", guarded(entry.lines![0]!, owed));
   expect((await books.post("pay", entry)).replayed).toBe(true);
+  const all = { ...debit("ada:earnings", "all"), upTo: "sellers:ada" };
+  expect(await tried(books, { lines: [all] })).toBe("malformed");
+  expect(await tried(books, { lines: [{ ...all, side: "credit" }] })).toBe("ok");
   const { version } = await books.balance("sellers:ada", "EUR");
   for (const guard of [{ version }, { account: "sellers:ada:earnings", min: "0 EUR" }])
     expect(await tried(books, guarded(entry.lines![0]!, guard))).toBe("ok");

@@ -77,6 +77,13 @@ class Customer {
     }
   }
 
+  /** Whether the guard passes the payment: by itself, or as the capture of a hold that had no guard. */
+  async pays(payment: Move, captures: boolean): Promise<boolean> {
+    if (!captures) return this.allows(this.guarded(payment));
+    const settles = (await this.post(this.entry({ ...payment, holds: true })))!;
+    return this.allows({ settles, action: "capture", expect: this.guarded(payment).expect });
+  }
+
   async allows(entry: NewEntry): Promise<boolean> {
     return (await this.post(entry, true)) !== null;
   }
@@ -129,11 +136,11 @@ const equalDecisions: Law = async (books, world) => {
 };
 
 const noOrderPaysMore: Law = async (books, world) => {
+  const meant = leadingAccount(world);
   const all = await inEveryOrder(books, world);
-  const meant = all[leadingAccount(world)]!;
-  for (const payment of payments(world)) {
-    const allowed = await Promise.all(all.map((each) => each.allows(each.guarded(payment))));
-    if (allowed.includes(true)) expect(await meant.allows(meant.guarded(payment))).toBe(true);
+  for (const [at, payment] of payments(world).entries()) {
+    const allowed = await Promise.all(all.map((each) => each.pays(payment, at % 2 === 1)));
+    if (allowed.includes(true)) expect(allowed[meant]).toBe(true);
   }
 };
 

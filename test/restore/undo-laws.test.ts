@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { type Chart, type KeyedEntry, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
-import type { Expectation, Side } from "../../src/protocol/books/values.ts";
+import type { Expectation } from "../../src/protocol/books/values.ts";
 import { all, line } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
 import { firstInCi, isNightly } from "../support/sweeps.ts";
@@ -95,12 +95,11 @@ class Story {
 async function tell(
   ledger: Ledger,
   stories: readonly Story[],
-  chartOf: (story: Story) => Chart,
   callsOf: (story: Story) => readonly Call[],
   backup?: string,
 ): Promise<Call[]> {
   const books = await Promise.all(
-    stories.map((story) => openBooks(ledger, { book: story.book, chart: chartOf(story) })),
+    stories.map(({ book, chart }) => openBooks(ledger, { book, chart })),
   );
   const calls = stories.map(callsOf);
   const booked: Call[] = [];
@@ -145,23 +144,19 @@ test.each(firstInCi(1, runs))(
     );
     const [oldPath, newPath, backup] = [fresh(), fresh(), fresh()];
     const booked = new Set<Call>();
-    const sides = new Map<string, Side | undefined>();
+    const opened = new Map<string, string[]>();
     for (const level of levels) {
       const ledger = await openLedger(oldPath, { levelMax: level });
       await ledger.backup(backup);
-      for (const call of await tell(
-        ledger,
-        stories,
-        ({ chart }) => chart,
-        ({ calls }) => calls.get(level)!,
-        backup,
-      ))
+      for (const call of await tell(ledger, stories, ({ calls }) => calls.get(level)!, backup))
         booked.add(call);
       await ledger.backup(backup);
       for (const { book } of level === levels.at(-1) ? stories : []) {
         const books = await openBooks(ledger, { book });
-        for (const name of branches)
-          sides.set(`${book} ${name}`, (await books.balance(name, "USD")).side);
+        opened.set(
+          book,
+          (await all(books.accounts())).map(({ name }) => name),
+        );
       }
       await ledger.close();
     }
@@ -174,28 +169,17 @@ test.each(firstInCi(1, runs))(
     });
     const undone = await undo(backup, `book,key\n${rows.join("\n")}`);
 
-    // Level 6 takes no side, but a type of its own gives a branch one.
-    const typed = ({ book, chart }: Story): Chart => {
-      const accounts = { ...chart.accounts };
-      for (const name of levels.includes(6) ? branches : [])
-        accounts[name] = {
-          type: sides.get(`${book} ${name}`) === "credit" ? "liability" : "asset",
-        };
-      return { ...chart, accounts };
-    };
-    const stated = (book: string, { key, entry }: KeyedEntry): KeyedEntry => {
-      const guards = entry.expect!.map((each) => ({
-        side: sides.get(`${book} ${each.account}`),
-        ...each,
-      }));
-      return { key, entry: { ...entry, expect: guards } };
+    // The same order of opening gives each branch the side that it had.
+    const opening = (book: string): Call => {
+      const names = opened.get(book)!.filter((name) => name !== "bank");
+      return [{ key: "opening:", entry: { lines: names.map((name) => line(name, "bank", 0)) } }];
     };
     for (const level of levels) {
       const oracle = await openLedger(newPath, { levelMax: level });
-      await tell(oracle, stories, typed, ({ book, calls }) => {
-        const kept = calls.get(level)!.filter((call) => booked.has(call));
-        return level === 6 ? kept : kept.map((call) => call.map((each) => stated(book, each)));
-      });
+      await tell(oracle, stories, ({ book, calls }) => [
+        opening(book),
+        ...calls.get(level)!.filter((call) => booked.has(call)),
+      ]);
       for (const story of level === levels.at(-1) ? stories : [])
         expect(await outcome(undone.ledger, story), story.book).toEqual(
           await outcome(oracle, story),

@@ -240,9 +240,12 @@ export class Moves {
       writeUnits(writer, this.units[line]!);
     }
     writer.word(this.expectations.length);
-    for (const { place, flags, isExact, judgedSide, version, min, max } of this.expectations) {
+    for (const { place, flags, isExact, statedSide, judgedSide, version, min, max } of this
+      .expectations) {
       writer.word(place);
-      const own = (isExact ? 0 : ExpectFlag.branch) | (judgedSide * ExpectFlag.debit);
+      const side =
+        (judgedSide * ExpectFlag.debit) | (judgedSide === statedSide ? 0 : ExpectFlag.guessed);
+      const own = (isExact ? 0 : ExpectFlag.branch) | side;
       writer.word(marks ? flags | own : flags);
       writeInteger(writer, version, 2);
       writeInteger(writer, min, 4);

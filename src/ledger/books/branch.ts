@@ -7,10 +7,12 @@
  */
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, wordRange } from "../../core/u128.ts";
+import type { Movements } from "../../protocol/books/entry.ts";
 import { bookLimits, growsByDebit } from "../../protocol/books/format.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { Figure, heldTotal, incomingTotal, Total } from "./amounts.ts";
 import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import { none } from "./disk.ts";
 
 const field = bookAccountLayout.word;
 
@@ -20,8 +22,6 @@ const topMax = 2 ** 30;
 export class Branch {
   /** Of the stated side, or else of the name's rule, or else of its oldest open account. 0 if it has none of these. */
   type = 0;
-  /** It has neither a stated side nor a rule. */
-  followsFirstAccount = false;
   private countsAllHolds = false;
   /** Its accounts in the draft. */
   count = 0;
@@ -33,7 +33,6 @@ export class Branch {
 
   begin(type: number, countsAllHolds: boolean): void {
     this.type = type;
-    this.followsFirstAccount = type === 0;
     this.countsAllHolds = countsAllHolds;
     this.count = 0;
     this.others.fill(0);
@@ -47,9 +46,13 @@ export class Branch {
   }
 
   hasPlace(place: number): boolean {
+    return this.indexOf(place) !== none;
+  }
+
+  private indexOf(place: number): number {
     for (let index = 0; index < this.count; index += 1)
-      if (this.places[index] === place) return true;
-    return false;
+      if (this.places[index] === place) return index;
+    return none;
   }
 
   addOther(account: Uint32Array, at: number, totals: Uint32Array, totalsAt: number): void {
@@ -100,22 +103,31 @@ export class Branch {
   }
 
   /**
-   * 1 if the draft debits the branch more than it credits it, -1 if less, or else 0. A hold counts as if it were posted.
+   * 1 if the lines debit the branch more than they credit it, -1 if less, or else 0.
    * @param byDebit - Counts only the accounts of this side.
    */
-  movement(before: Uint32Array, after: Uint32Array, byDebit?: boolean): number {
+  direction(moves: Movements, byDebit?: boolean): number {
+    const { lanes } = this;
+    lanes.fill(0);
+    for (let line = 0; line < moves.lines; line += 1) {
+      const sign = this.share(moves.debit(line), byDebit) - this.share(moves.credit(line), byDebit);
+      const at = moves.amountAt(line);
+      for (let word = 0; word < 4; word += 1) lanes[word]! += sign * moves.memory.words[at + word]!;
+    }
     let sum = 0;
     let isZero = true;
     for (let word = 0; word < 4; word += 1) {
-      sum = Math.floor(sum / wordRange);
-      for (let index = 0; index < this.count; index += 1) {
-        if (byDebit !== undefined && growsByDebit(this.types[index]!) !== byDebit) continue;
-        const at = this.places[index]! * balanceWords + word;
-        sum += netWord(after, at) - netWord(before, at);
-      }
+      sum = lanes[word]! + Math.floor(sum / wordRange);
       isZero &&= sum % wordRange === 0;
     }
     return sum < 0 ? -1 : isZero ? 0 : 1;
+  }
+
+  /** 1 if the account in this place counts, or else 0. */
+  private share(place: number, byDebit: boolean | undefined): number {
+    const index = this.indexOf(place);
+    if (index === none) return 0;
+    return byDebit === undefined || byDebit === growsByDebit(this.types[index]!) ? 1 : 0;
   }
 
   /** Word by word, without carries. */
@@ -129,12 +141,6 @@ export class Branch {
       if (this.countsAllHolds) lanes[incoming + word]! += totals[at + incoming + word]!;
     }
   }
-}
-
-/** One word of an account's debits less its credits, posted and held. */
-function netWord(totals: Uint32Array, at: number): number {
-  const debits = totals[at + Total.debits]! + totals[at + Total.debitsHeld]!;
-  return debits - totals[at + Total.credits]! - totals[at + Total.creditsHeld]!;
 }
 
 function keepNewer(version: Uint32Array, other: Uint32Array, at: number): void {

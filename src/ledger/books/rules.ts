@@ -233,7 +233,7 @@ export class EntryRules {
     else branch.writeFigure(after, figure, figure, branch.growsByDebit(draft.uses), draft.after);
     const order = signedCompare(after, figure, words, boundAt);
     if (isMin ? order >= 0 : order <= 0) {
-      const mayBeTurned = branch?.followsFirstAccount && this.parts.statesSides;
+      const mayBeTurned = branch !== null && this.parts.statesSides;
       if (!mayBeTurned || !backwards.passes(book, at, branch, isMin)) return ok;
       u128Copy(after, figure, backwards.figure, 0);
     }

@@ -198,10 +198,11 @@ export class EntryView {
     this.expectationsAt = reader.at;
     for (let index = 0; index < this.expectations; index += 1) {
       reader.require(reader.word() < this.moves.accounts);
-      // The limit also excludes both sides at once.
-      const flags = reader.word(sideMarks - 1);
+      const flags = reader.word(2 * ExpectFlag.guessed - 1);
+      const side = flags & sideMarks;
+      reader.require(side !== sideMarks && (side !== 0 || flags < ExpectFlag.guessed));
       if ((flags & ExpectFlag.branch) !== 0) this.branches += 1;
-      this.marksSides ||= (flags & sideMarks) !== 0;
+      this.marksSides ||= side !== 0;
       reader.skip(expectWords - 2);
     }
     this.expectationsEnd = reader.at;

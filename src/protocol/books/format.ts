@@ -149,10 +149,19 @@ export const EntryFlag = {
 export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
 
 /**
- * The last three are marks (marks.ts). With `branch`, the expectation is about the name and all below it. From level 7,
- * `debit` or `credit` is the side that its bounds count as positive.
+ * The last four are marks (marks.ts). With `branch`, the expectation is about the name and all below it. From level 7,
+ * `debit` or `credit` is the side that its bounds count as positive. With `guessed`, nobody has stated that side: it is the
+ * one that the branch had in another ledger or history.
  */
-export const ExpectFlag = { min: 1, max: 2, version: 4, branch: 8, debit: 16, credit: 32 } as const;
+export const ExpectFlag = {
+  min: 1,
+  max: 2,
+  version: 4,
+  branch: 8,
+  debit: 16,
+  credit: 32,
+  guessed: 64,
+} as const;
 
 /** `account` is a position among the entry's accounts. Bounds are signed. */
 export const expectLayout = defineLayout("Expectation", 48, [

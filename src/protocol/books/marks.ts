@@ -19,7 +19,7 @@ export const Mark = {
 
 /** In an expectation's flags. */
 export const sideMarks = ExpectFlag.debit | ExpectFlag.credit;
-export const expectMarks = ExpectFlag.branch | sideMarks;
+export const expectMarks = ExpectFlag.branch | sideMarks | ExpectFlag.guessed;
 
 /**
  * The upper half of the flags says that the entry belongs to a *list*, which is booked whole or not at all. The records

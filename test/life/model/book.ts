@@ -161,7 +161,7 @@ export class Book {
     if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
     const branch = (changed?: Balances) => this.branch(bound!.name, bound!.currency, changed);
-    const verdict = bound && judge(bound, branch(), branch(after), level);
+    const verdict = bound && judge(bound, releases ? [] : lines, branch(), branch(after), level);
     if (verdict?.fault) return { status: "expectation_failed", verdict };
 
     this.commit(after);

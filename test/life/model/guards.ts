@@ -9,6 +9,7 @@ import {
   type Currency,
   isMixed,
   isUnder,
+  type Line,
   opposite,
   type Side,
   sideOf,
@@ -51,14 +52,6 @@ export class Branch {
     return level >= sidesLevel ? this.sum(side, (_, held) => held[side]) : this.lowest(side, level);
   }
 
-  /** As if every hold were captured. @param only - Leaves out the accounts of the other side. */
-  captured(side: Side, only?: Side): number {
-    const sign = side === "credit" ? 1 : -1;
-    return this.accounts
-      .filter((account) => account.side === (only ?? account.side))
-      .reduce((sum, each) => sum + sign * (each.posted + each.creditsHeld - each.debitsHeld), 0);
-  }
-
   private sum(
     side: Side,
     holds: (account: { side: Side }, held: Record<Side, number>) => number,
@@ -72,21 +65,34 @@ export class Branch {
   }
 }
 
-/** @param after - The entry has a line in the branch, so that has a side. */
-export function judge(bound: Bound, before: Branch, after: Branch, level: number): Verdict {
+/** @param lines - What the entry posts or holds. One is in the branch, so `after` has a side. */
+export function judge(
+  bound: Bound,
+  lines: readonly Line[],
+  before: Branch,
+  after: Branch,
+  level: number,
+): Verdict {
   const side = bound.side ?? bound.hadSide ?? after.side!;
-  const fault = faultOf(bound, side, before, after, level);
+  const fault = faultOf(bound, side, lines, before, after, level);
   return {
     side,
     fault,
     isTurned: bound.side === undefined && side !== after.side,
-    isOutdated: !fault && Boolean(faultOf(bound, side, before, after, sidesLevel)),
+    isOutdated: !fault && Boolean(faultOf(bound, side, lines, before, after, sidesLevel)),
   };
 }
 
-function faultOf(bound: Bound, side: Side, before: Branch, after: Branch, level: number) {
+function faultOf(
+  bound: Bound,
+  side: Side,
+  lines: readonly Line[],
+  before: Branch,
+  after: Branch,
+  level: number,
+) {
   const other = opposite(side);
-  const isOpen = level >= sidesLevel && isMixed(bound.name) && !(bound.side ?? bound.hadSide);
+  const isOpen = level >= sidesLevel && isMixed(bound.name) && bound.side === undefined;
   for (const end of ["min", "max"] as const) {
     const limit = bound[end];
     if (limit === undefined) continue;
@@ -95,13 +101,22 @@ function faultOf(bound: Bound, side: Side, before: Branch, after: Branch, level:
     if (excess(after, side) > 0) return end;
 
     // The caller may have meant the other side, so that judges an entry that moves towards the bound there.
-    const rise = (only?: Side): number =>
-      after.captured(other, only) - before.captured(other, only);
+    const total = (on: Side, only?: Side): number =>
+      lines
+        .filter(
+          ({ [on]: name, currency }) =>
+            currency === bound.currency &&
+            isUnder(name, bound.name) &&
+            (only ?? sideOf(name)) === sideOf(name),
+        )
+        .reduce((sum, { amount }) => sum + amount, 0);
+    const rise = (only?: Side): number => total(other, only) - total(side, only);
     const nears = (only?: Side): boolean => (end === "min" ? rise(only) < 0 : rise(only) > 0);
-    if (!isOpen || !nears() || excess(after, other) <= Math.max(0, excess(before, other))) continue;
+    if (!isOpen || !nears() || excess(after, other) <= 0) continue;
     const isTopUp = end === "min" && side === "credit";
     const hasBothEnds = bound.min !== undefined && bound.max !== undefined;
-    if (nears(other) || excess(before, side) > 0 || !(isTopUp || hasBothEnds)) return "backwards";
+    if (nears(other) || !(isTopUp || (hasBothEnds && excess(before, side) <= 0)))
+      return "backwards";
   }
   return undefined;
 }

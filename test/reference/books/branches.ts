@@ -4,6 +4,7 @@ import {
   type AccountKey,
   type Expectation,
   isOfBranch,
+  type Line,
   lineBranchesOf,
   nameOf,
   statedByGuard,
@@ -59,17 +60,14 @@ export class Branch {
     );
   }
 
-  /** By how much the entry raises it if every hold is captured. @param only - Counts only the accounts of its side. */
-  rise(changed: Changed, only = false): bigint {
-    const captured = (totals: Changed) =>
-      sum(
-        this.accounts.map((key) => {
-          const { available, coming } = this.book.figures(key, totals.get(key));
-          if (this.book.growsByDebit(key) === this.growsByDebit) return available + coming;
-          return only ? 0n : -(available + coming);
-        }),
-      );
-    return captured(changed) - captured(new Map());
+  /** By how much these lines raise it. @param only - Counts only the accounts of its side. */
+  rise(lines: readonly Line[], only = false): bigint {
+    const counted = this.accounts.filter(
+      (key) => !only || this.book.growsByDebit(key) === this.growsByDebit,
+    );
+    const total = (side: "debit" | "credit") =>
+      sum(lines.filter((line) => counted.includes(line[side])).map(({ amount }) => amount));
+    return (total("debit") - total("credit")) * (this.growsByDebit ? 1n : -1n);
   }
 
   private total(
@@ -98,7 +96,7 @@ export function backwards(
   guard: Expectation,
   bound: "min" | "max",
 ): bigint | null {
-  const isGuessed = isOfBranch(guard) && statedByGuard(guard) === undefined;
+  const isGuessed = isOfBranch(guard) && (statedByGuard(guard) === undefined || guard.flags >= 64);
   if (book.ledger.level < 7 || !isGuessed || !book.isMixed(nameOf(guard.account))) return null;
   const own = guardedBy(book, resolved, guard);
   const other = new Branch(book, resolved, guard.account, !own.growsByDebit);
@@ -109,14 +107,13 @@ export function backwards(
     bound === "min" ? branch.available(totals) : branch.highest(totals);
   const breaks = (branch: Branch, totals: Changed) =>
     sign * figure(branch, totals) > sign * guard[bound];
-  const approaches =
-    sign * other.rise(after) > 0n && sign * figure(other, after) > sign * figure(other, before);
-  if (!approaches || !breaks(other, after)) return null;
+  const lines = resolved.entry.action === "release-part" ? [] : resolved.lines;
+  if (sign * other.rise(lines) <= 0n || !breaks(other, after)) return null;
   const guards = resolved.entry.expectations.filter(({ account }) => account === guard.account);
   const hasBoth = [1, 2].every((bit) => guards.some(({ flags }) => flags & bit));
-  const isTopUp = bound === "min" && own.rise(after) > 0n !== own.growsByDebit;
+  const isTopUp = bound === "min" && !own.growsByDebit;
   const keeps =
-    sign * other.rise(after, true) <= 0n && !breaks(own, before) && (isTopUp || hasBoth);
+    sign * other.rise(lines, true) <= 0n && (isTopUp || (hasBoth && !breaks(own, before)));
   return keeps ? null : figure(other, after);
 }
 
@@ -130,13 +127,11 @@ export function branchOfLine(book: Book, resolved: Resolved, line: number): Bran
 /** All that limit the entry, in order, with the account and line that a refusal names. */
 export function branchesOf(book: Book, resolved: Resolved) {
   const { expectations, asks, lines } = resolved.entry;
-  const ofGuards = expectations
-    .filter(isOfBranch)
-    .map((guard) => ({
-      branch: guardedBy(book, resolved, guard),
-      account: guard.account,
-      line: -1,
-    }));
+  const ofGuards = expectations.filter(isOfBranch).map((guard) => ({
+    branch: guardedBy(book, resolved, guard),
+    account: guard.account,
+    line: -1,
+  }));
   const ofLines = asks.flatMap(({ upTo }, line) => {
     const branch = branchOfLine(book, resolved, line);
     return branch === null || upTo === "" ? [] : { branch, account: lines[line]![upTo], line };

@@ -277,7 +277,7 @@ export interface Movements {
 
 export interface Expectation {
   account: AccountKey;
-  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. Marks: 8 `branch`, 16 `debit`, 32 `credit`. */
+  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. Marks: 8 `branch`, 16 `debit`, 32 `credit`, 64 `guessed`. */
   flags: number;
   version: bigint;
   min: bigint;
@@ -357,7 +357,7 @@ export const isOfBranch = ({ flags }: Expectation): boolean => (flags & 8) > 0;
 
 /** Whether debits count as positive. Undefined if the expectation leaves that to its name. */
 export const statedByGuard = ({ flags }: Expectation): boolean | undefined =>
-  [undefined, true, false][flags >>> 4];
+  [undefined, true, false][(flags >>> 4) % 4];
 
 /** The same for the branch of a line. */
 export function statedByLine({ onSides, free }: Entry, line: number): boolean | undefined {
@@ -578,7 +578,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     });
     const expectations = reader.list(48, () => ({
       account: accounts[reader.word(accounts.length - 1)]!,
-      flags: reader.word(47),
+      flags: reader.word(127),
       version: reader.integer(2),
       min: BigInt.asIntN(128, reader.integer(4)),
       max: BigInt.asIntN(128, reader.integer(4)),
@@ -602,6 +602,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand(entry.forces.length > 0 === flags >= 64);
     const guards = expectations.filter(isOfBranch).length;
     demand(!entry.unguarded || (entry.copied && guards === 0 && !marksSides(entry)));
+    demand(expectations.every(({ flags }) => [0, 1, 2, 5, 6].includes(flags >>> 4)));
     demand(entry.onBranches || !entry.onSides);
     demand(guards + lineBranchesOf(entry).filter(Boolean).length <= 48);
     return entry;

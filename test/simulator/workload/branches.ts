@@ -62,7 +62,8 @@ export class BranchMaker {
     const { book, entry, resolved } = this;
     const side = this.side();
     const isExact = side > 0 && this.random.chance(0.2);
-    const flags = this.pick(kinds) + (isExact ? 0 : 8) + 16 * side;
+    const isGuessed = this.random.chance(side > 0 ? 0.4 : 0.01);
+    const flags = this.pick(kinds) + (isExact ? 0 : 8) + 16 * side + 64 * +isGuessed;
     const guard = { account, flags, version: 0n, min: 0n, max: 0n };
     const branch = guardedBy(book, resolved, guard);
     const after = book.totalsAfter(resolved);

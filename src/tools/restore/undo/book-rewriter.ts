@@ -199,7 +199,7 @@ export class BookRewriter {
   private async markSides(logged: Words, item: Item): Promise<void> {
     for (const { flagsAt, name, currency } of sidelessGuards(logged, item)) {
       const side = await (await this.ledgers.before.books.sidesAt(item)).of(name, currency);
-      if (side !== undefined) this.prepare.words[flagsAt]! |= ExpectFlag[side];
+      if (side !== undefined) this.prepare.words[flagsAt]! |= ExpectFlag[side] | ExpectFlag.guessed;
     }
   }
 
