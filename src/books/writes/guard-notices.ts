@@ -14,7 +14,7 @@ import { addSide, howToRaise } from "./refusals.ts";
 const withoutSide = (name: string): Notice => ({
   code: "PACIOLI_GUARD_WITHOUT_SIDE",
   kind: "guard without side",
-  text: `the accounts below ${name} may have both sides, and its guard counts on that of the first one used; ${addSide}`,
+  text: `the accounts below ${name} may have both sides, and a limit over them counts on that of the first one used; ${addSide}`,
 });
 
 const cannotBind = (kind: string, fault: string): Notice => ({
@@ -34,8 +34,19 @@ export function judgeGuards(
     const notice = holdsPast(entry, rules);
     if (notice !== null) strictness.warn(notice);
   }
-  const unclear = guards.find((each) => each.isBound && !each.hasSide && rules.isMixed(each.name));
-  return unclear === undefined ? null : strictness.refusalOf(withoutSide(unclear.name));
+  const sideless = guards
+    .filter(({ isBound, hasSide }) => isBound && !hasSide)
+    .map(({ name }) => name);
+  if (branchLines > 0)
+    sideless.push(...branchesOf(entry.lines!.filter(({ side }) => side == null)));
+  const unclear = sideless.find((name) => rules.isMixed(name));
+  return unclear === undefined ? null : strictness.refusalOf(withoutSide(unclear));
+}
+
+function branchesOf(lines: NullableEntry["lines"]): string[] {
+  return (lines ?? []).flatMap(({ upTo, debit, credit }) =>
+    upTo == null || upTo === debit || upTo === credit ? [] : upTo.normalize(),
+  );
 }
 
 function holdsPast({ expect, lines, hold, action }: NullableEntry, rules: Rules): Notice | null {
@@ -45,12 +56,10 @@ function holdsPast({ expect, lines, hold, action }: NullableEntry, rules: Rules)
       "max of holds",
       `the max of a guard on ${capped.account} does not bind holds`,
     );
-  const branches = [
-    ...(expect ?? []).map(({ account, exact, min, max }) => !exact && (min ?? max) && account),
-    ...(lines ?? []).map(({ upTo, debit, credit }) => upTo !== debit && upTo !== credit && upTo),
-  ];
-  const mixed = branches.find((name) => name && rules.hasBothSides(name.normalize()));
-  if (!mixed) return null;
+  const bounded = (expect ?? []).filter(({ exact, min, max }) => !exact && (min ?? max) != null);
+  const branches = [...bounded.map(({ account }) => account.normalize()), ...branchesOf(lines)];
+  const mixed = branches.find((name) => rules.hasBothSides(name));
+  if (mixed === undefined) return null;
   return cannotBind(
     "both sides",
     `a limit over ${mixed}, whose accounts may have both sides, misses holds and cannot state its side`,
