@@ -1,5 +1,5 @@
 /** The changelog sends users of 0.4.0 to examples/passed-guards.mjs. */
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
@@ -34,8 +34,17 @@ test("the example finds the entries that passed a limit at level 6, and no other
   await books.post("release", { settles: "second", action: "release" });
   await books.close();
 
-  const args = ["examples/passed-guards.mjs", path, "main", "sellers=credit"];
-  expect(execFileSync(process.execPath, args, { encoding: "utf8" }).split("\n")).toEqual([
+  const run = (sides: string) =>
+    spawnSync(process.execPath, ["examples/passed-guards.mjs", path, "main", sides], {
+      encoding: "utf8",
+    });
+  expect(run("seller=credit")).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining("sellers:bob mixes types"),
+  });
+  const { status, stdout } = run("sellers=credit");
+  expect(status).toBe(1);
+  expect(stdout.split("\n")).toEqual([
     '"backwards": sellers:bob fell to -30 EUR, below 0 EUR',
     '"all": sellers:ada fell to -20 EUR, below 0 EUR',
     '"second": cards reached 1800 EUR, above 1000 EUR',
