@@ -52,7 +52,7 @@ export async function* entriesOf(
   }
 }
 
-export async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {
+async function storedEntry(channel: ReadChannel, key: string): Promise<EntryView | null> {
   const page = await channel.read({ kind: ItemKind.readEntry, text: key });
   if (page.count === 0) return null;
   const reader = page.items();
@@ -67,10 +67,10 @@ export async function repeatsStored(
   { memory, at, end }: Content,
 ): Promise<boolean> {
   const stored = await storedEntry(channel, key);
-  if (stored === null || stored.end - stored.at !== end - at) return false;
+  if (stored === null) return false;
   const retry = new EntryView();
   retry.open(memory, at, end);
-  return retry.repeats(stored.memory.words, stored.at);
+  return retry.repeats(stored.memory.words, stored.at, stored.end - stored.at);
 }
 
 /**
@@ -105,11 +105,11 @@ export async function repeatsCopy(
   const asked = memory.words[at + word]!;
   if (asked === 0) return false;
   const stored = await storedEntry(channel, key);
-  if (!stored?.has(EntryFlag.copied) || stored.end - stored.at !== end - at) return false;
+  if (!stored?.has(EntryFlag.copied)) return false;
   const copy = stored.memory.words.slice(stored.at, stored.end);
   if (retry.releases ? copy[word]! < asked : copy[word]! > asked) return false;
   copy[word] = asked;
-  return retry.repeats(copy, 0);
+  return retry.repeats(copy, 0, copy.length);
 }
 
 type Stated = Pick<Entry, "state" | "followers" | "reversible">;

@@ -55,7 +55,7 @@ export interface FormatLevel {
   readonly marksEntries: boolean;
   /** One request may carry several requests to books. */
   readonly takesBundles: boolean;
-  /** Guards and `upTo` may state the side on which they count. Without one, a guard passes no entry backwards. */
+  /** Guards and `upTo` may state their side, which a retry need not repeat. Without one, a guard passes no entry backwards. */
   readonly statesSides: boolean;
   /** Guards and `upTo` count every hold that moves towards their bound. */
   readonly countsAllHolds: boolean;

@@ -172,7 +172,6 @@ test("records keep the stated sides, and a retry may add or omit them", async ()
   expect(await books.postMany(list, { atomic: true })).toMatchObject(
     list.map(() => ({ status: "replayed" })),
   );
-  expect(await codeOf(books.post("sided", entry("credit", "debit")))).toBe("key_reused");
   expect(await codeOf(books.post("bare", guarded(debit("ada:earnings", 2), owed)))).toBe(
     "key_reused",
   );

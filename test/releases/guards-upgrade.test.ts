@@ -21,7 +21,6 @@ import {
 import { nightlyTest } from "../support/sweeps.ts";
 import { releasedFolder, releasedLibrary } from "./modules.ts";
 
-const codeOf = (call: Promise<unknown>) => call.catch(({ code }) => code);
 const library = releasedLibrary("6217dd75");
 const main = join(releasedFolder("6217dd75"), "scripts", "pacioli.mjs");
 const run = (...args: string[]): string =>
@@ -169,8 +168,7 @@ test("the old library reads entries that state sides, without them, and never bo
     expect(await ask(old)).toEqual(withoutSides(await ask(books)));
   for (const { key, entry } of keyed(withoutSides(sided))) {
     expect(await books.post(key, entry), key).toMatchObject({ replayed: true });
-    // The sides are content, and 0.4.0 cannot know that it may overlook them.
-    expect(await codeOf(old.post(key, entry)), key).toBe("key_reused");
+    expect(await old.post(key, entry), key).toMatchObject({ replayed: true });
   }
 });
 

@@ -4,7 +4,6 @@
  */
 import type { ReadChannel } from "../channel.ts";
 import { repeatsCopy, repeatsStored, repeatsUndone } from "../entries.ts";
-import { withSidesAsBooked } from "./booked-sides.ts";
 import type { EntryItem } from "./entry-item.ts";
 import { spreadAsBooked } from "./guards.ts";
 import { withOlderData } from "./older-data.ts";
@@ -17,10 +16,9 @@ export async function isReplay(
 ): Promise<boolean> {
   const { key } = item;
   const spread = await spreadAsBooked(channel, item);
-  if (spread !== null && (await repeatsStored(channel, key, spread))) return true;
-  const sided = await withSidesAsBooked(channel, key, spread ?? item.content);
-  if (sided !== null && (await repeatsStored(channel, key, sided))) return true;
-  const content = sided ?? spread ?? item.content;
+  const content = spread ?? item.content;
+  // Below level 7, the ledger compares the sides too, which a copy or an `upTo` may have even there.
+  if (await repeatsStored(channel, key, content)) return true;
   const older = data === undefined ? null : await withOlderData(channel, key, content, data);
   if (older !== null && (await repeatsStored(channel, key, older))) return true;
   return (await repeatsCopy(channel, key, content)) || repeatsUndone(channel, key, content);

@@ -361,14 +361,13 @@ export class PostEntries {
   }
 
   private *compare(): Work<number> {
-    const { loaded, room } = this.parts;
-    const { at, end } = this.draft.entry;
-    const cells = cellsFor(recordHeadWords + end - at);
-    yield* loaded.load(this.existing, cells);
-    room.spend(cells);
-    const same =
-      loaded.word(head.contentWords) === end - at &&
-      this.draft.entry.repeats(loaded.memory.words, recordHeadWords);
+    const { loaded, room, statesSides } = this.parts;
+    const { entry } = this.draft;
+    const words = recordHeadWords + entry.end - entry.at;
+    yield* loaded.load(this.existing, cellsFor(words + 2));
+    room.spend(cellsFor(words));
+    const stored = loaded.word(head.contentWords);
+    const same = entry.repeats(loaded.memory.words, recordHeadWords, stored, statesSides);
     return same ? BookStatus.exists : BookStatus.keyReused;
   }
 

@@ -7,7 +7,15 @@
  * Each list begins with its length. A tag is one text: name, a zero byte, value. The content has no defaults filled in,
  * and one spelling only, so a repeated entry is recognised by its bytes.
  */
-import { Action, Ask, absent, Extensions, SideCode, upToFlags } from "./extensions.ts";
+import {
+  Action,
+  Ask,
+  absent,
+  ExtensionKind,
+  Extensions,
+  SideCode,
+  upToFlags,
+} from "./extensions.ts";
 import {
   bookLimits,
   dayMax,
@@ -223,21 +231,32 @@ export class EntryView {
   }
 
   /**
-   * Whether the content of the same length at other[at] is the same entry. A copy states the date that its original
-   * got by default, and omits the seconds of a hold that has ended. So with a copy, these count only if both have them.
+   * Whether the content of so many words at other[at] is the same entry. A copy states the date that its original got by
+   * default, and omits the seconds of a hold that has ended. So with a copy, these count only if both have them.
    * An amount that the ledger works out never counts, and neither do this entry's marks.
+   * @param ignoresSides - Nor does a last extension `sides`. It reads at most two words more than this entry has.
    */
-  repeats(other: Uint32Array, at: number): boolean {
+  repeats(other: Uint32Array, at: number, otherWords: number, ignoresSides = true): boolean {
     const { words } = this.memory;
+    const { sidesAt, sidesEnd } = this.extensions;
+    const length = (ignoresSides && sidesEnd === this.end ? sidesAt - 2 : this.end) - this.at;
+    const endsWithSides =
+      ignoresSides &&
+      otherWords >= length + 2 &&
+      other[at + length] === ExtensionKind.sides &&
+      other[at + length + 1] === otherWords - length - 2;
+    if (otherWords !== length && !endsWithSides) return false;
     const copied = (this.flags | other[at]!) & EntryFlag.copied;
-    for (let word = 1; word < this.end - this.at; word += 1) {
+    for (let word = 1; word < length; word += 1) {
       const ours = words[this.at + word];
       const theirs = other[at + word];
       if (ours === theirs || this.isWorkedOut(this.at + word)) continue;
       if (this.isExpectFlags(this.at + word) && (ours! & ~expectMarks) === theirs) continue;
       if (copied === 0 || word >= entryKeyWord || (ours !== 0 && theirs !== 0)) return false;
     }
-    return (this.flags | copied) === (other[at]! | copied);
+    // The words have shown whether the two have the same extensions.
+    const ignored = copied | EntryFlag.extended;
+    return (this.flags | ignored) === (other[at]! | ignored);
   }
 
   has(flags: number): boolean {

@@ -33,6 +33,7 @@ import {
   releasesAll,
   rowsMax,
   type Status,
+  sidesKind,
   spanOf,
   unmarked,
   wide,
@@ -52,11 +53,13 @@ const wordsOfAll = (results: readonly Result[]): number =>
   results.reduce((words, { content }) => words + 2 + content.length, 0);
 
 /** Beside a copy, each entry takes the date and seconds that it lacks from the other. Only what was asked counts. */
-function comparable(given: Entry, other: Entry): string {
+function comparable(given: Entry, other: Entry, level: number): string {
   const lines = given.lines.map((line, at) =>
     isAsked(given.asks[at]) ? { ...line, amount: 0n } : line,
   );
-  const entry = { ...unmarked(given), lines };
+  const free =
+    level >= 7 && given.free.at(-1)?.kind === sidesKind ? given.free.slice(0, -1) : given.free;
+  const entry = { ...unmarked(given), lines, free };
   const filled = {
     copied: true,
     date: entry.date || other.date,
@@ -172,7 +175,8 @@ export class Posts {
     const first = this.book.entries.get(entry.key);
     if (first === undefined) return null;
     this.room.work -= cellsOf(16 + encodeEntry(entry).length);
-    return comparable(first.entry, entry) === comparable(entry, first.entry)
+    const { level } = this.books;
+    return comparable(first.entry, entry, level) === comparable(entry, first.entry, level)
       ? "exists"
       : "key_reused";
   }

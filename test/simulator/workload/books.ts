@@ -29,6 +29,7 @@ import {
   type Query,
   rowsMax,
   second,
+  sidesKind,
   text,
   unmarked,
 } from "../../reference/books/wire.ts";
@@ -89,6 +90,12 @@ export interface BookWorkloadOptions {
   readonly itemsMax: number;
   /** Roughly the time of the next request. */
   now(): bigint;
+}
+
+/** Adds the extension of sides, or omits it. */
+function withOtherSides({ free }: Entry): Item[] {
+  const others = free.filter(({ kind }) => kind < sidesKind);
+  return others.length < free.length ? others : [...others, { kind: sidesKind, content: [1] }];
 }
 
 export class BookWorkload {
@@ -313,6 +320,7 @@ export class BookWorkload {
         { lines },
         { lines },
         { memo: `${first.memo}!` },
+        { free: withOtherSides(first) },
         {
           asks: first.asks.map((ask) =>
             ask.upTo === "" ? ask : { ...ask, floor: ask.floor ^ 1n },
