@@ -368,6 +368,8 @@ export class BookWorkload {
       // The later entries of its list then meet an account that no table has.
       const credit: AccountKey = `0 wallets:${random.below(2)}:new:${this.keys % 20}`;
       entry.lines = [{ debit: "0 bank", credit, amount: BigInt(random.below(100)) }];
+      // Any of them that is backdated is late there.
+      entry.date = 0;
     } else if (this.extends(0.15)) this.part(entry);
     else if (random.chance(0.35)) this.link(entry);
     entry.hold =
