@@ -11,7 +11,6 @@ import { isObject, type Rule, type Settings } from "../protocol/books/chart.ts";
 import { bookLimits } from "../protocol/books/format.ts";
 import type { Refused } from "../protocol/books/refused.ts";
 import type { Expectation, NewEntry, NewLine } from "../protocol/books/values.ts";
-import type { OpenBooksOptions } from "./index.ts";
 import { wordsOf } from "./matchers.ts";
 import type { Books, ChartPart, PageOptions } from "./types.ts";
 import { type Notice, Strictness } from "./warnings.ts";
@@ -90,13 +89,13 @@ const report = {
 type OptionalIn<T> = T extends object
   ? { [Field in keyof T]-?: object extends Pick<T, Field> ? Field : never }[keyof T]
   : never;
-type Decisions<T> = Readonly<Record<OptionalIn<T>, Decision>>;
+export type Decisions<T> = Readonly<Record<OptionalIn<T>, Decision>>;
 type LastOf<List extends unknown[]> =
   Required<List> extends [...unknown[], infer Last] ? Last : never;
 
 /** A method's row is about its last argument. */
 type Table = { readonly [Method in keyof Books]: Decisions<LastOf<Parameters<Books[Method]>>> } & {
-  readonly openBooks: Decisions<OpenBooksOptions>;
+  readonly openBooks: typeof ofOpening;
   readonly page: Decisions<PageOptions>;
   readonly "an entry": Decisions<NewEntry>;
   readonly "a line": Decisions<NewLine>;
@@ -107,6 +106,24 @@ type Table = { readonly [Method in keyof Books]: Decisions<LastOf<Parameters<Boo
   readonly "the settings": Decisions<Settings>;
   readonly "a lock": Decisions<Parameters<Books["lock"]>[0]>;
 };
+
+/** index.ts checks its type, because only that file knows the options of a ledger. */
+export const ofOpening = {
+  book: { code: "PACIOLI_NULL_BOOK", effect: 'opens the book "main"', explicit: 'pass "main"' },
+  by: isDetail,
+  chart: isKept,
+  strict: "the books then warn",
+  timeoutMs: isDetail,
+  onRequest: isDetail,
+  onFailure: isDetail,
+  now: isDetail,
+  levelMax: isDetail,
+  largeJournal: isDetail,
+  cacheGridBytes: isDetail,
+  cacheAccountsBytes: isDetail,
+  cacheFiltersBytes: isDetail,
+  changedAccountsBytes: isDetail,
+} as const;
 
 export const decisions: Table = {
   "an entry": {
@@ -171,22 +188,7 @@ export const decisions: Table = {
     frozenBelow: isKept,
   },
   "a lock": { reopen: isNarrower },
-  openBooks: {
-    book: { code: "PACIOLI_NULL_BOOK", effect: 'opens the book "main"', explicit: 'pass "main"' },
-    by: isDetail,
-    chart: isKept,
-    strict: "the books then warn",
-    timeoutMs: isDetail,
-    onRequest: isDetail,
-    onFailure: isDetail,
-    now: isDetail,
-    levelMax: isDetail,
-    largeJournal: isDetail,
-    cacheGridBytes: isDetail,
-    cacheAccountsBytes: isDetail,
-    cacheFiltersBytes: isDetail,
-    changedAccountsBytes: isDetail,
-  },
+  openBooks: ofOpening,
   define: write,
   post: write,
   postMany: { ...call, atomic: ofFlag("books the other entries although one is refused") },

@@ -8,7 +8,7 @@ import type { LedgerOptions } from "../embedded/ledger.ts";
 import { shareLedger } from "../embedded/open-ledger.ts";
 import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { requireExplicit } from "./ambiguous.ts";
+import { type Decisions, ofOpening, requireExplicit } from "./ambiguous.ts";
 import { bookOf, openBook } from "./book.ts";
 import type { ChartNames } from "./chart-names.ts";
 import { checkFields, copyOf, flagOf } from "./input.ts";
@@ -38,6 +38,9 @@ export interface OpenBooksOptions<
    */
   strict?: boolean | undefined;
 }
+
+// A new option does not compile until its `null` is decided.
+ofOpening satisfies Decisions<OpenBooksOptions>;
 
 /**
  * Opens a book of a ledger. A new book needs a `chart`, or begins with `define`. Books of the same file share one ledger.
