@@ -51,7 +51,10 @@ export class FinalCheckpoint {
   /** The head of the log when the stop began. */
   private readonly headOp: number;
 
-  /** From now on the replica takes no requests. @param op - From `finalCheckpointOp`. */
+  /**
+   * From now on the replica takes no requests.
+   * @param op - From `finalCheckpointOp`. The owner has checked that the disk has room for the pulses up to it.
+   */
   constructor(
     private readonly parts: Parts,
     readonly op: number,
@@ -72,13 +75,11 @@ export class FinalCheckpoint {
    */
   advance(copiedOp: number): void {
     const { checkpointer, replica, superblock } = this.parts;
-    const { checkpointInterval } = superblock.formatOptions;
+    const { checkpointInterval: interval } = superblock.formatOptions;
     if (!replica.isNormalPrimary || copiedOp < this.headOp) return;
-    while (replica.op < this.op) {
-      // Further pulses would make a checkpoint on the way durable.
-      if (replica.op % checkpointInterval === 0 && copiedOp < replica.op) return;
-      if (!replica.primary.pad()) return;
-    }
+    // Stop at the next checkpoint that a backup lacks, because further pulses would make it durable.
+    const uncopiedOp = Math.ceil(Math.max(replica.op, copiedOp + 1) / interval) * interval;
+    replica.pulses.fillTo(Math.min(this.op, uncopiedOp), true);
     if (checkpointer.frozenOp === this.op && copiedOp >= this.op) checkpointer.hurry();
   }
 }

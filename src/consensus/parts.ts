@@ -23,6 +23,7 @@ import type { ClusterClock } from "./membership/cluster-clock.ts";
 import type { PeerPort } from "./membership/peer-port.ts";
 import type { PeerWatch } from "./membership/peer-watch.ts";
 import type { Primary } from "./primary.ts";
+import type { Pulses } from "./pulses.ts";
 import type { ReadIndex } from "./reads/read-index.ts";
 import type { WaitingReads } from "./reads/waiting-reads.ts";
 import type { LogRepair } from "./repair/log-repair.ts";
@@ -60,6 +61,8 @@ export interface ConsensusParts {
   readonly execution: Execution;
   /** Prepares and commits ops. */
   readonly primary: Primary;
+  /** Pauses the primary's own ops, and fills the log with pulses. */
+  readonly pulses: Pulses;
   /** Follows the primary. */
   readonly follower: Follower;
   /** Measures this replica's disk and processor. */

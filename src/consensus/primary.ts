@@ -69,6 +69,7 @@ type Parts = Pick<
   | "peers"
   | "prng"
   | "progress"
+  | "pulses"
   | "readIndex"
   | "state"
 >;
@@ -115,8 +116,6 @@ export class Primary {
   private readFloor = 0;
   /** Items of the queue that are older than the last `upgrade` op, and so may hold reads. */
   private queuedBeforeUpgrade = 0;
-  /** The primary logs no ops of its own, because the disk has no room for what they write. */
-  pulsesPaused = false;
   private readonly wall = new Uint32Array(2);
   private readonly fields;
   private readonly heartbeat = new Timer({ ticks: 10 });
@@ -272,7 +271,8 @@ export class Primary {
     const isClusterTime = this.parts.clock.wallNs(wall, 0);
     // The own clock is good enough to decide whether to wait for the cluster's.
     if (!isClusterTime) this.options.time.wallNs(wall, 0);
-    if (this.pulsesPaused || !this.gate.delaysRead(op, wall, since, isClusterTime)) return false;
+    if (this.parts.pulses.paused) return false;
+    if (!this.gate.delaysRead(op, wall, since, isClusterTime)) return false;
     if (this.parts.clock.wallNs(wall, 0)) this.pulseAt(wall);
     return true;
   }
@@ -284,7 +284,7 @@ export class Primary {
     assert(this.state.isNormalPrimary, "only the primary prepares");
     while (this.mayPrepare()) {
       const isAdmitted = this.gate.admits(this.wall);
-      if (!isAdmitted && !this.pulsesPaused) {
+      if (!isAdmitted && !this.parts.pulses.paused) {
         if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.pulseForGate();
         return;
       }
@@ -541,7 +541,7 @@ export class Primary {
 
   private pulseWanted(time: Uint32Array): boolean {
     // While requests wait for holds, `flush` logs the pulses. Any other would take the time that they have waited for.
-    if (this.pulseInFlight || this.pulsesPaused || this.gate.waiting > 0) return false;
+    if (this.pulseInFlight || this.parts.pulses.paused || this.gate.waiting > 0) return false;
     const { stateMachine } = this.options;
     // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
     const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
@@ -550,13 +550,22 @@ export class Primary {
 
   /** Prepares the ops of the primary's own that are due: an upgrade, and a pulse to expire pending transfers. */
   pulseIfDue(): void {
-    if (!this.state.isNormalPrimary || this.pulsesPaused) return;
+    if (!this.parts.pulses.allowed) return;
     const upgrade = this.upgradeInFlight ? null : this.parts.levels.due;
     if (upgrade !== null) this.prepareOwn(upgrade);
     if (!this.pulseWanted(this.state.lastTimestamp)) return;
     // The pulses of a backlog can follow each other for minutes. Without the clock, no hold would fall due meanwhile.
     const useClock = this.options.stateMachine.hasBacklog && this.parts.clock.wallNs(this.wall, 0);
     this.prepareOwn(null, useClock);
+  }
+
+  /** The server's name for `Pulses.paused`. */
+  get pulsesPaused(): boolean {
+    return this.parts.pulses.paused;
+  }
+
+  set pulsesPaused(paused: boolean) {
+    this.parts.pulses.paused = paused;
   }
 
   get hasQueued(): boolean {
@@ -567,7 +576,10 @@ export class Primary {
     return this.pace.lagOfAll;
   }
 
-  /** Prepares a pulse to fill an op. It follows the clock: followers were told that no op will be earlier. */
+  /**
+   * Prepares a pulse to fill an op. It follows the clock: followers were told that no op will be earlier.
+   * It ignores the pause, so other parts call `Pulses.fillTo`.
+   */
   pad(): boolean {
     return this.parts.clock.wallNs(this.wall, 0) && this.prepareOwn(null, true);
   }

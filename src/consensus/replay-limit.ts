@@ -60,7 +60,7 @@ export function replayBytesAbove({ journal, op: head }: ReplicaState, from: numb
   return bytes;
 }
 
-type Parts = Pick<ConsensusParts, "handover" | "primary" | "state">;
+type Parts = Pick<ConsensusParts, "handover" | "primary" | "pulses" | "state">;
 type Options = Pick<
   ReplicaOptions,
   "checkpointInterval" | "checkpointer" | "debug" | "replayBytesMax" | "storage"
@@ -84,9 +84,9 @@ export class ReplayLimit {
   ) {}
 
   private get fills(): boolean {
-    const { state, primary, handover } = this.parts;
-    const isOwn = state.isNormalPrimary && state.view === this.targetView;
-    return isOwn && state.op < this.targetOp && !primary.pulsesPaused && !handover.isDraining;
+    const { state, pulses, handover } = this.parts;
+    const isDue = state.view === this.targetView && state.op < this.targetOp;
+    return isDue && pulses.allowed && !handover.isDraining;
   }
 
   /** Every 10 ms, in a cluster of several. */
@@ -102,11 +102,10 @@ export class ReplayLimit {
   }
 
   private beginIfDue(): void {
-    const { state, primary } = this.parts;
+    const { state, primary, pulses } = this.parts;
     const { checkpointInterval: interval, checkpointer, storage } = this.options;
     const { replayBytesMax = replayBytesMaxDefault } = this.options;
-    if (!state.isNormalPrimary || state.op === this.weighedOp) return;
-    if (primary.pulsesPaused || primary.followerLag > lagMax) return;
+    if (!pulses.allowed || state.op === this.weighedOp || primary.followerLag > lagMax) return;
     this.weighedOp = state.op;
     const firstOp = state.op - (state.op % interval);
     const limit = replayBytesMax * Math.max(1, storage.changedPages / pagesUsual);
@@ -121,12 +120,12 @@ export class ReplayLimit {
   /** Once per loop turn of a primary. Logs the pulses that fit the pipeline, and returns true if requests must wait. */
   flush(): boolean {
     if (!this.fills) return false;
-    const { state, primary } = this.parts;
+    const { state, primary, pulses } = this.parts;
     if (this.ticksHeld >= sliceTicks) {
       if (primary.hasQueued && state.op === this.pulseOp) return false;
       this.ticksHeld = 0;
     }
-    while (state.op < this.targetOp && primary.pad());
+    pulses.fillTo(this.targetOp);
     this.pulseOp = state.op;
     return this.fills;
   }

@@ -44,6 +44,7 @@ import { PeerPort } from "./membership/peer-port.ts";
 import { PeerWatch, standbyMaySend } from "./membership/peer-watch.ts";
 import type { ConsensusParts } from "./parts.ts";
 import { Primary } from "./primary.ts";
+import { Pulses } from "./pulses.ts";
 import { ReadIndex } from "./reads/read-index.ts";
 import { WaitingReads } from "./reads/waiting-reads.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
@@ -79,6 +80,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly executor: Executor;
   readonly execution: Execution;
   readonly primary: Primary;
+  readonly pulses: Pulses;
   readonly follower: Follower;
   readonly fitness: Fitness;
   readonly followers: Followers;
@@ -131,6 +133,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.appender = new Appender(options.journal, (done) => this.onDurable(done), this.meter);
     this.execution = new Execution(this, options);
     this.primary = new Primary(this, options);
+    this.pulses = new Pulses(this);
     this.follower = new Follower(this, options);
     this.fitness = new Fitness(this, options);
     this.followers = new Followers(this, options.checkpointInterval);

@@ -152,7 +152,7 @@ export class MemoryEngine implements Engine {
     u64AddNumber(dueBy, 0, lastWall[0]!, lastWall[1]!, this.aheadNs);
     this.isExpiring = stateMachine.pulseDue(dueBy[0]!, dueBy[1]!);
     if (!this.isExpiring) return true;
-    replica.primary.pad();
+    replica.pulses.fillTo(replica.op + 1);
     return false;
   }
 

@@ -160,13 +160,13 @@ test("a write that arrives among dense deadlines needs no pulse for every few of
 test("a write that meets overdue holds on a full disk waits for room, and blocks no new session", () => {
   const shop = new Shop(1);
   shop.book(reserve(60));
-  const { primary } = shop.primary!.replica;
+  const { pulses } = shop.primary!.replica;
   shop.time.now += weekend;
   shop.give(shop.client, post, payout);
-  primary.pulsesPaused = true;
+  pulses.paused = true;
   expect(shop.heldCount(shop.join())).toBe(1);
   expect(shop.client.inFlight).not.toBeNull();
-  primary.pulsesPaused = false;
+  pulses.paused = false;
   shop.askAgain();
   expect(decodeResults(shop.lastReply!.body)![0]!.status).toBe("ok");
 });

@@ -61,6 +61,7 @@ type Parts = Pick<
   | "levels"
   | "port"
   | "primary"
+  | "pulses"
   | "reads"
   | "state"
 >;
@@ -218,7 +219,7 @@ export class ClientRequests implements RequestContext {
   private isFull(request: Message): boolean {
     const operation = operationOf(request);
     // The server drops new writes itself, but not those that this replica has kept.
-    if (this.parts.primary.pulsesPaused && operation >= 128 && !isRead(operation)) return true;
+    if (this.parts.pulses.paused && operation >= 128 && !isRead(operation)) return true;
     if (!this.stateMachine.isFull(operation)) return false;
     if (!this.toldFull) {
       const raiseHelps = formatLevel(this.state.headLevel)!.transfersMax < levelLatest.transfersMax;

@@ -34,7 +34,7 @@ const pingedTicks = 110;
 
 type Parts = Pick<
   ConsensusParts,
-  "fitness" | "followers" | "primary" | "requests" | "state" | "viewChange"
+  "fitness" | "followers" | "primary" | "pulses" | "requests" | "state" | "viewChange"
 >;
 type Options = Pick<ReplicaOptions, "log" | "warn">;
 
@@ -109,13 +109,13 @@ export class Handover {
 
   /** Every 10 ms while this replica is the primary. */
   tick(): void {
-    const { fitness, followers, primary } = this.parts;
+    const { fitness, followers, primary, pulses } = this.parts;
     const { disk, processor, symptom } = fitness;
     this.drainTicks += 1;
     this.starvedTicks = symptom === "starved" ? this.starvedTicks + 1 : 0;
     // Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all.
     const writesNothing = primary.isIdle && this.state.journal.writesInFlight === 0;
-    if (disk.waitMs === slowDiskMs && writesNothing && !primary.pulsesPaused) primary.pad();
+    if (disk.waitMs === slowDiskMs && writesNothing) pulses.fillTo(this.state.op + 1);
     const withRoom = fitness.lacksRoom ? this.successorWithRoom() : -1;
     this.fullTicks = withRoom === -1 ? 0 : this.fullTicks + 1;
     const unfit = FitnessFlag.resting | FitnessFlag.lacksRoom;

@@ -245,9 +245,8 @@ export class ZoneScrubber {
     const { checkpointer } = this.options;
     if (checkpointer.durableOp >= this.mendingOp) return;
     const replica = this.options.replica();
-    // Pulses pause while the disk has no room for what they write.
-    if (!replica.isNormalPrimary || replica.leaving || replica.primary.pulsesPaused) return;
-    while (replica.op < this.mendingOp && replica.primary.pad());
+    if (!replica.pulses.allowed || replica.leaving) return;
+    replica.pulses.fillTo(this.mendingOp);
     checkpointer.hurry();
   }
 
