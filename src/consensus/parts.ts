@@ -28,6 +28,7 @@ import type { ReadIndex } from "./reads/read-index.ts";
 import type { WaitingReads } from "./reads/waiting-reads.ts";
 import type { LogRepair } from "./repair/log-repair.ts";
 import type { StateSync } from "./repair/state-sync.ts";
+import type { ReplayLimit } from "./replay-limit.ts";
 import type { ReplicaState } from "./replica-state.ts";
 import type { TakingOver } from "./view/taking-over.ts";
 import type { ViewAnswers } from "./view/view-answers.ts";
@@ -63,6 +64,8 @@ export interface ConsensusParts {
   readonly primary: Primary;
   /** Pauses the primary's own ops, and fills the log with pulses. */
   readonly pulses: Pulses;
+  /** Ends a checkpoint interval early once it holds enough work. */
+  readonly replayLimit: ReplayLimit;
   /** Follows the primary. */
   readonly follower: Follower;
   /** Measures this replica's disk and processor. */

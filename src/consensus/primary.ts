@@ -9,6 +9,7 @@
  *   that distance too, so a commit proves the checkpoints of a whole quorum (follower.ts).
  * - Timestamps of prepares rise strictly, whatever the clock does.
  * - A prepare names a checkpoint (checkpointer.ts); until that is durable here, no op is numbered.
+ * - Only `waitReason` delays a queued request.
  */
 
 import type { Message } from "../bus/message-pool.ts";
@@ -57,6 +58,9 @@ const gatherAlwaysAboveInFlight = pipelinePrepareMax - 2;
 /** Ticks without a prepare after which the clock alone may call for a pulse: 100 ms. */
 const pulseTicks = 10;
 
+/** docs/operating/monitoring.md explains each. */
+type WaitReason = keyof Counters["waitTicks"];
+
 type Parts = Pick<
   ConsensusParts,
   | "appender"
@@ -71,6 +75,7 @@ type Parts = Pick<
   | "progress"
   | "pulses"
   | "readIndex"
+  | "replayLimit"
   | "state"
 >;
 type Options = Pick<
@@ -102,6 +107,8 @@ export class Primary {
   private readonly pace: FollowerPace;
   /** For replicas that are moving to a checkpoint. */
   readonly syncPace = new SyncPace();
+  /** Why the last `flush` left requests in the queue, or null. Only the metrics depend on it. */
+  private waitsFor: WaitReason | null = null;
   /** Ticks until the next request may become a prepare. */
   private ticksHeld = 0;
   /**
@@ -211,6 +218,7 @@ export class Primary {
     }
     this.clientsInFlight.clear();
     this.gate.waiting = 0;
+    this.waitsFor = null;
     this.pulseInFlight = false;
     this.upgradeInFlight = false;
     this.heartbeat.stop();
@@ -282,16 +290,21 @@ export class Primary {
   /** Once per loop turn, after its completions: starts the prepares that may start now. */
   flush(): void {
     assert(this.state.isNormalPrimary, "only the primary prepares");
-    while (this.mayPrepare()) {
-      const isAdmitted = this.gate.admits(this.wall);
-      if (!isAdmitted && !this.parts.pulses.paused) {
-        if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.pulseForGate();
+    this.waitsFor = null;
+    while (this.queue.length > 0) {
+      const reason = this.waitReason(this.queue.peek()!);
+      const meetsHolds = reason === "overdue_holds";
+      // While pulses are paused, no hold ends, so waiting for that would block the queue.
+      if (reason !== null && !(meetsHolds && this.parts.pulses.paused)) {
+        this.waitsFor = reason;
+        if (meetsHolds && !this.pulseInFlight && this.gate.needsPulse(this.wall))
+          this.pulseForGate();
         return;
       }
       const item = this.queue.shift();
       this.gate.onShifted();
-      if (isAdmitted || !item.postsEntries) this.prepare(item);
-      else this.drop(item);
+      if (meetsHolds && item.postsEntries) this.drop(item);
+      else this.prepare(item);
       this.queue.recycle(item);
       if (this.queuedBeforeUpgrade === 0) continue;
       this.queuedBeforeUpgrade -= 1;
@@ -315,19 +328,43 @@ export class Primary {
     item.message!.pool.unref(item.message!);
   }
 
-  private mayPrepare(): boolean {
-    const item = this.queue.peek();
-    if (item === undefined || this.ticksHeld > 0 || this.syncPace.holds) return false;
-    if (this.spanOwedMs >= 2 * tickMs) return false;
-    if (!this.mayNumber()) return false;
-    const gathers =
+  /**
+   * The first rule that delays the queue's first item, or null if it may become a prepare now. Only `flush` may ask:
+   * the last rules set `fields` and `wall` for that prepare, and the gate remembers when the wait began.
+   */
+  private waitReason(item: PendingPrepare): WaitReason | null {
+    if (this.parts.replayLimit.holds) return "replay_limit";
+    if (this.ticksHeld > 0) return "follower_lag";
+    if (this.syncPace.holds) return "catch_up";
+    if (this.spanOwedMs >= 2 * tickMs) return "timestamps";
+    const reason = this.opWaitReason();
+    if (reason !== null) return reason;
+    if (this.gathers(item)) return "gathering";
+    if (!this.parts.clock.wallNs(this.wall, 0)) return "clock";
+    return this.gate.admits(this.wall) ? null : "overdue_holds";
+  }
+
+  /** The rules that delay the primary's own ops too. After null, the next op's checkpoint id is in `fields`. */
+  private opWaitReason(): WaitReason | null {
+    // A new prepare would tell the followers that their primary works.
+    if (this.parts.progress.isCutOff) return "cut_off";
+    const op = this.state.op + 1;
+    if (this.pipeline.full || op > this.state.commitMin + pipelinePrepareMax) return "pipeline";
+    if (!this.state.journal.canWrite(op)) return "journal";
+    return this.options.checkpointer.copyNamedId(op, this.fields.checkpointId)
+      ? null
+      : "checkpoint";
+  }
+
+  private gathers(item: PendingPrepare): boolean {
+    return (
       this.queue.grouping &&
       !item.closed &&
       this.queue.length === 1 &&
       item.bodySize < groupableSizeMax &&
       this.pipeline.length >= gatherAboveInFlight &&
-      (this.pipeline.length >= gatherAlwaysAboveInFlight || !this.waitsOnlyForNetwork);
-    return !gathers && this.parts.clock.wallNs(this.wall, 0);
+      (this.pipeline.length >= gatherAlwaysAboveInFlight || !this.waitsOnlyForNetwork)
+    );
   }
 
   /**
@@ -337,16 +374,6 @@ export class Primary {
   private get waitsOnlyForNetwork(): boolean {
     const { commitMin, commitMax, journal, op } = this.state;
     return this.ticksSincePrepare > 0 && commitMin === commitMax && journal.hasPrepare(op);
-  }
-
-  /** True when the next op may be numbered; its checkpoint id is then in `fields`. */
-  private mayNumber(): boolean {
-    // A new prepare would tell the followers that their primary works.
-    if (this.parts.progress.isCutOff) return false;
-    const op = this.state.op + 1;
-    if (this.pipeline.full || op > this.state.commitMin + pipelinePrepareMax) return false;
-    if (!this.state.journal.canWrite(op)) return false;
-    return this.options.checkpointer.copyNamedId(op, this.fields.checkpointId);
   }
 
   /** Sets `fields` for the next op. Its timestamp is base + span, where base = max(last + gap, clock). */
@@ -369,7 +396,7 @@ export class Primary {
     assert(target[1]! < 0x8000_0000, "timestamps stay below 2^63");
   }
 
-  /** `mayPrepare` has read the clock and the checkpoint's id. */
+  /** `waitReason` has read the clock and the checkpoint's id. */
   private prepare(item: PendingPrepare): void {
     this.spanOwedMs += item.timestampSpan / 1e6;
     this.assignFields(item.timestampSpan, true);
@@ -478,6 +505,7 @@ export class Primary {
   /** Every 10 ms while this replica is the primary in normal operation. */
   tick(): void {
     assert(this.state.isNormalPrimary, "only the primary sends heartbeats and pulses");
+    if (this.waitsFor !== null) this.options.counters.waitTicks[this.waitsFor] += 1;
     this.spanOwedMs = Math.max(0, this.spanOwedMs - tickMs);
     this.tickPulse();
     if (this.state.replicaCount === 1) return;
@@ -586,7 +614,7 @@ export class Primary {
 
   /** Prepares an upgrade to these settings, or a pulse. Returns false if there is no room; the timer asks again. */
   private prepareOwn(upgrade: FormatSettings | null, useClock = false): boolean {
-    const message = this.mayNumber() ? this.options.pool.get(ownPrepareSizeMax) : null;
+    const message = this.opWaitReason() === null ? this.options.pool.get(ownPrepareSizeMax) : null;
     if (message === null) return false;
     this.assignFields(upgrade === null ? pulseExpiryMax : 0, useClock);
     writeOwnPrepare(message, this.fields, upgrade);

@@ -67,6 +67,8 @@ type Options = Pick<
 >;
 
 export class ReplayLimit {
+  /** Requests must wait in this loop turn. */
+  holds = false;
   /** Pulses fill the log up to this op, in this view. */
   private targetOp = 0;
   private targetView = 0;
@@ -117,16 +119,17 @@ export class ReplayLimit {
     this.options.debug?.(`checkpoint: logging pulses from op ${state.op} to ${this.targetOp}`);
   }
 
-  /** Once per loop turn of a primary. Logs the pulses that fit the pipeline, and returns true if requests must wait. */
-  flush(): boolean {
-    if (!this.fills) return false;
+  /** Once per loop turn of a primary. Logs the pulses that fit the pipeline, and sets `holds`. */
+  flush(): void {
+    this.holds = false;
+    if (!this.fills) return;
     const { state, primary, pulses } = this.parts;
     if (this.ticksHeld >= sliceTicks) {
-      if (primary.hasQueued && state.op === this.pulseOp) return false;
+      if (primary.hasQueued && state.op === this.pulseOp) return;
       this.ticksHeld = 0;
     }
     pulses.fillTo(this.targetOp);
     this.pulseOp = state.op;
-    return this.fills;
+    this.holds = this.fills;
   }
 }

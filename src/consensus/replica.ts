@@ -81,6 +81,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly execution: Execution;
   readonly primary: Primary;
   readonly pulses: Pulses;
+  readonly replayLimit: ReplayLimit;
   readonly follower: Follower;
   readonly fitness: Fitness;
   readonly followers: Followers;
@@ -108,7 +109,6 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** Fetches and serves blocks and stored replies. Null in a cluster of one. */
   private blocks: BlockRepair | null = null;
   private readonly checkpointer: Checkpointer;
-  private readonly replayLimit: ReplayLimit;
   private readonly scrubSchedule: ScrubSchedule;
   private readonly storage: ReplicaOptions["storage"];
   /** The durable checkpoint as of the last tick. */
@@ -532,7 +532,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   private flushOps(): boolean {
     if (this.isNormalPrimary) this.handover.flush();
-    if (this.isNormalPrimary && !this.replayLimit.flush()) this.primary.flush();
+    if (this.isNormalPrimary) {
+      this.replayLimit.flush();
+      this.primary.flush();
+    }
     if (this.replicaCount > 1) return this.execution.flush();
     if (!this.isNormalPrimary) return false;
     const { issuedOp } = this;

@@ -102,6 +102,21 @@ export class Counters {
     prepareRepeats: 0,
   };
 
+  /** Ticks that found the first request in the primary's queue waiting, by the answer of `Primary.waitReason`. */
+  readonly waitTicks = {
+    replay_limit: 0,
+    follower_lag: 0,
+    catch_up: 0,
+    timestamps: 0,
+    cut_off: 0,
+    pipeline: 0,
+    journal: 0,
+    checkpoint: 0,
+    gathering: 0,
+    clock: 0,
+    overdue_holds: 0,
+  };
+
   readonly logRepair = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
 
   /** Damage that the scrubber found outside the grid: copies, sectors, prepares and slots. */

@@ -42,6 +42,25 @@ test("requests that wait only for the network share a prepare at the next tick",
   expect(prepares()).toBe(3);
 });
 
+test("each tick counts why the queue waits, until the queue is empty", () => {
+  const { cluster, primary } = gathering();
+  const { replica } = primary;
+  const before = { ...replica.counters.waitTicks };
+  replica.tick();
+  replica.pulses.fillTo(replica.op + 8);
+  replica.flush();
+  replica.tick();
+  replica.tick();
+  const counted = { ...before, gathering: before.gathering + 1, pipeline: before.pipeline + 2 };
+  expect(replica.counters.waitTicks).toEqual(counted);
+
+  cluster.lost.clear();
+  expect(cluster.until(() => replica.primary.isIdle)).toBe(true);
+  const atRest = { ...replica.counters.waitTicks };
+  cluster.until(() => false, 5);
+  expect(replica.counters.waitTicks).toEqual(atRest);
+});
+
 test("small requests leave two places of the pipeline free", () => {
   expect(gathering(1).prepares()).toBe(6);
 });

@@ -56,6 +56,7 @@ test("on slow disks, a request gets its turn between the pulses", () => {
   post(primary);
   reach(cluster, () => client.inFlight === null);
   expect(cluster.lastReply!.op).toBeLessThan(interval);
+  expect(primary.replica.counters.waitTicks.replay_limit).toBeGreaterThan(0);
   reach(cluster, () => primary.replica.op > interval);
 });
 

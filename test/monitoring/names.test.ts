@@ -1,10 +1,13 @@
 /** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { Counters } from "../../src/core/counters.ts";
 import { createFeedRegistry } from "../../src/edges/feeds/metrics.ts";
 import { FeedStatus } from "../../src/edges/feeds/runner.ts";
 import { createGatewayRegistry } from "../../src/edges/gateway/metrics.ts";
+import { createStats } from "../../src/io/portable/stats.ts";
 import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
+import { counterFigures } from "../../src/server/metrics/replica-figures.ts";
 import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
 import { dashboardQueries, deployPath, deployText, rules } from "./files.ts";
 
@@ -51,6 +54,17 @@ test("the manual lists every metric with its labels", () => {
   expect(listed.map(([name]) => name).sort()).toEqual([...names].sort());
   const labels = metrics.map((metric) => [metric.name, Reflect.get(metric, "labelNames")]);
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(labels));
+});
+
+test("the manual explains every reason to wait, and the metric shows its ticks as seconds", () => {
+  const section = page.split("### ").find((text) => text.startsWith("Why requests wait"))!;
+  const reasons = [...section.matchAll(/^\| `(\w+)`/gm)].map(([, reason]) => reason);
+  const counters = new Counters();
+  counters.waitTicks.clock = 150;
+  const figure = counterFigures.find(({ name }) => name === "pacioli_queue_wait_seconds_total")!;
+  expect(figure.read({ counters, io: createStats(), blocksLost: 0 })).toEqual(
+    reasons.map((reason) => [{ reason }, reason === "clock" ? 1.5 : 0]),
+  );
 });
 
 test("the manual names every critical alert and no unknown one, and each says what to do", () => {

@@ -10,7 +10,7 @@ import { CloseCause, DropCause } from "../../bus/causes.ts";
 import { type Health, isOpen } from "../../consensus/health.ts";
 import type { ReplicaParts } from "../../consensus/open-replica.ts";
 import type { Counters } from "../../core/counters.ts";
-import { blockSize } from "../../core/limits.ts";
+import { blockSize, tickMs } from "../../core/limits.ts";
 import { wordRange } from "../../core/u128.ts";
 import type { IoStats } from "../../io/io.ts";
 import type { Definition, Reading } from "../../service/metrics/registry.ts";
@@ -63,6 +63,16 @@ export const counterFigures: readonly Figure<Counts>[] = [
         forwarded: requests.forwarded,
         repeated: requests.repeated,
       }),
+  },
+  {
+    name: "pacioli_queue_wait_seconds_total",
+    help: "Time for which the first request in the primary's queue has waited, sampled every 10 ms.",
+    labels: ["reason"],
+    read: ({ counters }) =>
+      Object.entries(counters.waitTicks).map(([reason, ticks]) => [
+        { reason },
+        (ticks * tickMs) / 1000,
+      ]),
   },
   {
     name: "pacioli_refusals_total",
