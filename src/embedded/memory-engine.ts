@@ -10,6 +10,7 @@ import { u64AddNumber } from "../core/u128.ts";
 import { Completion } from "../io/io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { composeReplica, type MemoryOptions } from "../server/compose.ts";
+import { Driver } from "../server/driver.ts";
 import { developmentPreset, type FormatOptions } from "../wal/data-file.ts";
 import { formatDataFile } from "../wal/format.ts";
 import { Superblock } from "../wal/superblock.ts";
@@ -42,6 +43,7 @@ export class MemoryEngine implements Engine {
     if (result === 0) this.onTick();
   });
   private parts: ReplicaParts | null = null;
+  private driver: Driver | null = null;
   private stopping = false;
   private readonly dueBy = new Uint32Array(2);
   /** The clock at the last request, and the furthest that a write has been ahead of it. */
@@ -55,7 +57,7 @@ export class MemoryEngine implements Engine {
     private readonly events: EngineEvents,
     private readonly levelMax?: number,
   ) {
-    this.io.start(() => this.parts?.replica.flush());
+    this.io.start(() => this.driver?.flush());
     if (formatted !== undefined) {
       this.openSuperblock();
       return;
@@ -122,10 +124,20 @@ export class MemoryEngine implements Engine {
       onFatal: (text) => this.end(text),
     });
     this.parts = parts;
+    this.driver = new Driver({
+      parts,
+      time: this.clock,
+      space: null,
+      makesUpTicks: false,
+      tickNetwork: () => {},
+      isStopping: () => this.stopping,
+      log: () => {},
+    });
     openReplica(parts, (error) => {
       if (error !== null) {
         this.end(error);
       } else if (!this.stopping) {
+        this.driver!.opened();
         this.io.timeout(this.tick, tickMs);
         // There is nothing to save, so a program may exit without closing the ledger, as a failing test does.
         this.io.hold(false);
@@ -159,8 +171,7 @@ export class MemoryEngine implements Engine {
   private onTick(): void {
     if (this.stopping) return;
     this.io.timeout(this.tick, tickMs);
-    this.parts?.replica.tick();
-    this.parts?.journal.tick();
+    this.driver!.tick();
   }
 
   backups(): null {

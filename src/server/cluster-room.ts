@@ -30,7 +30,7 @@ import { isRead } from "../protocol/operations.ts";
 import { FitnessFlag } from "../wire/fitness-message.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 import { growthFailureText, isWrite, retryTicks } from "./full-disk.ts";
-import type { GridGrowth } from "./grid-growth.ts";
+import type { FileGrowth } from "./grid-growth.ts";
 
 /** Headroom for writes in flight, per slot of the journal: 128 MiB in all, and 8 MiB in a development file. Bytes. */
 const headroomPerSlot = messageSizeMax / 8;
@@ -50,7 +50,7 @@ const takingPart = new Set<Condition | null>([...caughtUp, "view_change", "no_pr
 
 export interface ClusterRoomOptions {
   readonly path: string;
-  readonly growth: GridGrowth;
+  readonly growth: FileGrowth;
   /** Not called before the replica begins to open. */
   readonly parts: () => ReplicaParts;
   /** See `Surroundings`. */

@@ -57,6 +57,12 @@ export interface GrowthOptions {
   readonly freeBytes?: () => number;
 }
 
+/** What the driver needs of a growing file. */
+export type FileGrowth = Pick<
+  GridGrowth,
+  "opened" | "roomBytes" | "spareBytes" | "extend" | "probe"
+>;
+
 export class GridGrowth {
   private sizeBytes: number;
   private zeros: IoBuffer | null = null;

@@ -1,6 +1,7 @@
 /**
- * Runs a replica in a process: opens the data file, picks an I/O backend, opens the replica, listens, and drives ticks
- * until it is stopped. A fatal error stops the server at once, and no request in flight is acknowledged.
+ * Runs a replica in a process: opens the data file, picks an I/O backend, opens the replica, listens, and runs its
+ * driver (driver.ts) until it is stopped. A fatal error stops the server at once, and no request in flight is
+ * acknowledged.
  */
 
 import { availableParallelism, uptime } from "node:os";
@@ -10,7 +11,7 @@ import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { lossRemedy } from "../core/data-file-error.ts";
 import { levelLatest } from "../core/format-level.ts";
-import { blockSize, tickMs } from "../core/limits.ts";
+import { tickMs } from "../core/limits.ts";
 import { closeDataFile, type DataFile, isBlockDevice, openDataFile } from "../io/files.ts";
 import { Completion, type Io, type IoStats, type Time } from "../io/io.ts";
 import { dataFileGuard, whenDataFileLockLost } from "../io/locks/data-file-lock.ts";
@@ -24,15 +25,13 @@ import { burstBlocksDefault } from "../storage/grid/write-bursts.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { type BackupSource, backupSourceOf } from "./backup-source/backup-source.ts";
-import { ClusterRoom } from "./cluster-room.ts";
 import { composeReplica } from "./compose.ts";
+import { Driver } from "./driver.ts";
 import { FileWatch } from "./file-watch.ts";
-import { FullDisk } from "./full-disk.ts";
 import { GridGrowth } from "./grid-growth.ts";
 import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
-import { MissedTicks } from "./missed-ticks.ts";
 import { superblockFailure } from "./open-failures.ts";
 import { DiskRoom } from "./room.ts";
 import { booksMisfit, memoryOf, sparseMemoryOf } from "./server-memory.ts";
@@ -40,7 +39,6 @@ import { ServerNetwork } from "./server-network.ts";
 import type { Observed, ServerEvents, ServerOptions } from "./server-options.ts";
 import { SteadyClock } from "./steady-clock.ts";
 import { warmUp } from "./warm-up.ts";
-import { WindDown } from "./wind-down.ts";
 import { wordArena } from "./word-arena.ts";
 
 export type {
@@ -67,23 +65,15 @@ export class Server {
   private readonly tickCompletion: Completion;
   private readonly network: ServerNetwork;
   private parts: ReplicaParts | null = null;
+  private driver: Driver | null = null;
   /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
   private stalls: StallReport | null = null;
-  private missedTicks: MissedTicks | null = null;
   private deviceBytes: number | null = null;
-  private growth: GridGrowth | null = null;
-  /** Set while a clean stop writes a final checkpoint, before `stopping`. */
-  private windDown: WindDown | null = null;
   private stopping = false;
   private stopped = false;
   private failed = false;
   private opened = false;
-  private onOpened: () => void = () => {};
-  /** Null while the disk has space, and always in a cluster of several replicas. */
-  private fullDisk: FullDisk | null = null;
-  /** Null in a cluster of one. */
-  private room: ClusterRoom | null = null;
   private moved = false;
   private ticks = 0;
   private sawBooks = false;
@@ -136,12 +126,7 @@ export class Server {
       isStopping: () => this.stopping,
       onFatal: (text) => this.fail(text),
     });
-    this.io.start(() => {
-      const more = this.parts?.replica.flush();
-      this.windDown?.flush();
-      if (!this.stopping) this.room?.flush();
-      return more;
-    });
+    this.io.start(() => this.driver?.flush());
     whenDataFileLockLost(this.file.fd, (text) => {
       this.lost = text;
       // Deferred, because any I/O call may detect the loss.
@@ -247,17 +232,6 @@ export class Server {
       onGrown: () => diskRoom?.check(),
       holds: dataFileGuard(file.fd),
     });
-    this.growth = growth;
-    if (format.replicaCount > 1) {
-      this.room = new ClusterRoom({
-        path: options.path,
-        growth,
-        parts: () => this.parts!,
-        conditionOf: (replica) => this.network.status?.conditionOf(replica) ?? null,
-        log: this.events.onLog,
-        onFatal: (text) => this.fail(text),
-      });
-    }
     const warn: LogProblem = (text, code) => this.events.onLog("warn", text, code);
     const backups = backupSourceOf(options, { io: io.files, file: file.fd, time, warn });
     this.backups = backups;
@@ -284,9 +258,9 @@ export class Server {
           pool,
           replica,
           counters,
-          takes: (message) => (this.room ?? this.fullDisk)?.takes(message) ?? true,
+          takes: (message) => driver.takes(message),
           backups,
-          isDiskFull: () => this.room?.servesOnlyReads ?? this.fullDisk !== null,
+          isDiskFull: () => driver.servesOnlyReads,
           hasSession: (client, at) => (this.parts?.sessions.find(client, at) ?? -1) !== -1,
           seed: superblock.sequence,
         }),
@@ -302,7 +276,7 @@ export class Server {
       allocateWords: wordArena(reserveLarge, commitPages),
       commitAhead: (buffer, at, sizeBytes) => commitPages(buffer, at, sizeBytes, () => {}),
       sparseMemory: sparseMemoryOf(options, warn),
-      extend: (this.room ?? growth).extend,
+      extend: (gridBytes, onDone) => driver.extend(gridBytes, onDone),
       gridBlocksMax: levelLatest.gridBlocksMax,
       log: (text) => this.events.onLog("info", text),
       warn,
@@ -313,20 +287,22 @@ export class Server {
     });
     this.parts = parts;
     this.stalls = new StallReport(parts, time, this.events.onLog);
-    this.missedTicks = new MissedTicks(parts.replica, time);
-    // Pause pulses until it is known whether the disk has space for their writes.
-    parts.replica.primary.pulsesPaused = format.replicaCount === 1;
-    this.onOpened = () => {
-      if (this.room !== null) {
-        this.room.opened();
-        return;
-      }
-      const hasRoom = growth.opened(parts.storage.summary().blocksHigh * blockSize);
-      const isFull = !hasRoom && options.createLocalBus === undefined;
-      parts.replica.primary.pulsesPaused = isFull;
-      if (isFull) this.waitForRoom(growth);
-      else parts.replica.primary.pulseIfDue();
-    };
+    const driver: Driver = new Driver({
+      parts,
+      time,
+      space: {
+        path: options.path,
+        growth,
+        conditionOf: (replica) => this.network.status?.conditionOf(replica) ?? null,
+        onRoom: options.createLocalBus === undefined ? () => this.reopen() : null,
+        onFatal: (text) => this.fail(text),
+      },
+      makesUpTicks: true,
+      tickNetwork: () => this.network.tick(),
+      isStopping: () => this.stopping,
+      log: this.events.onLog,
+    });
+    this.driver = driver;
     if (options.createLocalBus !== undefined) {
       this.open(parts, time, () => {
         this.io.timers.timeout(this.tickCompletion, tickMs);
@@ -359,7 +335,7 @@ export class Server {
       } else if (!this.stopping) {
         this.opened = true;
         this.backups?.serve(parts);
-        this.onOpened();
+        this.driver!.opened();
         const { replicaCount, lastTimestamp } = parts.replica;
         const future = replicaCount === 1 ? futureText(lastTimestamp, time) : null;
         if (future !== null) this.events.onLog("error", future, "clock_wrong");
@@ -387,23 +363,15 @@ export class Server {
     if (this.stopping) return;
     this.io.timers.timeout(this.tickCompletion, tickMs);
     this.stalls?.tick();
-    this.parts?.replica.tick();
-    this.parts?.journal.tick();
-    this.network.tick();
-    for (let left = this.missedTicks?.count() ?? 0; left > 0 && !this.stopping; left -= 1) {
-      this.parts?.replica.tick(true);
-      this.network.tick();
-    }
+    const woundDown = this.driver!.tick();
     this.backups?.tick();
     this.fileWatch?.tick();
-    this.fullDisk?.tick();
-    this.room?.tick();
     this.ticks += 1;
     if (this.opened && this.ticks % gridCheckTicks === 0) {
       this.checkGridLimit();
       this.checkBooksMemory();
     }
-    if (this.windDown?.tick()) this.stopNow();
+    if (woundDown) this.stopNow();
   }
 
   /** Once, at the start or after the first book: a ledger without books never fills their cache. */
@@ -450,24 +418,16 @@ export class Server {
    * releases the file. Requests without a reply may or may not have been executed; clients retry.
    */
   stop(): void {
-    if (this.stopping || this.windDown !== null) return;
+    if (this.stopping || this.driver?.windsDown) return;
     // A wind-down needs ticks, and must not delay the rescue of a deleted file.
-    if (
+    const windsDown =
       this.tickCompletion.busy &&
-      this.opened &&
-      this.fullDisk === null &&
-      !this.holdsDeletedFile
-    ) {
-      this.windDown = WindDown.begin({
-        parts: this.parts!,
-        nowMs: () => this.clock!.monotonicMs(),
-        roomBytes: (gridBytes) => this.growth!.roomBytes(gridBytes),
+      !this.holdsDeletedFile &&
+      this.driver!.beginWindDown({
         copiedOp: () => this.network.backupCopiedOp(),
         expectsBackup: this.options.backupSpoolBytes !== undefined,
-        log: (text) => this.events.onLog("info", text),
       });
-    }
-    if (this.windDown === null) this.stopNow();
+    if (!windsDown) this.stopNow();
   }
 
   private stopNow(): void {
@@ -488,19 +448,9 @@ export class Server {
     this.network.close(flush);
   }
 
-  private waitForRoom(growth: GridGrowth): void {
-    this.fullDisk = new FullDisk({
-      path: this.options.path,
-      log: (text) => this.events.onLog("error", text, "disk_full"),
-      probe: (onDone) => growth.probe(onDone),
-      onFatal: (text) => this.fail(text),
-      onRoom: () => {
-        if (this.stopping) return;
-        this.events.onLog("info", "disk space is available again: reopening the data file");
-        this.moved = true;
-        this.stop();
-      },
-    });
+  private reopen(): void {
+    this.moved = true;
+    this.stop();
   }
 
   /** The superblock has moved to another checkpoint: closes everything so that the file can be reopened. */

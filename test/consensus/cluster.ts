@@ -13,6 +13,8 @@ import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import type { LogCode } from "../../src/core/log.ts";
 import { composeReplica } from "../../src/server/compose.ts";
+import { type DiskSpace, Driver } from "../../src/server/driver.ts";
+import type { GridGrowth } from "../../src/server/grid-growth.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
@@ -63,10 +65,20 @@ export function blankFile(
   return io;
 }
 
+/** A disk on which a node's file must grow. */
+export interface Disk extends Pick<DiskSpace, "conditionOf"> {
+  /** At each start. */
+  open(): GridGrowth;
+  /** Before each tick and loop turn: ends the growth that is under way. */
+  step(): void;
+}
+
 /** Its file, and the process that runs on it. */
 export class Node {
   io!: MemoryFileIo;
   parts: ReplicaParts | null = null;
+  /** Of the latest start. */
+  driver!: Driver;
   opened = false;
   readonly notes: string[] = [];
   /** The notes that are warnings or errors. */
@@ -74,6 +86,8 @@ export class Node {
   /** For its next start. */
   release = thisRelease;
   levels: LevelOptions | undefined;
+  /** Null: the file has its full size from the beginning. */
+  disk: Disk | null = null;
   /** What it logs as the primary for the sessions of every owner. */
   sessionsMax: number | undefined;
   /** It may stop by itself; then this is why it has. */
@@ -110,7 +124,7 @@ export class Node {
   start(): void {
     const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock);
     this.starts += 1;
-    const { starts, sessionsMax } = this;
+    const { starts, sessionsMax, disk } = this;
     const { gridAt } = new DataFileLayout(superblock.formatOptions);
     const onFatal = (text: string) => {
       if (this.mayEnd) {
@@ -120,10 +134,17 @@ export class Node {
       }
       throw new Error(`replica ${this.index}: ${text}`);
     };
+    const space = disk && {
+      path: "file",
+      growth: disk.open(),
+      conditionOf: disk.conditionOf,
+      onRoom: () => this.restart(),
+      onFatal,
+    };
     const parts = this.release.composeReplica({
       io: this.io,
       file: 0,
-      fileSize: memoryFileSize,
+      fileSize: space?.growth.usableBytes ?? memoryFileSize,
       time: this.cluster.time,
       superblock,
       createBus: () => ({
@@ -142,7 +163,7 @@ export class Node {
       replayBytesMax: this.cluster.options.replayBytesMax,
       allocateWords: (count) => regionBuffer(count * 4).words,
       sparseMemory: garblingMemory((count) => regionBuffer(count * 4).words),
-      extend: null,
+      extend: space && ((gridBytes, onDone) => driver.extend(gridBytes, onDone)),
       gridBlocksMax: Math.floor((memoryFileSize - gridAt) / this.format.blockSize),
       log: (text) => this.notes.push(text),
       warn: (text, code) => {
@@ -154,13 +175,35 @@ export class Node {
       },
       onFatal,
     });
+    const driver: Driver = new Driver({
+      parts,
+      time: this.cluster.time,
+      space,
+      // A test that sets the time means a jump of the clock.
+      makesUpTicks: false,
+      tickNetwork: () => {},
+      isStopping: () => starts !== this.starts || parts.replica.status === Status.stopped,
+      log: (_level, text) => this.notes.push(text),
+    });
     this.parts = parts;
+    this.driver = driver;
     this.opened = false;
     this.release.openReplica(parts, (error) => {
       if (starts !== this.starts) return;
       if (error !== null) onFatal(error);
+      else driver.opened();
       this.opened = true;
     });
+  }
+
+  tick(): void {
+    this.disk?.step();
+    this.driver.tick();
+  }
+
+  turn(): void {
+    this.disk?.step();
+    this.driver.flush();
   }
 
   /** The process is killed, with nothing on its way to the disk. */
@@ -195,7 +238,7 @@ export class Node {
     const dropped =
       connection === fromReplica &&
       this.release.headerRule(message.bytes, message.words, 0) !== HeaderRule.ok;
-    if (!dropped) this.replica.onMessage(message, connection);
+    if (!dropped && this.driver.takes(message)) this.replica.onMessage(message, connection);
     pool.unref(message);
   }
 }
@@ -311,11 +354,11 @@ export class Cluster {
 
   tick(): void {
     this.time.now += tickNs;
-    for (const node of this.nodes) if (node.up) node.replica.tick();
+    for (const node of this.nodes) if (node.up) node.tick();
     for (let busy = true; busy; ) {
       busy = false;
       for (const node of this.nodes) {
-        if (node.opened && node.up) node.replica.flush();
+        if (node.opened && node.up) node.turn();
         if (node.io.step()) busy = true;
       }
       const packet = this.packets.shift();

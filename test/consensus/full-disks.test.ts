@@ -5,13 +5,10 @@
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { TransferFlags } from "../../src/client/records.ts";
 import { type Condition, healthOf } from "../../src/consensus/health.ts";
-import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { Errno } from "../../src/io/io.ts";
 import * as addons from "../../src/native/addon.ts";
-import { ClusterRoom } from "../../src/server/cluster-room.ts";
-import { composeReplica } from "../../src/server/compose.ts";
 import { GridGrowth, startReserve } from "../../src/server/grid-growth.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
@@ -27,7 +24,7 @@ import { encodeRequest, Operation, splitReply } from "../reference/operations.ts
 import type { Account, Transfer } from "../reference/records.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, fromClient, type Node, thisRelease } from "./cluster.ts";
+import { Cluster, type Disk, fromClient, type Node } from "./cluster.ts";
 import { reach, said, wait } from "./schedules.ts";
 
 const mebibyte = 1024 * 1024;
@@ -50,78 +47,40 @@ afterAll(() => {
   vi.restoreAllMocks();
 });
 
-/** A node's disk, and what `Server` puts around its replica. */
-class Volume {
+class Volume implements Disk {
   fileBytes = gridAt;
   limitBytes = Number.POSITIVE_INFINITY;
   /** Of attempts to grow beyond the limit. */
   error: number = Errno.fileTooBig;
-  room!: ClusterRoom;
+  private deferred: (() => void)[] = [];
   private readonly fd = -1 - volumes.size;
 
   constructor(
     private readonly node: Node,
-    conditionOf: (replica: number) => Condition | null,
+    readonly conditionOf: (replica: number) => Condition | null,
   ) {
     volumes.set(this.fd, this);
-    node.release = {
-      ...thisRelease,
-      composeReplica: (options) => {
-        const deferred: (() => void)[] = [];
-        const growth = new GridGrowth({
-          io: options.io,
-          file: { path: "file", fd: this.fd, sizeBytes: this.fileBytes, isDevice: false },
-          gridAt,
-          defer: (run) => deferred.push(run),
-          onGrown: () => {},
-          // As with a quota, the file system reports more than the file may have.
-          freeBytes: () => 64 * mebibyte,
-        });
-        const room = new ClusterRoom({
-          path: "file",
-          growth,
-          parts: () => parts,
-          conditionOf,
-          log: (_level, text) => node.notes.push(text),
-          onFatal: options.onFatal,
-        });
-        const { extend } = room;
-        const parts = composeReplica({ ...options, fileSize: growth.usableBytes, extend });
-        this.room = room;
-        this.wire(parts, deferred);
-        return parts;
-      },
-      openReplica: (parts, onDone) =>
-        thisRelease.openReplica(parts, (error) => {
-          this.room.opened();
-          onDone(error);
-        }),
-    };
+    node.disk = this;
   }
 
-  private wire({ replica, storage }: ReplicaParts, deferred: (() => void)[]): void {
-    const { room } = this;
-    const tick = replica.tick.bind(replica);
-    const flush = replica.flush.bind(replica);
-    const onMessage = replica.onMessage.bind(replica);
-    const runDeferred = (): void => {
-      for (const run of deferred.splice(0)) run();
-    };
-    replica.tick = () => {
-      assert(gridAt + storage.grid.sizeBytes <= this.fileBytes, "the grid lies within the file");
-      runDeferred();
-      tick();
-      room.tick();
-    };
-    replica.flush = () => {
-      runDeferred();
-      const more = flush();
-      room.flush();
-      return more;
-    };
-    replica.onMessage = (message, sender) => {
-      if (room.takes(message)) onMessage(message, sender);
-    };
+  open(): GridGrowth {
+    const deferred: (() => void)[] = [];
+    this.deferred = deferred;
+    return new GridGrowth({
+      io: this.node.io,
+      file: { path: "file", fd: this.fd, sizeBytes: this.fileBytes, isDevice: false },
+      gridAt,
+      defer: (run) => deferred.push(run),
+      onGrown: () => {},
+      // As with a quota, the file system reports more than the file may have.
+      freeBytes: () => 64 * mebibyte,
+    });
+  }
+
+  step(): void {
+    const { sizeBytes } = this.node.parts!.storage.grid;
+    assert(gridAt + sizeBytes <= this.fileBytes, "the grid lies within the file");
+    for (const run of this.deferred.splice(0)) run();
   }
 
   grow(size: number): number {
@@ -171,7 +130,7 @@ class World extends Cluster {
     const node = this.nodes[index]!;
     if (!node.up) return null;
     return healthOf(node.replica, {
-      diskFull: this.volumes[index]!.room.servesOnlyReads,
+      diskFull: node.driver.servesOnlyReads,
       isConnected: (peer) => this.nodes[peer]!.up,
       lagOf: () => 0,
       conditionOf: () => null,

@@ -1,5 +1,5 @@
 /**
- * An operator stops a replica, which runs its real wind-down (server/wind-down.ts) in the order of `Server.stop`:
+ * An operator stops a replica, which runs its real wind-down (server/driver.ts) in the order of `Server.stop`:
  *
  *   signal ─▶ wind-down ─▶ the replica stops ─▶ the log is closed ─▶ exit ─▶ start
  *
@@ -11,7 +11,7 @@
 import { closeLog } from "../../src/consensus/close-log.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import { WindDown } from "../../src/server/wind-down.ts";
+import type { Driver } from "../../src/server/driver.ts";
 import { checkClosedLog } from "./checkers/closed-log.ts";
 import type { Faults } from "./faults.ts";
 import { thisRelease } from "./levels/release.ts";
@@ -111,9 +111,8 @@ export class CleanStops {
 class Stop {
   signalled = false;
   private readonly parts: ReplicaParts;
+  private readonly driver: Driver;
   private readonly generation: number;
-  private windDown: WindDown | null = null;
-  private stopped = false;
   private copiedOp = Number.POSITIVE_INFINITY;
   /** Before the signal, those with a request in flight. Then those since the signal. */
   private turns = 0;
@@ -127,26 +126,24 @@ class Stop {
     private readonly plan: Plan,
   ) {
     this.parts = place.parts!;
+    this.driver = place.driver!;
     this.generation = place.generation;
     const { moments } = faults;
     this.signal = moments.later("signal", () => this.onSignal());
     this.die = moments.later("death", () => this.onDeath());
     this.end = moments.later("exit", () => this.onFlushed());
-    const { replica, journal } = this.parts;
-    const flush = replica.flush.bind(replica);
-    replica.flush = () => {
+    const { driver } = this;
+    const flush = driver.flush.bind(driver);
+    driver.flush = () => {
       this.beforeTurn();
-      const more = flush();
-      this.windDown?.flush();
-      return more;
+      return flush();
     };
-    // The journal's tick follows the replica's.
-    const tick = journal.tick.bind(journal);
-    journal.tick = () => {
-      if (this.stopped) return;
-      tick();
-      if (this.signalled && plan.backup === "follows") this.copiedOp = replica.commitMin;
-      if (this.windDown?.tick()) this.stopNow();
+    const tick = driver.tick.bind(driver);
+    driver.tick = () => {
+      const woundDown = tick();
+      if (this.signalled && plan.backup === "follows") this.copiedOp = this.parts.replica.commitMin;
+      if (woundDown) this.stopNow();
+      return woundDown;
     };
   }
 
@@ -182,21 +179,17 @@ class Stop {
     const detail = `${this.requestsInFlight} requests in flight, backup: ${plan.backup}`;
     faults.happened("clean stops", place, () => detail);
     if (plan.backup !== "none") this.copiedOp = parts.replica.commitMin;
-    this.windDown = WindDown.begin({
-      parts,
-      nowMs: () => place.clock.monotonicMs(),
-      roomBytes: () => (place.diskFull ? 0 : Number.POSITIVE_INFINITY),
+    const windsDown = this.driver.beginWindDown({
       copiedOp: () => this.copiedOp,
       expectsBackup: false,
-      log: (text) => faults.world.note(place, "log", text),
       replayBytesMin: plan.replayBytesMin,
     });
-    if (this.windDown === null) this.stopNow();
+    if (!windsDown) this.stopNow();
   }
 
   private stopNow(): void {
-    this.stopped = true;
-    if (this.windDown !== null && this.parts.replica.isNormalFollower) hit(handedOver);
+    this.place.stopping = true;
+    if (this.driver.windsDown && this.parts.replica.isNormalFollower) hit(handedOver);
     this.parts.replica.stop();
     const end = (): void => this.faults.world.callbacks.after(0, this.end);
     // A replica that moves to another checkpoint has ended its journal.
@@ -212,7 +205,7 @@ class Stop {
     const { world } = this.faults;
     if (this.isAlone) {
       checkClosedLog(this.place.disk, world.layout, replica.commitMax, (why) => world.fail(why));
-      if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
+      if (this.driver.windsDown && superblock.checkpointOp === replica.op) hit(completed);
     }
     // Operators also stop a server to switch its machine off.
     this.exit(this.plan.power);
@@ -224,7 +217,7 @@ class Stop {
     const { faults, plan } = this;
     faults.moments.strike(`death in ${faults.moments.origin}`, () => {
       if (!this.alive) return;
-      if (this.windDown !== null && this.isAlone) hit(interrupted);
+      if (this.driver.windsDown && this.isAlone) hit(interrupted);
       const name = plan.power ? "power cuts during a stop" : "kills during a stop";
       faults.happened(name, this.place, () => `for ${plan.downUs} µs`);
       this.exit(plan.power);

@@ -42,6 +42,8 @@ export interface PacketBusOptions {
   readonly cluster: Uint32Array;
   readonly pool: MessagePool;
   readonly replica: () => Replica;
+  /** See `Driver.takes`. */
+  readonly takes: (message: Message) => boolean;
   readonly fail: (reason: string) => never;
 }
 
@@ -87,7 +89,8 @@ export class PacketBus implements ReplicaBus {
       message.bytes.set(bytes.subarray(0, size));
     }
     const connection = client >= 0 ? this.connections[client]! : noConnection;
-    replica().onMessage(message, connection as unknown as Connection);
+    if (this.options.takes(message))
+      replica().onMessage(message, connection as unknown as Connection);
     pool.unref(message);
     return 0;
   }

@@ -1,7 +1,7 @@
 /**
  * The place of one replica: a machine with a disk and clocks, on which a process runs, is paused,
  * dies and is started again. The process is the production code from `composeReplica` down, of the release that
- * its start was given.
+ * its start was given. Today's `Driver` runs every release.
  *
  *          start                  opened
  *   down ─────────▶ opening ─────────────▶ up
@@ -21,7 +21,7 @@ import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { tickMs } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import { type Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
+import type { Completion, IoBuffer } from "../../src/io/io.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
@@ -29,6 +29,7 @@ import {
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
+import { type DiskSpace, Driver } from "../../src/server/driver.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
@@ -38,6 +39,7 @@ import { Computing } from "./computing.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import { DiskIo } from "./disk-io.ts";
 import { type Callbacks, type EventQueue, SimulatedEvent } from "./event-queue.ts";
+import { fileGrowth } from "./file-growth.ts";
 import { type Launch, thisRelease } from "./levels/release.ts";
 import type { PlaceMemory } from "./memory.ts";
 import type { Network, Packet, Receiver } from "./network.ts";
@@ -90,9 +92,6 @@ export interface PlaceOwner {
   fail(reason: string): never;
 }
 
-/** Growing the file takes so long. Microseconds. */
-const extendUs = 200;
-
 let checksumInUse: ChecksumImplementation | null = null;
 
 /** Whose process ran last: when something is thrown, most likely there. */
@@ -107,6 +106,9 @@ export class Place implements Receiver, SocketHost {
   /** Changes whenever the process dies. */
   generation = 0;
   parts: ReplicaParts | null = null;
+  driver: Driver | null = null;
+  /** A clean stop has stopped the replica, and the process is about to exit. */
+  stopping = false;
   /** Of the latest start. */
   launch: Launch = { release: thisRelease, levelMax: undefined, changedPagesMax: undefined };
   /** Highest op ever executed here: whatever is executed at or below it is executed again. */
@@ -114,6 +116,8 @@ export class Place implements Receiver, SocketHost {
   /** Something was done to the machine after which the process may give up. */
   fatalAllowed = false;
   diskFull = false;
+  /** Bytes of the data file that are allocated. */
+  fileBytes = 0;
   /** It has moved to a checkpoint of the cluster's, whose blocks it may not have yet. */
   syncing = false;
   /** Data files that were replaced through `recover`. */
@@ -126,8 +130,6 @@ export class Place implements Receiver, SocketHost {
   private readonly tickEvent: Tick;
   private readonly turnEvent: Turn;
   private readonly scratch = new Uint32Array(4);
-  /** Bytes of the data file that are allocated. */
-  private fileBytes = 0;
 
   constructor(
     readonly index: number,
@@ -189,6 +191,7 @@ export class Place implements Receiver, SocketHost {
     const complete = (completion: Completion): void => this.complete(completion);
     const { computing, computeUs } = options;
     const { release, levelMax, changedPagesMax } = this.launch;
+    const growth = fileGrowth(this, gridAt, this.owner.callbacks);
     const parts = release.composeReplica({
       io,
       computeIo:
@@ -218,13 +221,8 @@ export class Place implements Receiver, SocketHost {
       allocateWords: (count) => this.memory.allocateWords(count),
       allocateScratch: (count) => this.memory.allocateScratch(count),
       sparseMemory: garblingMemory((count) => this.memory.allocateWords(count)),
-      extend: (gridBytes, onDone) => {
-        this.owner.callbacks.after(extendUs, () => {
-          if (generation !== this.generation) return;
-          if (!this.diskFull) this.fileBytes = gridAt + gridBytes;
-          onDone(this.diskFull ? Errno.noSpace : 0);
-        });
-      },
+      // Not yet `driver.extend`: a full disk stops a simulated member, while a real one waits for room.
+      extend: growth.extend,
       gridBlocksMax,
       log: (text) => this.owner.note(this, "log", text),
       onMoved: () => {
@@ -232,7 +230,27 @@ export class Place implements Receiver, SocketHost {
       },
       onFatal: (text) => this.giveUp(generation, text),
     });
+    const space: DiskSpace = {
+      path: this.name,
+      growth,
+      // Simulated replicas exchange no `status` messages.
+      conditionOf: () => null,
+      onRoom: null,
+      onFatal: (text) => this.giveUp(generation, text),
+    };
+    const driver = new Driver({
+      parts,
+      time: this.clock,
+      // The rules for full disks know only today's replica.
+      space: release.name === thisRelease.name ? space : null,
+      // Not yet: a paused process loses its ticks.
+      makesUpTicks: false,
+      tickNetwork: () => this.messageBus?.tick(),
+      isStopping: () => this.stopping,
+      log: (_level, text) => this.owner.note(this, "log", text),
+    });
     this.parts = parts;
+    this.driver = driver;
     this.owner.onComposed(this, parts);
     if (!this.tickEvent.queued) this.scheduleTick();
     // One of several may need the others to open.
@@ -243,6 +261,7 @@ export class Place implements Receiver, SocketHost {
         this.giveUp(generation, error);
         return;
       }
+      driver.opened();
       this.state = PlaceState.up;
       if (options.format.replicaCount === 1) this.listen();
       this.active();
@@ -266,6 +285,8 @@ export class Place implements Receiver, SocketHost {
     this.disk.crash(power);
     this.held.length = 0;
     this.parts = null;
+    this.driver = null;
+    this.stopping = false;
     this.packetBus = null;
     this.messageBus = null;
     const { network, sockets } = this.owner;
@@ -344,7 +365,7 @@ export class Place implements Receiver, SocketHost {
   turn(): void {
     if (!this.running || this.paused) return;
     this.enter();
-    if (this.parts!.replica.flush()) this.active();
+    if (this.driver!.flush()) this.active();
   }
 
   private scheduleTick(): void {
@@ -357,12 +378,12 @@ export class Place implements Receiver, SocketHost {
     this.scheduleTick();
     if (this.paused) return;
     this.enter();
-    const { replica } = this.parts!;
-    replica.tick();
-    this.parts!.journal.tick();
-    this.messageBus?.tick();
+    const driver = this.driver!;
+    // Connections last until the process exits.
+    if (this.stopping) this.messageBus?.tick();
+    else driver.tick();
     // The loop turns as soon as its completions are through; most ticks are followed by nothing.
-    if (!this.turnEvent.queued && replica.flush()) this.active();
+    if (!this.turnEvent.queued && driver.flush()) this.active();
   }
 
   // ── Messages ─────────────────────────────────────────────────────────────────────────────────
@@ -385,6 +406,7 @@ export class Place implements Receiver, SocketHost {
     const { owner } = this;
     const { cluster, clientsMax } = this.options.format;
     const { release } = this.launch;
+    const takes = (message: Message): boolean => this.driver!.takes(message);
     if (owner.sockets === null) {
       const { network, replicaTotal } = owner;
       const fail = (reason: string): never => owner.fail(reason);
@@ -397,6 +419,7 @@ export class Place implements Receiver, SocketHost {
         cluster,
         pool,
         replica,
+        takes,
         fail,
       });
       return this.packetBus;
@@ -404,7 +427,7 @@ export class Place implements Receiver, SocketHost {
     const handler = {
       onMessage: (message: Message, connection: Parameters<Replica["onMessage"]>[1]) => {
         owner.onDelivered(this, message);
-        replica().onMessage(message, connection);
+        if (takes(message)) replica().onMessage(message, connection);
       },
       onReplicaConnected: () => replica().onPeerConnected(),
       onReplicaLost: (peer: number) => replica().onPeerLost(peer),

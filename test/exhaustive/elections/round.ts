@@ -198,7 +198,7 @@ export class Round {
     this.ticks += 1;
     this.cluster.time.now += tickNs;
     this.endDelays();
-    for (const { node } of this.running) node.replica.tick();
+    for (const { node } of this.running) node.tick();
     do this.settle();
     while (this.request());
     if (this.ticks % retryTicks !== 0) return;
@@ -232,7 +232,7 @@ export class Round {
       primary.receive(client.register(), fromClient);
     } while (plan.together === true && others.length < plan.requests);
     if (plan.handover !== undefined && others.length === plan.requests) {
-      primary.replica.flush();
+      primary.turn();
       if (plan.handover.hangs) hang(primary, "superblock");
       primary.replica.handover["passTo"]((primary.index + plan.handover.places) % replicas.length);
     }
@@ -255,7 +255,7 @@ export class Round {
     const { node } = member;
     do {
       this.deliverLate(member);
-      if (node.opened) node.replica.flush();
+      if (node.opened) node.turn();
     } while (node.io.step());
   }
 
