@@ -18,6 +18,7 @@ import { thisRelease } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { hit, situation } from "./reach/hits.ts";
 import { exponential, logarithmicRange, Stream, stream } from "./streams.ts";
+import { watched } from "./watched.ts";
 
 const second = 1_000_000;
 
@@ -133,18 +134,14 @@ class Stop {
     this.die = moments.later("death", () => this.onDeath());
     this.end = moments.later("exit", () => this.onFlushed());
     const { driver } = this;
-    const flush = driver.flush.bind(driver);
-    driver.flush = () => {
-      this.beforeTurn();
-      return flush();
-    };
-    const tick = driver.tick.bind(driver);
-    driver.tick = () => {
-      const woundDown = tick();
-      if (this.signalled && plan.backup === "follows") this.copiedOp = this.parts.replica.commitMin;
-      if (woundDown) this.stopNow();
-      return woundDown;
-    };
+    driver.flush = watched(driver.flush, { before: () => this.beforeTurn() });
+    driver.tick = watched(driver.tick, {
+      after: (woundDown) => {
+        if (this.signalled && plan.backup === "follows")
+          this.copiedOp = this.parts.replica.commitMin;
+        if (woundDown) this.stopNow();
+      },
+    });
   }
 
   get alive(): boolean {

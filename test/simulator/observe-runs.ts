@@ -2,6 +2,7 @@
 import { candidateWords } from "../../src/native/sorted-runs/run-kernels.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import type { Counts } from "./trace.ts";
+import { watched } from "./watched.ts";
 
 const written = "runs written";
 const merged = "merges ended";
@@ -19,34 +20,34 @@ export function observeRuns(storage: StorageEngine, counts: Counts): void {
     counts[name] = (counts[name] ?? 0) + 1;
   };
   for (const index of indexes.group.indexes) {
-    const completeSealed = index.completeSealed.bind(index);
-    index.completeSealed = () => {
-      if (index.sealedRun !== null) add(written);
-      return completeSealed();
-    };
-    const completeMerge = index.completeMerge.bind(index);
-    index.completeMerge = (merge, grid) => {
-      add(merged);
-      completeMerge(merge, grid);
-    };
+    index.completeSealed = watched(index.completeSealed, {
+      before: () => {
+        if (index.sealedRun !== null) add(written);
+      },
+    });
+    index.completeMerge = watched(index.completeMerge, { before: () => add(merged) });
   }
 
   const finder = indexes["finder"];
-  const search = finder["searchEntries"].bind(finder);
-  finder["searchEntries"] = (group, words, at, count) => {
-    const groups = finder["groups"];
-    const known = new Set<number>();
-    const ids: number[] = [];
-    for (let member = groups.head[group]!; member >= 0; member = groups.next[member]!) {
-      const id = finder["roundFirst"] + finder["candidates"][member * candidateWords]!;
-      ids.push(id);
-      if (finder["references"][id] !== 0) known.add(id);
-    }
-    search(group, words, at, count);
-    for (const id of ids) {
-      add(!known.has(id) && finder["references"][id] !== 0 ? found : mistaken);
-    }
-  };
+  const known = new Set<number>();
+  const ids: number[] = [];
+  finder["searchEntries"] = watched(finder["searchEntries"], {
+    before: (group) => {
+      const groups = finder["groups"];
+      known.clear();
+      ids.length = 0;
+      for (let member = groups.head[group]!; member >= 0; member = groups.next[member]!) {
+        const id = finder["roundFirst"] + finder["candidates"][member * candidateWords]!;
+        ids.push(id);
+        if (finder["references"][id] !== 0) known.add(id);
+      }
+    },
+    after: () => {
+      for (const id of ids) {
+        add(!known.has(id) && finder["references"][id] !== 0 ? found : mistaken);
+      }
+    },
+  });
 
   const beginWalk = (): void => {
     add(walked);
@@ -55,20 +56,11 @@ export function observeRuns(storage: StorageEngine, counts: Counts): void {
     );
     if (reading) add(together);
   };
-  const createQueryStore = storage.createQueryStore.bind(storage);
-  storage.createQueryStore = () => {
-    const store = createQueryStore();
-    const fetcher = store["blocks"];
-    const read = fetcher.read.bind(fetcher);
-    fetcher.read = (source, onDone) => {
-      beginWalk();
-      read(source, onDone);
-    };
-    const readParts = fetcher.readParts.bind(fetcher);
-    fetcher.readParts = (source, onDone) => {
-      beginWalk();
-      readParts(source, onDone);
-    };
-    return store;
-  };
+  storage.createQueryStore = watched(storage.createQueryStore, {
+    after: (store) => {
+      const fetcher = store["blocks"];
+      fetcher.read = watched(fetcher.read, { before: beginWalk });
+      fetcher.readParts = watched(fetcher.readParts, { before: beginWalk });
+    },
+  });
 }

@@ -3,6 +3,7 @@ import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { headerOp } from "../../src/wal/headers.ts";
 import { frame } from "../../src/wire/header.ts";
 import type { Place } from "./place.ts";
+import { watched } from "./watched.ts";
 
 export interface Observer {
   /** @param words - The same prepare, and whatever follows it in its buffer. */
@@ -20,50 +21,50 @@ export function observe(place: Place, parts: ReplicaParts, observer: Observer): 
   const { generation } = place;
   const lives = (): boolean => place.generation === generation;
 
-  const writePrepare = journal.writePrepare.bind(journal);
-  journal.writePrepare = (buffer, onDurable) => {
-    const size = buffer.words[frame.word.size]!;
-    const prepare = buffer.bytes.subarray(0, size);
-    observer.onPrepareWritten(headerOp(buffer.words, 0), prepare, buffer.words);
-    writePrepare(buffer, onDurable);
-  };
+  journal.writePrepare = watched(journal.writePrepare, {
+    before: (buffer) => {
+      const size = buffer.words[frame.word.size]!;
+      const prepare = buffer.bytes.subarray(0, size);
+      observer.onPrepareWritten(headerOp(buffer.words, 0), prepare, buffer.words);
+    },
+  });
 
+  // More than watching: a dead process does not continue after its op.
   const { executor } = replica;
   const execute = executor.execute.bind(executor);
-  executor.execute = (prepare, committed, onDone) => {
+  executor.execute = (prepare, committed, onDone, ...rest) => {
     const executed = (): void => {
       const size = prepare.words[frame.word.size]!;
       observer.onExecuted(headerOp(prepare.words, 0), prepare.bytes.subarray(0, size));
     };
-    const done = execute(prepare, committed, () => {
-      if (!lives()) return;
-      executed();
-      onDone();
-    });
+    const done = execute(
+      prepare,
+      committed,
+      () => {
+        if (!lives()) return;
+        executed();
+        onDone();
+      },
+      ...rest,
+    );
     if (done) executed();
     return done;
   };
 
-  const freeze = storage.freeze.bind(storage);
-  storage.freeze = (op, trailers) => {
-    freeze(op, trailers);
-    // A full grid stops the replica instead.
-    if (!storage.grid.halted) observer.onFrozen(op);
-  };
+  storage.freeze = watched(storage.freeze, {
+    after: (_result, op) => {
+      // A full grid stops the replica instead.
+      if (!storage.grid.halted) observer.onFrozen(op);
+    },
+  });
 
-  const updateSync = superblock.updateSync.bind(superblock);
-  superblock.updateSync = (state, at, view, logView, commitMax, headers, count, onDone) => {
-    updateSync(state, at, view, logView, commitMax, headers, count, () => {
+  superblock.updateSync = watched(superblock.updateSync, {
+    done: () => () => {
       if (replica.fetching !== null) observer.onMovedOn(superblock.checkpointOp);
-      onDone();
-    });
-  };
+    },
+  });
 
-  const updateCheckpoint = superblock.updateCheckpoint.bind(superblock);
-  superblock.updateCheckpoint = (op, header, onDone) => {
-    updateCheckpoint(op, header, () => {
-      observer.onCheckpoint(op);
-      onDone();
-    });
-  };
+  superblock.updateCheckpoint = watched(superblock.updateCheckpoint, {
+    done: (op) => () => observer.onCheckpoint(op),
+  });
 }

@@ -32,6 +32,7 @@ import type { Canary } from "../canaries/canary.ts";
 import { thisRelease } from "../levels/release.ts";
 import type { Place } from "../place.ts";
 import { uncounted } from "../reach/hits.ts";
+import { watched } from "../watched.ts";
 import {
   bothCopies,
   type ImaginedDamage,
@@ -176,64 +177,59 @@ export class DurableStates {
     const voter = this.voters[index];
     if (voter === undefined) return;
     const { tree } = this;
-    const { writePrepare } = journal;
-    journal.writePrepare = (buffer, onDurable) => {
-      tree.add(buffer.words, 0);
-      this.writes(voter, headerOp(buffer.words, 0), checksumNumber(buffer.words, 0));
-      writePrepare.call(journal, buffer, onDurable);
-    };
-    const { replaceLog } = replica;
-    replica.replaceLog = (head, words, at) => {
-      if (replica.isPrimary) tree.chose(replica.view, words, at);
-      replaceLog.call(replica, head, words, at);
-    };
+    journal.writePrepare = watched(journal.writePrepare, {
+      before: (buffer) => {
+        tree.add(buffer.words, 0);
+        this.writes(voter, headerOp(buffer.words, 0), checksumNumber(buffer.words, 0));
+      },
+    });
+    replica.replaceLog = watched(replica.replaceLog, {
+      before: (_head, words, at) => {
+        if (replica.isPrimary) tree.chose(replica.view, words, at);
+      },
+    });
     const bus = replica["peers"]["bus"];
-    const { sendToReplica } = bus;
-    bus.sendToReplica = (to, message) => {
-      if (message.bytes[frame.at.command] === Command.prepare) tree.add(message.words, 0);
-      else if (!voter.old) this.sends(voter, replica, message);
-      return sendToReplica.call(bus, to, message);
-    };
+    bus.sendToReplica = watched(bus.sendToReplica, {
+      before: (_to, message) => {
+        if (message.bytes[frame.at.command] === Command.prepare) tree.add(message.words, 0);
+        else if (!voter.old) this.sends(voter, replica, message);
+      },
+    });
     if (!voter.old) this.followCurrent(voter, replica);
   }
 
   private followCurrent({ messages, place }: Voter, replica: Replica): void {
-    const { joinCluster, superblock, watch, clock } = replica;
-    replica.joinCluster = (...args) => {
-      joinCluster.apply(replica, args);
-      if (replica.status === Status.recoveringHead) return;
-      const ownLog = new OwnLog(replica);
-      this.patch.ownLog?.(ownLog);
-      const end = new LogEnd();
-      ownLog.describe(end);
-      this.nacks.check(place.index, end, "after its recovery");
-    };
-    const { updateRecovered } = superblock;
-    superblock.updateRecovered = (view, logView, ...rest) => {
-      messages.regainsVote(logView);
-      updateRecovered.call(superblock, view, logView, ...rest);
-    };
-    const { commitNext } = replica;
-    replica.commitNext = (acks) => {
-      const op = replica.commitMax + 1;
-      if (!this.hadOld) this.due.push(() => this.syncs.commits(place.index, op));
-      commitNext.call(replica, acks);
-    };
+    const { superblock, watch, clock } = replica;
+    replica.joinCluster = watched(replica.joinCluster, {
+      after: () => {
+        if (replica.status === Status.recoveringHead) return;
+        const ownLog = new OwnLog(replica);
+        this.patch.ownLog?.(ownLog);
+        const end = new LogEnd();
+        ownLog.describe(end);
+        this.nacks.check(place.index, end, "after its recovery");
+      },
+    });
+    superblock.updateRecovered = watched(superblock.updateRecovered, {
+      before: (_view, logView) => messages.regainsVote(logView),
+    });
+    replica.commitNext = watched(replica.commitNext, {
+      before: () => {
+        const op = replica.commitMax + 1;
+        if (!this.hadOld) this.due.push(() => this.syncs.commits(place.index, op));
+      },
+    });
     const fail = (reason: string): never => this.fail(`${place.name} ${reason}`);
     watchSyncingVoter(replica, fail);
     watchWaitingPrimary(replica, fail);
     // The clock gets every pong that counts.
     let echo = 0;
-    const { onPong } = watch;
-    watch.onPong = (message) => {
-      echo = checksumNumber(message.words, pongHeader.word.monotonic);
-      onPong.call(watch, message);
-    };
-    const { onPong: sample } = clock;
-    clock.onPong = (...args) => {
-      messages.countsPong(echo);
-      sample.apply(clock, args);
-    };
+    watch.onPong = watched(watch.onPong, {
+      before: (message) => {
+        echo = checksumNumber(message.words, pongHeader.word.monotonic);
+      },
+    });
+    clock.onPong = watched(clock.onPong, { before: () => messages.countsPong(echo) });
   }
 
   private writes({ written, replacing, place }: Voter, op: number, checksum: number): void {

@@ -5,30 +5,30 @@
 import { headerOp } from "../../../src/wal/headers.ts";
 import type { Journal } from "../../../src/wal/journal.ts";
 import { PrepareRead } from "../../../src/wal/prepare-reads.ts";
+import { watched } from "../watched.ts";
 import { checksumNumber } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
 
 export function watchJournalClaims(journal: Journal, fail: Fail): void {
-  const { writePrepare, readPrepare } = journal;
-  journal.writePrepare = (buffer, onDurable) => {
-    const op = headerOp(buffer.words, 0);
-    const written = checksumNumber(buffer.words, 0);
-    writePrepare.call(journal, buffer, () => {
-      if (
-        journal.hasPrepare(op) &&
-        checksumNumber(journal.headers, journal.headerAt(op)) !== written
-      ) {
-        fail(`lists op ${op} as present, but has just written another prepare to its slot`);
-      }
-      onDurable();
-    });
-  };
-  journal.readPrepare = (op, checksum, checksumAt, target, onDone) => {
-    readPrepare.call(journal, op, checksum, checksumAt, target, (result) => {
+  journal.writePrepare = watched(journal.writePrepare, {
+    done: (buffer) => {
+      const op = headerOp(buffer.words, 0);
+      const written = checksumNumber(buffer.words, 0);
+      return () => {
+        if (
+          journal.hasPrepare(op) &&
+          checksumNumber(journal.headers, journal.headerAt(op)) !== written
+        ) {
+          fail(`lists op ${op} as present, but has just written another prepare to its slot`);
+        }
+      };
+    },
+  });
+  journal.readPrepare = watched(journal.readPrepare, {
+    done: (op) => (result) => {
       if (result === PrepareRead.damaged && journal.hasPrepare(op)) {
         fail(`lists op ${op} as present, but has just found its prepare damaged`);
       }
-      onDone(result);
-    });
-  };
+    },
+  });
 }

@@ -7,6 +7,7 @@ import type { StorageEngine } from "../../../src/storage/engine.ts";
 import type { AppendTable } from "../../../src/storage/tables/append-table.ts";
 import type { SheetPacker } from "../../../src/storage/tables/sheet-packer.ts";
 import { hit, situation } from "../reach/hits.ts";
+import { watched } from "../watched.ts";
 import type { Fail } from "./history.ts";
 
 const partial = situation("packing: a checkpoint packs unsealed rows");
@@ -19,31 +20,33 @@ export function onPackers(
 ): void {
   for (const table of [storage.transfers, storage.balances]) {
     if (table["packer"] !== null) onPacker(table["packer"], table);
-    const configure = table.configure.bind(table);
-    table.configure = (level) => {
-      const isNew = table["packer"] === null;
-      configure(level);
-      if (isNew && table["packer"] !== null) onPacker(table["packer"], table);
-    };
+    let isNew = false;
+    table.configure = watched(table.configure, {
+      before: () => {
+        isNew = table["packer"] === null;
+      },
+      after: () => {
+        if (isNew && table["packer"] !== null) onPacker(table["packer"], table);
+      },
+    });
   }
 }
 
 export function watchPackedWords(who: string, storage: StorageEngine, fail: Fail): void {
   onPackers(storage, (packer, table) => {
     const { rowsPerSheet } = table;
-    const pack = packer.pack.bind(packer);
-    packer.pack = (target, blockAt, first, end) => {
-      hit(target === packer.buffer.words ? sealed : partial);
-      const omitted = pack(target, blockAt, first, end);
-      for (let row = first * rowsPerSheet; row < end; row += 1) {
-        const at =
-          table.rowsAt(Math.floor(row / rowsPerSheet)) + (row % rowsPerSheet) * packedRowWords;
-        for (let word = 0; word < packedRowWords; word += 1) {
-          if ((omitted & (1 << word)) === 0 || table.tailWords[at + word] === 0) continue;
-          fail(`${who} packs table ${table.id} without word ${word}, which row ${row} uses`);
+    packer.pack = watched(packer.pack, {
+      after: (omitted, target, _blockAt, first, end) => {
+        hit(target === packer.buffer.words ? sealed : partial);
+        for (let row = first * rowsPerSheet; row < end; row += 1) {
+          const at =
+            table.rowsAt(Math.floor(row / rowsPerSheet)) + (row % rowsPerSheet) * packedRowWords;
+          for (let word = 0; word < packedRowWords; word += 1) {
+            if ((omitted & (1 << word)) === 0 || table.tailWords[at + word] === 0) continue;
+            fail(`${who} packs table ${table.id} without word ${word}, which row ${row} uses`);
+          }
         }
-      }
-      return omitted;
-    };
+      },
+    });
   });
 }

@@ -13,6 +13,7 @@ import { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { type Atlas, Zone } from "../atlas.ts";
 import type { Place } from "../place.ts";
 import { SlotCopies, slotsOf } from "../slot-copies.ts";
+import { watched } from "../watched.ts";
 import type { Fail } from "./history.ts";
 
 export interface ScrubWatch {
@@ -37,28 +38,28 @@ function writtenBlocks({ state, grid }: StorageEngine): Map<number, number> {
 }
 
 function watchPasses(place: Place, { scrubSchedule, storage }: ReplicaParts, watch: ScrubWatch) {
-  const start = scrubSchedule.start.bind(scrubSchedule);
-  scrubSchedule.start = () => {
-    start();
-    const scrubber = scrubSchedule["grid"]!;
-    const [begin, next] = [scrubber.begin.bind(scrubber), scrubber.next.bind(scrubber)];
-    let unread = new Map<number, number>();
-    scrubber.next = (request) => {
-      if (!next(request)) return false;
-      unread.delete(request.ref[0]!);
-      return true;
-    };
-    scrubber.begin = (firstAddress) => {
-      const blocks = writtenBlocks(storage);
-      for (const [address, checksum] of unread) {
-        if (blocks.get(address) !== checksum) continue;
-        watch.fail(`${place.name} has ended a scrub pass without reading block ${address}`);
-      }
-      unread = blocks;
-      watch.count("scrub passes");
-      return begin(firstAddress);
-    };
-  };
+  scrubSchedule.start = watched(scrubSchedule.start, {
+    after: () => {
+      const scrubber = scrubSchedule["grid"]!;
+      let unread = new Map<number, number>();
+      scrubber.next = watched(scrubber.next, {
+        after: (found, request) => {
+          if (found) unread.delete(request.ref[0]!);
+        },
+      });
+      scrubber.begin = watched(scrubber.begin, {
+        before: () => {
+          const blocks = writtenBlocks(storage);
+          for (const [address, checksum] of unread) {
+            if (blocks.get(address) !== checksum) continue;
+            watch.fail(`${place.name} has ended a scrub pass without reading block ${address}`);
+          }
+          unread = blocks;
+          watch.count("scrub passes");
+        },
+      });
+    },
+  });
 }
 
 function watchReports({ disk, index, name }: Place, parts: ReplicaParts, watch: ScrubWatch) {
@@ -66,7 +67,6 @@ function watchReports({ disk, index, name }: Place, parts: ReplicaParts, watch: 
   const layout = new DataFileLayout(superblock.formatOptions);
   const copies = new SlotCopies(layout);
   const zones = scrubSchedule["options"].zones as ZoneScrubber;
-  const tell = zones["tell"].bind(zones);
   const isSound = (zone: string, at: number): boolean => {
     const { atlas } = watch;
     if (zone === "replies") return !atlas.isDamaged(index, Zone.replies, at);
@@ -78,9 +78,10 @@ function watchReports({ disk, index, name }: Place, parts: ReplicaParts, watch: 
     const slot = layout.slotOf(at);
     return !atlas.isDamaged(index, Zone.prepares, slot) && copies.isPrepareSound(disk, slot);
   };
-  zones["tell"] = (zone, what, remedy) => {
-    if (isSound(zone, zones["place"] - 1)) watch.fail(`${name} takes ${what} for damaged`);
-    watch.count(`scrubbed damage to ${zone}`);
-    tell(zone, what, remedy);
-  };
+  zones["tell"] = watched(zones["tell"], {
+    before: (zone, what) => {
+      if (isSound(zone, zones["place"] - 1)) watch.fail(`${name} takes ${what} for damaged`);
+      watch.count(`scrubbed damage to ${zone}`);
+    },
+  });
 }

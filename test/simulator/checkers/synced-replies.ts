@@ -8,6 +8,7 @@ import { u128Equal } from "../../../src/core/u128.ts";
 import { type Atlas, Zone } from "../atlas.ts";
 import type { Place } from "../place.ts";
 import { hit, situation } from "../reach/hits.ts";
+import { watched } from "../watched.ts";
 import type { Fail } from "./history.ts";
 
 const late = situation("a stored reply is written after the checkpoint's blocks were synced");
@@ -22,21 +23,23 @@ export function watchStoredReplies(
 ): void {
   /** By slot: the checksums of the replies that were written since the last checkpoint. */
   const written = new Map<number, Uint32Array>();
-  const write = replies.write.bind(replies);
-  replies.write = (slot, buffer, at, ...rest) => {
-    if (storage.checkpointSynced) hit(late);
-    written.set(slot, buffer.words.slice(at / 4, at / 4 + 4));
-    write(slot, buffer, at, ...rest);
-  };
-  const updateCheckpoint = superblock.updateCheckpoint.bind(superblock);
-  superblock.updateCheckpoint = (op, header, onDone) => {
-    for (const [slot, checksum] of written) {
-      if (atlas.isDamaged(place.index, Zone.replies, slot)) continue;
-      place.disk.peekStable(atlas.startOf(Zone.replies, slot) / sectorSize, sector, 0);
-      if (u128Equal(sector, 0, checksum, 0)) continue;
-      fail(`${place.name} moves to checkpoint ${op}, but the reply in slot ${slot} is not durable`);
-    }
-    written.clear();
-    updateCheckpoint(op, header, onDone);
-  };
+  replies.write = watched(replies.write, {
+    before: (slot, buffer, at) => {
+      if (storage.checkpointSynced) hit(late);
+      written.set(slot, buffer.words.slice(at / 4, at / 4 + 4));
+    },
+  });
+  superblock.updateCheckpoint = watched(superblock.updateCheckpoint, {
+    before: (op) => {
+      for (const [slot, checksum] of written) {
+        if (atlas.isDamaged(place.index, Zone.replies, slot)) continue;
+        place.disk.peekStable(atlas.startOf(Zone.replies, slot) / sectorSize, sector, 0);
+        if (u128Equal(sector, 0, checksum, 0)) continue;
+        fail(
+          `${place.name} moves to checkpoint ${op}, but the reply in slot ${slot} is not durable`,
+        );
+      }
+      written.clear();
+    },
+  });
 }

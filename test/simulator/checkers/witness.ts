@@ -27,6 +27,7 @@ import { headerOp, headerView } from "../../../src/wal/headers.ts";
 import { Command, frame } from "../../../src/wire/header.ts";
 import { viewHeader } from "../../../src/wire/replica-headers.ts";
 import type { Atlas } from "../atlas.ts";
+import { watched } from "../watched.ts";
 import { CommittedCopies } from "./committed-copies.ts";
 import { checksumNumber, DiskFacts, type Machine } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
@@ -123,42 +124,35 @@ class Followed {
 
   listen(): void {
     const { replica } = this;
-    // Frequent methods are not bound: V8 cannot inline a function that is a new one in each incarnation.
-    const { onMessage, flush } = replica;
-    replica.onMessage = (message, sender) => {
-      this.beforeReceiving(message);
-      onMessage.call(replica, message, sender);
-      this.look();
-    };
+    replica.onMessage = watched(replica.onMessage, {
+      before: (message) => this.beforeReceiving(message),
+      after: () => this.look(),
+    });
     // A loop turn follows every tick, and most turns do nothing.
-    replica.flush = () => {
-      const more = flush.call(replica);
-      if (!this.quiet) this.look();
-      return more;
-    };
+    replica.flush = watched(replica.flush, {
+      after: () => {
+        if (!this.quiet) this.look();
+      },
+    });
     if (replica.replicaCount === 1 || replica.isStandby) return;
     this.listenToViews();
     this.listenToRepair();
     const { journal } = replica;
     watchJournalClaims(journal, (reason) => this.fail(reason));
-    const writePrepare = journal.writePrepare.bind(journal);
-    journal.writePrepare = (buffer, onWritten) => {
-      this.beforeWriting(headerOp(buffer.words, 0));
-      writePrepare(buffer, onWritten);
-    };
-    const onDurable = replica["onDurable"].bind(replica);
-    replica["onDurable"] = (prepare) => {
-      if (replica.isNormalPrimary && !this.isTruncated(prepare.words)) {
-        this.acknowledgesOwn(prepare.words, 0);
-      }
-      onDurable(prepare);
-    };
+    journal.writePrepare = watched(journal.writePrepare, {
+      before: (buffer) => this.beforeWriting(headerOp(buffer.words, 0)),
+    });
+    replica["onDurable"] = watched(replica["onDurable"], {
+      before: (prepare) => {
+        if (replica.isNormalPrimary && !this.isTruncated(prepare.words)) {
+          this.acknowledgesOwn(prepare.words, 0);
+        }
+      },
+    });
     const bus = replica["peers"]["bus"];
-    const { sendToReplica } = bus;
-    bus.sendToReplica = (to, message) => {
-      this.beforeSending(message);
-      return sendToReplica.call(bus, to, message);
-    };
+    bus.sendToReplica = watched(bus.sendToReplica, {
+      before: (_to, message) => this.beforeSending(message),
+    });
   }
 
   private listenToViews(): void {
@@ -168,56 +162,45 @@ class Followed {
     const grounds = new ViewGrounds(own, replicaCount, quorum, (reason) => this.fail(reason));
     this.grounds = grounds;
     // Not on the bus: a replica's own vote and log count even if it has no free message to send them in.
-    const exitView = peers.exitView.bind(peers);
-    peers.exitView = () => {
-      grounds.voted(own, replica.view);
-      exitView();
-    };
-    const joinView = peers.joinView.bind(peers);
-    peers.joinView = (fields, headers, count) => {
-      grounds.offered(own, replica.view, fields.logView, headers.subarray(0, count * headerWords));
-      joinView(fields, headers, count);
-    };
-    const enterView = replica.enterView.bind(replica);
-    replica.enterView = (view) => {
-      grounds.enters(view, replica.isNormalPrimary ? replica.view : -1);
-      enterView(view);
-    };
-    const replaceLog = replica.replaceLog.bind(replica);
-    replica.replaceLog = (head, words, at) => {
-      if (replica.isPrimary) {
-        grounds.chooses(replica.view, head, checksumNumber(words, at));
-        this.witness.origins.chose(own, replica.view, head);
-      } else if (this.uncertain) {
-        grounds.adoptsWhileUncertain(replica.view);
-      }
-      const { quorums } = this.witness.options;
-      if (replica.superblock.recovering) grounds.replacesLostLog(replica.view, quorums.viewChange);
-      if (this.uncertain) this.witness.heads.adopts(own, { view: replica.view, op: head });
-      this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
-      replaceLog(head, words, at);
-    };
+    peers.exitView = watched(peers.exitView, { before: () => grounds.voted(own, replica.view) });
+    peers.joinView = watched(peers.joinView, {
+      before: (fields, headers, count) =>
+        grounds.offered(
+          own,
+          replica.view,
+          fields.logView,
+          headers.subarray(0, count * headerWords),
+        ),
+    });
+    replica.enterView = watched(replica.enterView, {
+      before: (view) => grounds.enters(view, replica.isNormalPrimary ? replica.view : -1),
+    });
+    replica.replaceLog = watched(replica.replaceLog, {
+      before: (head, words, at) => {
+        if (replica.isPrimary) {
+          grounds.chooses(replica.view, head, checksumNumber(words, at));
+          this.witness.origins.chose(own, replica.view, head);
+        } else if (this.uncertain) {
+          grounds.adoptsWhileUncertain(replica.view);
+        }
+        const { quorums } = this.witness.options;
+        if (replica.superblock.recovering)
+          grounds.replacesLostLog(replica.view, quorums.viewChange);
+        if (this.uncertain) this.witness.heads.adopts(own, { view: replica.view, op: head });
+        this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
+      },
+    });
   }
 
   private listenToRepair(): void {
     const { replica } = this;
     const { peers, superblock } = replica;
     const gaps = new JournalGaps(replica, (reason) => this.fail(reason));
-    const { tick } = replica;
-    replica.tick = () => {
-      tick.call(replica);
-      gaps.tick();
-    };
-    const getPrepare = peers.getPrepare.bind(peers);
-    peers.getPrepare = (...request) => {
-      gaps.asked();
-      getPrepare(...request);
-    };
-    const updateRecovered = superblock.updateRecovered.bind(superblock);
-    superblock.updateRecovered = (...update) => {
-      this.beforeRegainingVote();
-      updateRecovered(...update);
-    };
+    replica.tick = watched(replica.tick, { after: () => gaps.tick() });
+    peers.getPrepare = watched(peers.getPrepare, { before: () => gaps.asked() });
+    superblock.updateRecovered = watched(superblock.updateRecovered, {
+      before: () => this.beforeRegainingVote(),
+    });
   }
 
   private beforeReceiving(message: Message): void {
