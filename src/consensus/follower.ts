@@ -22,16 +22,8 @@ import { divergedText } from "./membership/diverged.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
+import { lostTicks, silencePeriod } from "./timeouts.ts";
 import { Timer } from "./timers.ts";
-
-/** After this many ticks without a message from the primary, a follower votes to leave the view. */
-const silenceTicks = 50;
-
-/**
- * The shorter timeout after the connection closes, as it does when the primary is killed. It leaves time to
- * reconnect and receive a heartbeat if only the connection failed.
- */
-const lostTicks = 20;
 
 type Parts = Pick<
   ConsensusParts,
@@ -68,7 +60,7 @@ export class Follower {
     private readonly options: Options,
   ) {
     this.state = parts.state;
-    this.silence = new Timer({ ticks: silenceTicks, jitterPercent: 20 }, parts.prng);
+    this.silence = new Timer(silencePeriod, parts.prng);
   }
 
   /** The replica has received the log from its primary, or has restarted with it. */

@@ -7,9 +7,9 @@
  * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
  */
 import type { Ailment, Condition, Role } from "../wire/status-message.ts";
-import { stalledTicks } from "./fitness/progress.ts";
 import type { Replica } from "./replica.ts";
 import { Status } from "./replica-state.ts";
+import { stalledTicks } from "./timeouts.ts";
 
 export { type Condition, conditions, type Role } from "../wire/status-message.ts";
 

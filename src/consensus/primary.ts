@@ -45,6 +45,7 @@ import { SyncPace } from "./pacing/sync-pace.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import type { ReplicaState } from "./replica-state.ts";
+import { heartbeatTicks } from "./timeouts.ts";
 import { Timer } from "./timers.ts";
 
 /** A smaller request waits to be grouped with others while prepares are in flight. Bytes. */
@@ -125,7 +126,7 @@ export class Primary {
   private queuedBeforeUpgrade = 0;
   private readonly wall = new Uint32Array(2);
   private readonly fields;
-  private readonly heartbeat = new Timer({ ticks: 10 });
+  private readonly heartbeat = new Timer({ ticks: heartbeatTicks });
   private readonly repeat: Timer;
 
   constructor(

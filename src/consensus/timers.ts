@@ -9,7 +9,7 @@
 import { assert } from "../core/assert.ts";
 import type { Prng } from "../core/prng.ts";
 
-interface TimerOptions {
+export interface TimerOptions {
   /** Ticks of the first period, 1 or more. */
   readonly ticks: number;
   /** Longest period that doubling reaches, before jitter. Default: `ticks`, no doubling. */

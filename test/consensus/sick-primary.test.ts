@@ -1,6 +1,6 @@
 /** A primary that is much worse than its followers gives way soon, and only then. All times are simulated. */
 import { expect, test } from "vitest";
-import { restTicks } from "../../src/consensus/fitness/fitness.ts";
+import { restTicks } from "../../src/consensus/timeouts.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { begin, otherClient, reach, said, wait } from "./schedules.ts";

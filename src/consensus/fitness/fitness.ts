@@ -14,17 +14,10 @@ import type { Ailment } from "../../wire/status-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import type { ReplicaState } from "../replica-state.ts";
+import { repetitionTicks, reportTicks, restDoublingsMax, restTicks } from "../timeouts.ts";
 import { DiskGauge, ProcessorGauge, QueueWait } from "./gauges.ts";
 
-/** Between two reports: 100 ms. */
-const reportTicks = 10;
-
-/** An ailment is shown for this long after its last sign, and the first rest lasts as long: 30 s. */
-export const restTicks = 3000;
-/** The longest rest is 16 minutes. */
-const doublingsMax = 5;
-/** Giving way counts as a repetition within an hour. */
-const repetitionTicks = 360_000;
+export { restTicks };
 
 /** Each ailment as a clause about the replica. */
 export const ailmentText: Readonly<Record<Ailment, string>> = {
@@ -74,7 +67,7 @@ export class Fitness {
   /** This replica has given up its view because it was slow. */
   gaveWay(): void {
     const repeated = this.ticks - this.gaveWayAt < repetitionTicks;
-    this.doublings = repeated ? Math.min(this.doublings + 1, doublingsMax) : 0;
+    this.doublings = repeated ? Math.min(this.doublings + 1, restDoublingsMax) : 0;
     this.gaveWayAt = this.ticks;
     this.restedAt = this.ticks + restTicks * 2 ** this.doublings;
   }

@@ -12,8 +12,7 @@ import { pipelinePrepareMax } from "../../core/limits.ts";
 import { FitnessFields, FitnessFlag, readFitness } from "../../wire/fitness-message.ts";
 import { frame } from "../../wire/header.ts";
 import type { ReplicaState } from "../replica-state.ts";
-
-const freshTicks = 50;
+import { reportValidTicks } from "../timeouts.ts";
 
 /** Under load, a follower that keeps up is this many ops behind at times. */
 const lagUsual = 2 * pipelinePrepareMax;
@@ -112,7 +111,7 @@ export class Followers {
   }
 
   private isFresh(replica: number): boolean {
-    return this.ticks - this.reportedAt[replica]! <= freshTicks;
+    return this.ticks - this.reportedAt[replica]! <= reportValidTicks;
   }
 
   /** The shortest wait for a disk among these followers. One without a report counts as fast. 0 if there are none. */

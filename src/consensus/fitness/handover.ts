@@ -18,19 +18,11 @@ import { FitnessFlag } from "../../wire/fitness-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import type { ReplicaState } from "../replica-state.ts";
+import { drainTicksMax, fullTicksMax, pingedTicks } from "../timeouts.ts";
 import { slowDiskMs } from "./gauges.ts";
 
 /** "Much better": a follower waits or loses at most this share of the primary's time. */
 const betterShare = 1 / 4;
-
-/** Requests under way have this long to be answered: 500 ms. The next primary finishes the rest. */
-const drainTicksMax = 50;
-
-/** Equal disks fill at the same op, and each replica looks for new room once a second. So a full primary waits 1.2 s. */
-const fullTicksMax = 120;
-
-/** A follower that runs answers a ping within this time: 1.1 s. One that has died drops out before `fullTicksMax`. */
-const pingedTicks = 110;
 
 type Parts = Pick<
   ConsensusParts,

@@ -12,14 +12,7 @@ import { tickMs } from "../../core/limits.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import type { ReplicaState } from "../replica-state.ts";
-
-/** Followers report every 100 ms. After this many ticks without a quorum's answers, the primary pings as often. */
-const doubtTicks = 25;
-const pingTicks = 10;
-const cutOffTicks = 70;
-
-/** Ticks without progress after which a replica counts as stalled: 10 s. */
-export const stalledTicks = 1000;
+import { cutOffTicks, doubtPingTicks, doubtTicks, stalledTicks } from "../timeouts.ts";
 
 /** A follower's first acknowledgement in a view takes up to 12 I/Os in a row, and executing the op some more. */
 const serialWaitsMax = 16;
@@ -69,7 +62,7 @@ export class Progress {
 
   private watchContact(): void {
     this.ticksInDoubt = this.hasQuorum(doubtTicks) ? 0 : this.ticksInDoubt + 1;
-    if (this.ticksInDoubt % pingTicks === 1) this.parts.watch.pingSoon();
+    if (this.ticksInDoubt % doubtPingTicks === 1) this.parts.watch.pingSoon();
     if (this.isCutOff !== this.hasQuorum(cutOffTicks)) return;
     this.isCutOff = !this.isCutOff;
     if (!this.isCutOff) {

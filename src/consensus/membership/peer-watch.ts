@@ -24,6 +24,7 @@ import { Command, frame } from "../../wire/header.ts";
 import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
+import { pingTicks, pingTicksUnsynchronized, thereTicks } from "../timeouts.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
@@ -31,13 +32,6 @@ import { PeerFiles } from "./peer-files.ts";
 import { PeerHistory } from "./peer-history.ts";
 import type { PeerPort } from "./peer-port.ts";
 import { PingStamps } from "./ping-stamps.ts";
-
-/** Ping intervals while the cluster's time is known, and while it is not. */
-const pingTicks = 100;
-const pingTicksUnsynchronized = 10;
-
-/** A peer that has answered no ping for this many ticks counts as unreachable: 3 s. */
-const thereTicks = 300;
 
 interface PeerWatchOptions {
   readonly state: ReplicaState;

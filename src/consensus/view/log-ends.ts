@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Each belongs to the current view: entering another view clears them.
- * - None is older than `endTicksMax`. A replica repeats its report for as long as it stands.
+ * - None is older than `logValidTicks`. A replica repeats its report for as long as it stands.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -12,10 +12,8 @@ import { headerSize, headerWords } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { frame } from "../../wire/header.ts";
 import { joinViewHeader } from "../../wire/replica-headers.ts";
+import { logValidTicks } from "../timeouts.ts";
 import { LogEnd } from "./new-log.ts";
-
-/** A reported log is valid for this many ticks: 3 s, or a dozen repetitions. */
-const endTicksMax = 300;
 
 export class LogEnds {
   /** By replica. */
@@ -76,7 +74,7 @@ export class LogEnds {
   tick(): void {
     this.ticks += 1;
     for (let replica = 0; replica < this.list.length; replica += 1) {
-      if (replica === this.own || this.ticks - this.tickTold[replica]! <= endTicksMax) continue;
+      if (replica === this.own || this.ticks - this.tickTold[replica]! <= logValidTicks) continue;
       this.list[replica]!.known = false;
     }
   }

@@ -31,6 +31,15 @@ import { divergedText } from "../membership/diverged.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
+import {
+  askTicks,
+  exitPeriod,
+  forgetTicks,
+  joinPeriod,
+  outrunTicksMax,
+  progressTicks,
+  statusPeriod,
+} from "../timeouts.ts";
 import { Timer } from "../timers.ts";
 import { LogEnds } from "./log-ends.ts";
 import { LogDecision, NewLog } from "./new-log.ts";
@@ -58,12 +67,6 @@ type Options = Pick<ReplicaOptions, "debug" | "log" | "onFatal" | "warn">;
 
 /** The most timeouts that a replica lets pass before it votes against a view that has not begun. */
 const patienceMax = 7;
-
-/** Between two looks at a view that has not begun: 2 s. */
-const statusTicks = 200;
-
-/** A new primary that is still opening keeps its view for this long after a peer has opened: 1 s. */
-const outrunTicksMax = 100;
 
 export class ViewChange {
   private readonly state: ReplicaState;
@@ -99,14 +102,14 @@ export class ViewChange {
     this.ownLog = new OwnLog(parts.state);
     this.ends = new LogEnds(parts.state.replicaCount, parts.state.replica);
     const { prng } = parts;
-    this.exitTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
-    this.joinTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
-    this.statusTimer = new Timer({ ticks: statusTicks, jitterPercent: 30 }, prng);
-    this.progressTimer = new Timer({ ticks: 20 });
+    this.exitTimer = new Timer(exitPeriod, prng);
+    this.joinTimer = new Timer(joinPeriod, prng);
+    this.statusTimer = new Timer(statusPeriod, prng);
+    this.progressTimer = new Timer({ ticks: progressTicks });
     this.progressTimer.start();
-    this.askTimer = new Timer({ ticks: 200 });
+    this.askTimer = new Timer({ ticks: askTicks });
     this.askTimer.start();
-    this.forgetTimer = new Timer({ ticks: 500 });
+    this.forgetTimer = new Timer({ ticks: forgetTicks });
     this.forgetTimer.start();
   }
 
@@ -574,7 +577,7 @@ export class ViewChange {
     }
     // If every replica has failed to lead, links or processors may be slower than the timeout.
     const forRounds = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
-    const forDisk = Math.floor(this.pace.electionTicks / statusTicks);
+    const forDisk = Math.floor(this.pace.electionTicks / statusPeriod.ticks);
     if (this.statusTimer.attempts > forRounds + forDisk) this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();

@@ -13,10 +13,8 @@ import type { PeerPort } from "../membership/peer-port.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
+import { noticeTicks, questionPeriod } from "../timeouts.ts";
 import { Timer } from "../timers.ts";
-
-/** Minimum ticks between requests for the log of a newer view, however many of its messages arrive. */
-const noticeTicks = 5;
 
 /** Until a replica that does not know its head logs a warning, and between warnings: 5 s and a minute. */
 const patienceTicks = 500;
@@ -49,8 +47,8 @@ export class ViewQuestions {
     const { prng } = parts;
     for (let word = 0; word < 4; word += 1) this.nonce[word] = prng.u32();
     this.nonce[0] = this.nonce[0]! | 1;
-    this.headTimer = new Timer({ ticks: 50, jitterPercent: 30 }, prng);
-    this.openingTimer = new Timer({ ticks: 50, jitterPercent: 30 }, prng);
+    this.headTimer = new Timer(questionPeriod, prng);
+    this.openingTimer = new Timer(questionPeriod, prng);
   }
 
   /** A message of a newer view was seen: asks its primary for the log. */
