@@ -588,15 +588,6 @@ export class Primary {
     this.prepareOwn(null, useClock);
   }
 
-  /** The server's name for `Pulses.paused`. */
-  get pulsesPaused(): boolean {
-    return this.parts.pulses.paused;
-  }
-
-  set pulsesPaused(paused: boolean) {
-    this.parts.pulses.paused = paused;
-  }
-
   get hasQueued(): boolean {
     return this.queue.length > 0;
   }

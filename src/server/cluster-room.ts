@@ -206,6 +206,6 @@ export class ClusterRoom {
       );
     }
     this.lacksQuorum = lacksQuorum;
-    replica.primary.pulsesPaused = this.isFull || lacksQuorum;
+    replica.pulses.paused = this.isFull || lacksQuorum;
   }
 }

@@ -64,7 +64,7 @@ export class Driver {
     const { replica } = parts;
     this.missedTicks = options.makesUpTicks ? new MissedTicks(replica, time) : null;
     if (space === null) return;
-    if (replica.replicaCount === 1) replica.primary.pulsesPaused = true;
+    if (replica.replicaCount === 1) replica.pulses.paused = true;
     else this.room = new ClusterRoom({ ...space, parts: () => parts, log });
   }
 
@@ -101,7 +101,7 @@ export class Driver {
     const { parts, log, isStopping } = this.options;
     const hasRoom = growth.opened(parts.storage.summary().blocksHigh * blockSize);
     if (hasRoom || onRoom === null) {
-      parts.replica.primary.pulsesPaused = false;
+      parts.replica.pulses.paused = false;
       parts.replica.primary.pulseIfDue();
       return;
     }

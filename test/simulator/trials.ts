@@ -17,9 +17,10 @@
  *
  * Invariant: each trial draws from a stream of its own, so it is the same whichever trials a shrunk seed leaves out.
  */
-import { restTicks } from "../../src/consensus/fitness/fitness.ts";
+
 import { slowDiskMs } from "../../src/consensus/fitness/gauges.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import { restTicks } from "../../src/consensus/timeouts.ts";
 import { tickMs } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Place } from "./place.ts";

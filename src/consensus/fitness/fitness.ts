@@ -17,8 +17,6 @@ import type { ReplicaState } from "../replica-state.ts";
 import { repetitionTicks, reportTicks, restDoublingsMax, restTicks } from "../timeouts.ts";
 import { DiskGauge, ProcessorGauge, QueueWait } from "./gauges.ts";
 
-export { restTicks };
-
 /** Each ailment as a clause about the replica. */
 export const ailmentText: Readonly<Record<Ailment, string>> = {
   slow_disk: "has a slow disk; check its health, its I/O quota, and other programs that use it",
