@@ -1,4 +1,3 @@
-// @module-tag quick
 /** The side of guards, and the holds that they count, from format level 7. laws.test.ts has random cases. */
 import { afterEach, expect, test, vi } from "vitest";
 import {

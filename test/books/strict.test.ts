@@ -1,4 +1,3 @@
-// @module-tag quick
 /** An ambiguous call keeps its result and warns once. A strict book refuses it. Every other `null` passes in silence. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { decisions, type Place } from "../../src/books/ambiguous.ts";

@@ -1,7 +1,7 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. CI runs one from the last release, which needs no raise if it has today's level, and one from
- * 0514db22, which always does.
+ * a return and a raise. CI runs one from the last release, and each night one from 0514db22. While the last release has
+ * today's level, its round has no raise, so run the other in CI too.
  *
  * The whole sweep adds one each from c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI,
  * first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
@@ -15,7 +15,7 @@ import { afterAll, expect, test } from "vitest";
 import { formatMilliseconds, formatTable } from "../../src/formats/terminal/output.ts";
 import { lastRelease, type Release, releasedMain } from "../releases/released.ts";
 import { cleanUp } from "../support/processes/server.ts";
-import { releaseTest, sized, sweep } from "../support/sweeps.ts";
+import { nightlyTest, releaseTest, sized, sweep } from "../support/sweeps.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
 
 const rounds = Number(process.env["PACIOLI_UPGRADE_ROUNDS"] ?? 0);
@@ -62,10 +62,12 @@ releaseTest(
   () => upgradeOnce("29dae8f3"),
 );
 
-test("a cluster of 0514db22 upgrades, returns and raises its level without losing anything", () =>
-  upgradeOnce("0514db22"));
+nightlyTest(
+  "a cluster of 0514db22 upgrades, returns and raises its level without losing anything",
+  () => upgradeOnce("0514db22"),
+);
 
-test("a cluster of the last release upgrades and returns without losing anything", () =>
+test("a cluster of the last release upgrades, returns and raises its level without losing anything", () =>
   upgradeOnce(lastRelease));
 
 async function upgradeOnce(release: Release): Promise<void> {

@@ -17,7 +17,7 @@ import { importLedger } from "../../src/tools/copy/import/import-ledger.ts";
 import { resubmitBooks } from "../../src/tools/copy/resubmit/resubmit-books.ts";
 import { all, codeOf, line } from "../books/shop.ts";
 import { cleanUp } from "../support/processes/server.ts";
-import { nightlyTest } from "../support/sweeps.ts";
+import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { fresh, undo } from "./undo-entries.ts";
 
 afterAll(cleanUp);
@@ -183,7 +183,7 @@ const payout = (amount: number): NewEntry => ({
   expect: [{ account: bob, min: "0 USD" }],
 });
 
-test.each([6, 7])(
+test.each(firstInCi(1, [7, 6]))(
   "a guard keeps its side in an undo at level %i, and when it is resubmitted",
   async (level) => {
     const { ledger, books } = await open(fresh(), level);
