@@ -193,7 +193,7 @@ test.each(firstInCi(1, runs))(
       return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
     };
     // Some seeds need more requests to reach every path often enough.
-    for (let count = 1; count <= (rarest() > 20 ? 240 : 720); count += 1) {
+    for (let count = 1; count <= (rarest() > 20 ? 240 : 1200); count += 1) {
       if (count < 10 || random.chance(0.4)) {
         const { operation, body } = workload.next();
         pair.submit(operation, body);

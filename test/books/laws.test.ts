@@ -180,18 +180,26 @@ const holdsPassNoBound: Law = async (books, world) => {
   }
 };
 
+/**
+ * The law holds outright on the side that is meant. On the other side, a guard keeps the refusals that it always had, and
+ * an entry that is within the bound on both sides keeps passing. So there, only a payment that is really covered may pass
+ * where a smaller one is refused.
+ */
 const largerIsRefusedToo: Law = async (books, world) => {
   const [payment] = payments(world);
   fc.pre(payment !== undefined);
+  const meant = leadingAccount(world);
   const amounts = [1, 10, 30, 60, 100, 200, 400, 900];
-  const all = await inEveryOrder(books, world);
-  for (const customer of all) {
-    const allowed = await Promise.all(
+  const decide = (customer: Customer) =>
+    Promise.all(
       amounts.map((amount) => customer.allows(customer.guarded({ ...payment!, amount }))),
     );
-    // With accounts of one side only, the other side cannot be meant.
-    if (new Set(world.types.map(sideOf)).size === 2 || sideAt(world, 0) === world.side)
-      expect(allowed).toEqual(allowed.toSorted().reverse());
+  const decisions = await Promise.all((await inEveryOrder(books, world)).map(decide));
+  for (const [first, allowed] of decisions.entries()) {
+    const late = amounts.filter((_, at) => allowed[at] && allowed.slice(0, at).includes(false));
+    const covered = amounts.filter((_, at) => decisions[meant]![at]);
+    const excused = sideAt(world, first) === world.side ? [] : covered;
+    expect(late.filter((amount) => !excused.includes(amount))).toEqual([]);
   }
 };
 
@@ -222,7 +230,7 @@ test.each([
   ["without a side, no order of opening pays more", noOrderPaysMore],
   ["a guard that counts on the side that is meant needs no side", rightOrderKeepsResult],
   ["holds and their captures pass no bound that refuses direct entries", holdsPassNoBound],
-  ["if a payment is refused, so is a larger one", largerIsRefusedToo],
+  ["if a payment is refused for its limit, so is a larger one", largerIsRefusedToo],
 ])("%s", async (_, law) => {
   const error = await breach(law, 7);
   if (error !== null) throw error;
