@@ -71,6 +71,7 @@ type Parts = Pick<
   | "levels"
   | "primary"
   | "reads"
+  | "replayLimit"
   | "requests"
   | "state"
 >;
@@ -381,6 +382,7 @@ export class Execution {
     assert(prepare !== null, "a prepare is being executed");
     state.markExecuted(prepare.words);
     this.parts.executor.op = state.commitMin;
+    this.parts.replayLimit.onExecuted(state.commitMin, prepare);
     this.options.onCommitted?.(prepare);
     this.stage = Stage.compacting;
     if (!this.options.storage.compact(state.commitMin, this.onCompacted)) return false;

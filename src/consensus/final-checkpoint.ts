@@ -20,7 +20,6 @@
 import { assert } from "../core/assert.ts";
 import { coveringBars } from "../storage/runs/index-group.ts";
 import type { ReplicaParts } from "./open-replica.ts";
-import { replayBytesAbove } from "./replay-limit.ts";
 
 /** Plain transfers that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
 const replayBytesMinDefault = 16 * 1024 * 1024;
@@ -41,8 +40,8 @@ export function finalCheckpointOp(
   const cells = storage.settings.level.padsIndexes ? storage.books.uncoveredCells : 0;
   if (cells * cellWeight >= replayBytesMin)
     return checkpointFrom(replica.op + coveringBars * barOps);
-  if (replayBytesAbove(replica, checkpointer.durableOp) < replayBytesMin) return null;
-  if (replayBytesAbove(replica, checkpointer.frozenOp) < replayBytesMin)
+  if (replica.replayLimit.bytesAbove(checkpointer.durableOp) < replayBytesMin) return null;
+  if (replica.replayLimit.bytesAbove(checkpointer.frozenOp) < replayBytesMin)
     return checkpointer.frozenOp;
   return checkpointFrom(replica.op);
 }

@@ -9,17 +9,18 @@
  * Requests wait meanwhile. Between pulses, each would cause a small run in every index.
  *
  * Invariants:
+ * - A request weighs the same alone and in a group. Every replica weighs what it executes, so a new primary knows it too.
  * - After each `sliceTicks`, a waiting request gets its turn.
  * - After filling, it rests `restFactor` times as long, up to a minute. That limits what slow disks and links lose.
  * - It begins only while all followers keep up. Pulses use up the journal that an absent one would catch up from.
  */
-import { pipelinePrepareMax } from "../core/limits.ts";
-import { isOfBooks, isRead } from "../protocol/operations.ts";
+import type { Message } from "../bus/message-pool.ts";
+import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
+import { isOfBooks, isRead, Operation } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
-import { prepareHeader } from "../wire/header.ts";
+import { groupEntry, prepareHeader } from "../wire/header.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
-import type { ReplicaState } from "./replica-state.ts";
 
 /**
  * So many bytes of plain transfers cost as much as a byte of a request to books. An entry is hardly larger than a
@@ -48,16 +49,16 @@ const restTicksMax = 6000;
 const operationWord = prepareHeader.at.operation >>> 2;
 const operationShift = 8 * (prepareHeader.at.operation & 3);
 
-/** The work of a replay from that op to the head, in bytes of plain transfers. It skips queries. */
-export function replayBytesAbove({ journal, op: head }: ReplicaState, from: number): number {
-  let bytes = 0;
-  for (let op = from + 1; op <= head; op += 1) {
-    const at = journal.headerAt(op);
-    const operation = (journal.headers[at + operationWord]! >>> operationShift) & 0xff;
-    if (isRead(operation)) continue;
-    bytes += headerMessageSize(journal.headers, at) * (isOfBooks(operation) ? bookByteWeight : 1);
-  }
-  return bytes;
+const entryWords = groupEntry.size / 4;
+
+/** The work of replaying a request, in bytes of plain transfers. A replay skips queries. */
+function workOf(operation: number, sizeBytes: number): number {
+  if (isRead(operation)) return 0;
+  return isOfBooks(operation) ? sizeBytes * bookByteWeight : sizeBytes;
+}
+
+function operationAt(words: Uint32Array, at: number): number {
+  return (words[at + operationWord]! >>> operationShift) & 0xff;
 }
 
 type Parts = Pick<ConsensusParts, "handover" | "primary" | "pulses" | "state">;
@@ -72,9 +73,13 @@ export class ReplayLimit {
   /** Pulses fill the log up to this op, in this view. */
   private targetOp = 0;
   private targetView = 0;
-  /** The head when the work was last added up, and after the last pulse. */
+  /** The head and the last executed op when the work was last added up. */
   private weighedOp = 0;
+  private weighedCommit = 0;
+  /** The head after the last pulse. */
   private pulseOp = 0;
+  /** The work of each executed group, by journal slot. Its header does not say what its requests are. */
+  private readonly groupWork: Uint32Array;
   /** Ticks since a request last had its turn. */
   private ticksHeld = 0;
   /** Ticks until it may begin again. */
@@ -83,7 +88,44 @@ export class ReplayLimit {
   constructor(
     private readonly parts: Parts,
     private readonly options: Options,
-  ) {}
+  ) {
+    this.groupWork = new Uint32Array(parts.state.journal.slotCount);
+  }
+
+  /** After each op, in whatever status. Execution has checked the table of a group. */
+  onExecuted(op: number, { words, bytes, size }: Message): void {
+    if (operationAt(words, 0) !== Operation.group) return;
+    const end = size >>> 2;
+    let work = 0;
+    for (
+      let at = end - bytes[prepareHeader.at.requests]! * entryWords;
+      at < end;
+      at += entryWords
+    ) {
+      const sizeBytes = headerSize + words[at + groupEntry.word.bodySize]!;
+      work += workOf(words[at + groupEntry.word.operation]!, sizeBytes);
+    }
+    this.groupWork[op % this.groupWork.length] = work;
+  }
+
+  /**
+   * The work of a replay from that op to the head, in bytes of plain transfers. The few groups that have not executed yet
+   * count as plain transfers.
+   * @param from - Not below the checkpoint with which the replica opened.
+   */
+  bytesAbove(from: number): number {
+    const { journal, op: head, commitMin } = this.parts.state;
+    let bytes = 0;
+    for (let op = from + 1; op <= head; op += 1) {
+      const at = journal.headerAt(op);
+      const operation = operationAt(journal.headers, at);
+      bytes +=
+        operation === Operation.group && op <= commitMin
+          ? this.groupWork[op % this.groupWork.length]!
+          : workOf(operation, headerMessageSize(journal.headers, at));
+    }
+    return bytes;
+  }
 
   private get fills(): boolean {
     const { state, pulses, handover } = this.parts;
@@ -107,12 +149,14 @@ export class ReplayLimit {
     const { state, primary, pulses } = this.parts;
     const { checkpointInterval: interval, checkpointer, storage } = this.options;
     const { replayBytesMax = replayBytesMaxDefault } = this.options;
-    if (!pulses.allowed || state.op === this.weighedOp || primary.followerLag > lagMax) return;
+    const isWeighed = state.op === this.weighedOp && state.commitMin === this.weighedCommit;
+    if (!pulses.allowed || isWeighed || primary.followerLag > lagMax) return;
     this.weighedOp = state.op;
+    this.weighedCommit = state.commitMin;
     const firstOp = state.op - (state.op % interval);
     const limit = replayBytesMax * Math.max(1, storage.changedPages / pagesUsual);
     // The last pulses reach into this interval. They must not count as a reason for more.
-    if (replayBytesAbove(state, Math.max(firstOp, this.targetOp)) < limit) return;
+    if (this.bytesAbove(Math.max(firstOp, this.targetOp)) < limit) return;
     this.targetOp = firstOp + interval + checkpointer.finishOpsMin;
     this.targetView = state.view;
     this.ticksHeld = 0;

@@ -1,7 +1,10 @@
 /** A primary ends a checkpoint interval early once it holds enough work, so that a crash leaves little to replay. */
-import { expect, test } from "vitest";
-import { replayBytesAbove } from "../../src/consensus/replay-limit.ts";
-import type { Cluster } from "./cluster.ts";
+import { describe, expect, test } from "vitest";
+import { headerSize } from "../../src/core/limits.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { emptyRequest } from "../books/empty-request.ts";
+import { encodeBundle } from "../reference/books/bundles.ts";
+import { type Cluster, fromClient } from "./cluster.ts";
 import { acknowledged, begin, expectKept, otherClient, reach, wait } from "./schedules.ts";
 import { slowDisk } from "./sick.ts";
 
@@ -14,7 +17,7 @@ const checkpoints = ({ nodes }: Cluster) =>
   nodes.map(({ parts }) => parts?.superblock.checkpointOp);
 
 function askUntilFilling(cluster: Cluster): void {
-  while (replayBytesAbove(cluster.primary!.replica, 0) < replayBytesMax) cluster.ask();
+  while (cluster.primary!.replica.replayLimit.bytesAbove(0) < replayBytesMax) cluster.ask();
 }
 
 test("below the limit, the log holds only requests", () => {
@@ -47,6 +50,44 @@ test("queries are no work", () => {
   expect(checkpoints(cluster)).toEqual([0, 0, 0]);
 });
 
+describe.each([
+  ["requests to a book", Operation.postEntries, emptyRequest()],
+  [
+    "bundles",
+    Operation.writeBundle,
+    encodeBundle([{ operation: Operation.postEntries, body: emptyRequest() }]),
+  ],
+])("a group of %s", (_, operation, body) => {
+  const work = 3 * 128 * (headerSize + body.length);
+
+  /** Three clients send their requests in one loop turn. Returns the op before their group. */
+  function sendGroup(cluster: Cluster): number {
+    const clients = [1, 2, 3].map(() => otherClient(cluster).client);
+    const primary = cluster.primary!;
+    const { op } = primary.replica;
+    for (const client of clients) primary.receive(client.request(operation, body), fromClient);
+    reach(cluster, () => clients.every((client) => client.inFlight === null));
+    expect(cluster.lastReply!.op).toBe(op + 1);
+    return op;
+  }
+
+  test("weighs as much as its requests, also on followers and after a replay", () => {
+    const [cluster, , next] = begin(3, { format, grouping: true });
+    const op = sendGroup(cluster);
+    next.restart();
+    reach(cluster, () => cluster.level([0, 1, 2]));
+    const weights = cluster.nodes.map(({ replica }) => replica.replayLimit.bytesAbove(op));
+    expect(weights).toEqual([work, work, work]);
+  });
+
+  test("reaches the limit, although it executes after the last tick that saw the log grow", () => {
+    const [cluster, primary] = begin(3, { format, grouping: true, replayBytesMax: work });
+    for (const node of cluster.nodes) slowDisk(cluster, node, 5);
+    sendGroup(cluster);
+    reach(cluster, () => primary.replica.op > interval, 5);
+  });
+});
+
 test("on slow disks, a request gets its turn between the pulses", () => {
   const [cluster, primary] = begin(3, { format, replayBytesMax });
   const { client, post } = otherClient(cluster);
@@ -66,7 +107,7 @@ test("after slow pulses, the limit rests before it fills another interval", () =
   for (const node of cluster.nodes) slowDisk(cluster, node, 10);
   wait(cluster, 2);
   const { op } = primary.replica;
-  while (replayBytesAbove(primary.replica, op) < replayBytesMax) cluster.ask();
+  while (primary.replica.replayLimit.bytesAbove(op) < replayBytesMax) cluster.ask();
   wait(cluster, 0.2);
   expect(primary.replica.op).toBe(cluster.lastReply!.op);
   wait(cluster, 30);
@@ -77,7 +118,7 @@ test("after slow pulses, the limit rests before it fills another interval", () =
 test("no pulses use up the journal that an absent follower would catch up from", () => {
   const [cluster, primary, next] = begin(3, { format, replayBytesMax: 4 * replayBytesMax });
   next.stop();
-  while (replayBytesAbove(primary.replica, 0) < 4 * replayBytesMax) cluster.ask();
+  while (primary.replica.replayLimit.bytesAbove(0) < 4 * replayBytesMax) cluster.ask();
   wait(cluster, 1);
   expect(primary.replica.op).toBe(cluster.lastReply!.op);
   expect(primary.replica.op).toBeLessThan(interval);
