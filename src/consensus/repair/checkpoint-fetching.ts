@@ -22,6 +22,8 @@
  * reopens the replica, because the journal's ring of live ops begins at the checkpoint.
  *
  * Invariants:
+ * - Only an update of the superblock keeps the replica from joining. Abandoning a fetch does not: it waits for the
+ *   writes of the blocks that have arrived, and on a full disk those never end.
  * - The superblock refers to a checkpoint before any of its blocks is written, because those writes may overwrite
  *   blocks of another checkpoint.
  * - The superblock marks a checkpoint complete only when all of it is durable.
@@ -82,6 +84,8 @@ export class CheckpointFetching {
   private wholeMoves = 0;
   /** Fetching is paused for a superblock update: a move, or the completion. */
   private moving = false;
+  /** The fetch is being given up for a move, which `pin` can still call off. */
+  private abandoning = false;
   private pinned = false;
   /** Ticks since the current checkpoint became complete; −1 while it is incomplete. */
   private ticksWhole = -1;
@@ -137,7 +141,7 @@ export class CheckpointFetching {
   /** Every 10 ms. */
   tick(): void {
     const { blocks } = this.options;
-    if (this.moving) return;
+    if (this.moving || this.abandoning) return;
     if (this.whole) {
       if (this.mayOpen()) {
         this.complete();
@@ -180,7 +184,7 @@ export class CheckpointFetching {
   /** A peer has answered the request for its checkpoint. */
   onCheckpoint(view: Message): void {
     const { superblock, blocks } = this.options;
-    if (this.moving) return;
+    if (this.moving || this.abandoning) return;
     if (!this.whole && !this.fetch.reading) return;
     if (this.whole) this.head = Math.max(this.head, u64ReadNumber(view.words, viewHeader.word.op));
     if (!acceptsCheckpoint(superblock, view)) return;
@@ -194,17 +198,24 @@ export class CheckpointFetching {
     assert(!this.moving, "the superblock makes one move at a time");
     assert(!this.pinned, "the checkpoint does not move under an open journal");
     copyCheckpoint(view, this.checkpoint);
-    this.moving = true;
-    this.moves += 1;
-    if (this.whole) this.wholeMoves += 1;
-    if (this.whole) this.moveSuperblock();
-    else this.fetch.abandon(() => this.moveSuperblock());
+    if (this.whole) {
+      this.wholeMoves += 1;
+      this.moveSuperblock();
+      return;
+    }
+    this.abandoning = true;
+    this.fetch.abandon(() => {
+      this.abandoning = false;
+      if (this.options.isStopped()) return;
+      if (this.pinned) this.start();
+      else this.moveSuperblock();
+    });
   }
 
   private moveSuperblock(): void {
     const { superblock, isStopped } = this.options;
-    assert(this.moving, "fetching pauses while the superblock moves");
-    if (isStopped()) return;
+    this.moving = true;
+    this.moves += 1;
     const { view, logView, commitMax, viewHeaders, viewHeaderCount: count } = superblock;
     superblock.updateSync(this.checkpoint, 0, view, logView, commitMax, viewHeaders, count, () => {
       if (!isStopped()) this.start();
