@@ -19,7 +19,7 @@ const serialWaitsMax = 16;
 
 type Parts = Pick<
   ConsensusParts,
-  "followers" | "primary" | "reads" | "state" | "viewChange" | "watch"
+  "followers" | "primary" | "pulses" | "reads" | "state" | "viewChange" | "watch"
 >;
 
 export class Progress {
@@ -76,9 +76,10 @@ export class Progress {
   }
 
   private watchWork(clockKnown: boolean): void {
-    const { followers, primary, reads, viewChange } = this.parts;
+    const { followers, primary, pulses, reads, viewChange } = this.parts;
     const { commitMin } = this.state;
-    const idle = !reads.checkStalled() && primary.isIdle;
+    // Ops that wait for disk space would wait in the next view too, and there they would hold up all reads.
+    const idle = !reads.checkStalled() && (primary.isIdle || pulses.paused);
     const moves = idle || commitMin !== this.executedThen;
     this.executedThen = commitMin;
     if (moves && clockKnown) {
