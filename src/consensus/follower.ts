@@ -289,7 +289,7 @@ export class Follower {
    * checkpoints of others: to the end of the interval in which the last commit lies. Otherwise the cluster could move on
    * with its state on a single disk.
    */
-  private get opAcknowledgedMax(): number {
+  get opAcknowledgedMax(): number {
     const { superblock, commitMax } = this.state;
     const interval = this.options.checkpointInterval;
     const own = superblock.checkpointOp + 2 * interval;

@@ -592,6 +592,11 @@ export class Primary {
     return this.queue.length > 0;
   }
 
+  /** The op that a request would become if it were queued now, unless it joins a group. */
+  get opAfterQueue(): number {
+    return this.state.op + this.queue.length + 1;
+  }
+
   get followerLag(): number {
     return this.pace.lagOfAll;
   }

@@ -16,13 +16,16 @@
  * - Lack of room never stops the member, and never fails a block's write. So it cannot lose an acknowledged op.
  * - A primary takes writes, and logs pulses and raises, only while it and a replication quorum have room. Otherwise the
  *   grids of full followers would come to wait, their acknowledgements would end, and no session could begin.
+ * - Only the primary judges that, from the `fitness` reports of its followers. A follower forwards every request.
  * - A peer that was full counts again only when it has caught up. Until then it cannot know whether its log fits.
  * - A primary whose grid waits logs nothing. Another op could block execution, and with it all reads.
+ * - A primary logs no session that too few followers can acknowledge. After an election, reads would wait for that op.
+ * - While the disk has room, the grid gets no space without the headroom beyond it. So writes cannot outrun the growth.
  * - The headroom lies below the reserve for a start (grid-growth.ts).
  */
 import type { Message } from "../bus/message-pool.ts";
-import type { Condition } from "../consensus/health.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
+import { reportValidTicks } from "../consensus/timeouts.ts";
 import { blockSize, messageSizeMax, pageSize } from "../core/limits.ts";
 import type { Log } from "../core/log.ts";
 import { isFull } from "../io/write-failure.ts";
@@ -42,19 +45,14 @@ const mergeBytesMax = 1024 ** 3;
 /** The file grows by this much per slot at a time. Small steps do not delay the grid's own requests. Bytes. */
 const stepPerSlot = headroomPerSlot / 4;
 
-/** Conditions of a peer that has caught up. The last two only keep clients out. */
-const caughtUp = new Set<Condition | null>(["ready", "no_identity", "certificate_invalid"]);
-
-/** Conditions in which a peer can be counted on. A report of an election is soon outdated. */
-const takingPart = new Set<Condition | null>([...caughtUp, "view_change", "no_primary"]);
+/** Releases whose highest format level is below this one send no `fitness`, and stop when their disk is full. */
+const levelOfReports = 6;
 
 export interface ClusterRoomOptions {
   readonly path: string;
   readonly growth: FileGrowth;
   /** Not called before the replica begins to open. */
   readonly parts: () => ReplicaParts;
-  /** See `Surroundings`. */
-  readonly conditionOf: (replica: number) => Condition | null;
   readonly log: Log;
   /** Growing failed for a reason other than lack of space. */
   readonly onFatal: (text: string) => void;
@@ -63,9 +61,11 @@ export interface ClusterRoomOptions {
 export class ClusterRoom {
   private isOpen = false;
   private isFull = false;
-  /** Bit per voting replica: it is full, or was and has not caught up since. */
+  /** Bit per follower: it is full, or was and has not caught up since. */
   private fullBits = 0;
-  /** Too few replicas have room for writes. */
+  /** Since this replica began its view as the primary. */
+  private ticksLeading = 0;
+  /** This replica is the primary, and too few replicas have room for writes. */
   private lacksQuorum = false;
   /** A block does not fit, and the grid's request is unanswered. */
   private gridWaits = false;
@@ -77,11 +77,21 @@ export class ClusterRoom {
 
   /** For the replica's health: it is full, or it is a primary that takes no writes because its peers are. */
   get servesOnlyReads(): boolean {
-    return this.isFull || (this.lacksQuorum && this.options.parts().replica.isNormalPrimary);
+    return this.isFull || this.lacksQuorum;
   }
 
   private get gridBytes(): number {
     return this.options.parts().storage.grid.freeSet.high * blockSize;
+  }
+
+  private get headroomBytes(): number {
+    const { storage, journal } = this.options.parts();
+    return (
+      journal.slotCount * headroomPerSlot +
+      Math.min(mergeBytesMax, this.gridBytes / mergeShare) +
+      // A checkpoint writes the changed pages, and may relocate as many.
+      2 * storage.changedPages * pageSize
+    );
   }
 
   /** The storage is open, so the size of the grid is known. */
@@ -90,8 +100,24 @@ export class ClusterRoom {
     this.options.growth.opened(this.gridBytes);
   }
 
-  /** See `StorageOptions.extend`. The grid takes a refusal as fatal if a block needs the space, so that one waits. */
+  /** See `StorageOptions.extend`. */
   readonly extend = (gridBytes: number, onDone: (result: number) => void): void => {
+    if (!this.isOpen || this.isFull) {
+      this.extendBare(gridBytes, onDone);
+      return;
+    }
+    this.options.growth.extend(gridBytes + this.headroomBytes, (result) => {
+      if (!isFull(result)) {
+        onDone(result);
+        return;
+      }
+      if (gridBytes <= this.gridBytes) this.refused();
+      this.extendBare(gridBytes, onDone);
+    });
+  };
+
+  /** Without headroom. The grid takes a refusal as fatal if a block needs the space, so that one waits. */
+  private extendBare(gridBytes: number, onDone: (result: number) => void): void {
     this.options.growth.extend(gridBytes, (result) => {
       // A state sync writes blocks of which the free set knows nothing.
       const isNeeded = !this.isOpen || gridBytes <= this.gridBytes;
@@ -104,7 +130,7 @@ export class ClusterRoom {
       if (!this.isOpen && result === 0) this.setFull(false);
       onDone(result);
     });
-  };
+  }
 
   /** Whether to pass this message to the replica. Clients repeat a request that is dropped. */
   takes(message: Message): boolean {
@@ -116,24 +142,33 @@ export class ClusterRoom {
     if (slot !== -1 && words[requestHeader.word.request]! <= sessions.request(slot)) return true;
     const operation = bytes[requestHeader.at.operation]!;
     // A follower forwards a write, and keeps it in case it becomes the primary.
-    if (isWrite(operation)) return !this.lacksQuorum && !replica.isPrimary;
-    return !(this.gridWaits && replica.isPrimary) || (replica.readsSkipLog && isRead(operation));
+    if (!replica.isPrimary || (replica.readsSkipLog && isRead(operation))) return true;
+    return !isWrite(operation) && this.commitsAnotherOp;
+  }
+
+  /** For a primary that takes no writes: whether an op that writes little, such as a new session, would commit. */
+  private get commitsAnotherOp(): boolean {
+    if (this.gridWaits) return false;
+    if (!this.lacksQuorum) return true;
+    const { replica } = this.options.parts();
+    const op = replica.primary.opAfterQueue;
+    let able = 1;
+    for (let index = 0; index < replica.replicaCount; index += 1) {
+      if (index === replica.replica) continue;
+      const opMax = replica.followers.reportOf(index)?.opAcknowledgedMax ?? -1;
+      if (opMax === 0 || opMax >= op || this.hasRoom(index)) able += 1;
+    }
+    return able >= replica.quorums.replication;
   }
 
   /** Once per loop turn: restores the headroom. */
   flush(): void {
     if (!this.isOpen || this.gridWaits || this.ticksToRetry > 0) return;
     const { growth, parts } = this.options;
-    const { storage, journal } = parts();
-    const { gridBytes } = this;
-    const stepBytes = journal.slotCount * stepPerSlot;
-    const headroom =
-      journal.slotCount * headroomPerSlot +
-      Math.min(mergeBytesMax, gridBytes / mergeShare) +
-      // A checkpoint writes the changed pages, and may relocate as many.
-      2 * storage.changedPages * pageSize;
+    const { gridBytes, headroomBytes } = this;
+    const stepBytes = parts().journal.slotCount * stepPerSlot;
     // Without the extra step, a little room would start and stop writes again and again.
-    const wanted = this.isFull ? headroom + stepBytes : headroom;
+    const wanted = this.isFull ? headroomBytes + stepBytes : headroomBytes;
     if (growth.spareBytes(gridBytes) >= wanted) this.setFull(false);
     else growth.probe(this.onProbed, stepBytes);
   }
@@ -145,6 +180,7 @@ export class ClusterRoom {
 
   /** Every 10 ms. */
   tick(): void {
+    this.ticksLeading = this.options.parts().replica.isNormalPrimary ? this.ticksLeading + 1 : 0;
     this.judgeQuorum();
     if (this.ticksToRetry > 0) this.ticksToRetry -= 1;
     const { retry } = this;
@@ -179,25 +215,45 @@ export class ClusterRoom {
     this.judgeQuorum();
   }
 
-  private judgeQuorum(): void {
-    const { parts, conditionOf, log } = this.options;
-    const { replica } = parts();
-    // Followers report to their primary ten times as often as peers exchange their conditions.
-    let reported = replica.isNormalPrimary ? replica.followers.reporting(FitnessFlag.lacksRoom) : 0;
-    // One that is still opening or behind acknowledges all the same.
-    const voting = replica.isNormalPrimary ? replica.followers.reporting(FitnessFlag.votes) : 0;
-    if (this.isFull) reported |= 1 << replica.replica;
-    let withRoom = 0;
+  /** Whether a follower can be counted on for writes. One that is still opening or behind acknowledges all the same. */
+  private hasRoom(follower: number): boolean {
+    if ((this.fullBits & (1 << follower)) !== 0) return false;
+    const { followers, levels, watch } = this.options.parts().replica;
+    // The first reports of a view are under way.
+    if (this.ticksLeading <= reportValidTicks && watch.answersPings(follower)) return true;
+    const report = followers.reportOf(follower);
+    if (report !== null) return (report.flags & FitnessFlag.votes) !== 0;
+    return (levels.supportedBy(follower) ?? levelOfReports) < levelOfReports;
+  }
+
+  private readReports(): void {
+    const { replica, journal } = this.options.parts();
+    // A follower would not learn that a peer has room again.
+    if (replica.isNormalFollower) this.fullBits = 0;
+    if (!replica.isNormalPrimary) return;
     for (let index = 0; index < replica.replicaCount; index += 1) {
-      const condition = index === replica.replica ? "ready" : conditionOf(index);
-      const bit = 1 << index;
-      if ((reported & bit) !== 0 || condition === "disk_full") this.fullBits |= bit;
-      else if (caughtUp.has(condition)) this.fullBits &= ~bit;
-      if ((this.fullBits & bit) === 0 && (takingPart.has(condition) || (voting & bit) !== 0))
-        withRoom += 1;
+      const report = replica.followers.reportOf(index);
+      if (report === null) continue;
+      const { flags, lag } = report;
+      const hasCaughtUp = (flags & FitnessFlag.mayLead) !== 0 && lag <= journal.slotCount / 2;
+      if ((flags & FitnessFlag.lacksRoom) !== 0) this.fullBits |= 1 << index;
+      else if (hasCaughtUp) this.fullBits &= ~(1 << index);
     }
-    const lacksQuorum = this.fullBits !== 0 && withRoom < replica.quorums.replication;
-    if (lacksQuorum && !this.lacksQuorum && !this.isFull && replica.isNormalPrimary) {
+  }
+
+  private judgeQuorum(): void {
+    const { parts, log } = this.options;
+    const { replica } = parts();
+    this.readReports();
+    let lacksQuorum = false;
+    if (replica.isNormalPrimary && (this.isFull || this.fullBits !== 0)) {
+      let withRoom = 0;
+      for (let index = 0; index < replica.replicaCount; index += 1) {
+        if (index === replica.replica ? !this.isFull : this.hasRoom(index)) withRoom += 1;
+      }
+      lacksQuorum = withRoom < replica.quorums.replication;
+    }
+    if (lacksQuorum && !this.lacksQuorum && !this.isFull) {
       log(
         "error",
         "too few other replicas run and have disk space, so writes wait; start those that are " +

@@ -11,7 +11,6 @@
  * - A wind-down begins at most once, and only for an open replica that is not read-only.
  */
 import type { Message } from "../bus/message-pool.ts";
-import type { Condition } from "../consensus/health.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import { assert } from "../core/assert.ts";
 import { blockSize } from "../core/limits.ts";
@@ -27,8 +26,6 @@ export interface DiskSpace {
   /** Of the data file, for the log. */
   readonly path: string;
   readonly growth: FileGrowth;
-  /** See `Surroundings`. */
-  readonly conditionOf: (replica: number) => Condition | null;
   /** A read-only single server has space again, and must be reopened. Null: it never turns read-only. */
   readonly onRoom: (() => void) | null;
   /** Growing failed for a reason other than lack of space. */

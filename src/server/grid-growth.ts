@@ -55,6 +55,8 @@ export interface GrowthOptions {
   readonly holds?: (() => boolean) | null;
   /** Free bytes on the file system; for tests. Default: what the system reports. */
   readonly freeBytes?: () => number;
+  /** Allocates the file up to this size, and returns 0 or an error; for tests. Default: the system's call. */
+  readonly preallocate?: (sizeBytes: number) => number;
 }
 
 /** What the driver needs of a growing file. */
@@ -176,17 +178,17 @@ export class GridGrowth {
    * null if this file does not support preallocation.
    */
   private allocate(sizes: readonly number[]): number | null {
-    const addon = loadAddon();
+    const preallocate = this.options.preallocate ?? this.systemPreallocate();
     let result: number = Errno.noSpace;
     for (const size of sizes) {
       const whole = Math.ceil(size / sectorSize) * sectorSize;
       if (whole <= this.sizeBytes) break;
-      result = addon === null ? Errno.invalid : addon.filePreallocate(this.options.file.fd, whole);
+      result = preallocate === null ? Errno.invalid : preallocate(whole);
       if (result === 0) {
         this.sizeBytes = whole;
         return Errno.noSpace;
       }
-      if (addon === null || lacksPreallocation(result)) {
+      if (preallocate === null || lacksPreallocation(result)) {
         this.writes = true;
         return null;
       }
@@ -195,6 +197,11 @@ export class GridGrowth {
       if (getSystemErrorName(result) === "ENOSPC") result = Errno.noSpace;
     }
     return result;
+  }
+
+  private systemPreallocate(): ((sizeBytes: number) => number) | null {
+    const addon = loadAddon();
+    return addon && ((sizeBytes) => addon.filePreallocate(this.options.file.fd, sizeBytes));
   }
 
   /** Truncates the file to the last size that was reached. The space beyond it has never been used. */

@@ -293,7 +293,6 @@ export class Server {
       space: {
         path: options.path,
         growth,
-        conditionOf: (replica) => this.network.status?.conditionOf(replica) ?? null,
         onRoom: options.createLocalBus === undefined ? () => this.reopen() : null,
         onFatal: (text) => this.fail(text),
       },

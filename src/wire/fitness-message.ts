@@ -7,6 +7,7 @@
  */
 import { defineLayout } from "../core/layout.ts";
 import { headerSize } from "../core/limits.ts";
+import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
 import { beginHeader, sealHeader } from "./build.ts";
 import { Command, frame } from "./header.ts";
 
@@ -19,7 +20,9 @@ export const fitnessHeader = defineLayout(
     ["lag", 4],
     ["reaches", 4],
     ["flags", 4],
-    ["reserved", 108],
+    ["padding", 4],
+    ["opAcknowledgedMax", 8],
+    ["reserved", 96],
   ],
   128,
 );
@@ -47,6 +50,8 @@ export class FitnessFields {
   reaches = 0;
   /** Bits of `FitnessFlag`. */
   flags = 0;
+  /** The highest op that its checkpoint lets it acknowledge. 0: unknown, as from 0.4.0. */
+  opAcknowledgedMax = 0;
 }
 
 const { word } = fitnessHeader;
@@ -68,6 +73,7 @@ export function writeFitness(
   words[word.lag] = Math.min(fields.lag, wordMax);
   words[word.reaches] = fields.reaches;
   words[word.flags] = fields.flags;
+  u64WriteNumber(words, word.opAcknowledgedMax, fields.opAcknowledgedMax);
   sealHeader(bytes, words, 0);
 }
 
@@ -78,6 +84,7 @@ export function readFitness(words: Uint32Array, target: FitnessFields): void {
   target.lag = words[word.lag]!;
   target.reaches = words[word.reaches]!;
   target.flags = words[word.flags]!;
+  target.opAcknowledgedMax = u64ReadNumber(words, word.opAcknowledgedMax);
 }
 
 export function fitnessRuleHolds(words: Uint32Array, at: number): boolean {

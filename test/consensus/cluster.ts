@@ -13,8 +13,7 @@ import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import type { LogCode } from "../../src/core/log.ts";
 import { composeReplica } from "../../src/server/compose.ts";
-import { type DiskSpace, Driver } from "../../src/server/driver.ts";
-import type { GridGrowth } from "../../src/server/grid-growth.ts";
+import { Driver } from "../../src/server/driver.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
@@ -33,6 +32,7 @@ import { TestClient } from "../replica/test-client.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { failOnFatal, formatInto, openSuperblock } from "../wal/harness.ts";
 import { MemoryFileIo, regionBuffer } from "../wal/memory-file-io.ts";
+import type { Volume } from "./volume.ts";
 
 const tickNs = 10_000_000n;
 export const fromClient = { peer: Peer.client } as Connection;
@@ -65,14 +65,6 @@ export function blankFile(
   return io;
 }
 
-/** A disk on which a node's file must grow. */
-export interface Disk extends Pick<DiskSpace, "conditionOf"> {
-  /** At each start. */
-  open(): GridGrowth;
-  /** Before each tick and loop turn: ends the growth that is under way. */
-  step(): void;
-}
-
 /** Its file, and the process that runs on it. */
 export class Node {
   io!: MemoryFileIo;
@@ -87,7 +79,7 @@ export class Node {
   release = thisRelease;
   levels: LevelOptions | undefined;
   /** Null: the file has its full size from the beginning. */
-  disk: Disk | null = null;
+  disk: Volume | null = null;
   /** What it logs as the primary for the sessions of every owner. */
   sessionsMax: number | undefined;
   /** It may stop by itself; then this is why it has. */
@@ -137,7 +129,6 @@ export class Node {
     const space = disk && {
       path: "file",
       growth: disk.open(),
-      conditionOf: disk.conditionOf,
       onRoom: () => this.restart(),
       onFatal,
     };
@@ -202,7 +193,6 @@ export class Node {
   }
 
   turn(): void {
-    this.disk?.step();
     this.driver.flush();
   }
 

@@ -2,15 +2,12 @@
  * Clusters in memory whose disks fill up (src/server/cluster-room.ts). Each replica has a real `GridGrowth` on a
  * simulated volume. A replica that stops by itself fails the test.
  */
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { TransferFlags } from "../../src/client/records.ts";
 import { type Condition, healthOf } from "../../src/consensus/health.ts";
-import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { Errno } from "../../src/io/io.ts";
-import * as addons from "../../src/native/addon.ts";
-import { GridGrowth, startReserve } from "../../src/server/grid-growth.ts";
-import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { startReserve } from "../../src/server/grid-growth.ts";
 import { Command } from "../../src/wire/header.ts";
 import {
   accountCodec,
@@ -22,93 +19,23 @@ import {
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation, splitReply } from "../reference/operations.ts";
 import type { Account, Transfer } from "../reference/records.ts";
-import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, type Disk, fromClient, type Node } from "./cluster.ts";
+import { Cluster, fromClient } from "./cluster.ts";
 import { reach, said, wait } from "./schedules.ts";
+import { gridAt, mebibyte, small, Volume } from "./volume.ts";
 
-const mebibyte = 1024 * 1024;
-const { gridAt } = new DataFileLayout(tinyFormat);
 const batchSize = 2000;
-/** Room for the reserve, the headroom and a few batches. Bytes. */
-const small = gridAt + startReserve + 8 * mebibyte;
-
-/** By file descriptor, which is negative so that no real file is truncated. */
-const volumes = new Map<number, Volume>();
-
-beforeAll(() => {
-  const addon = addons.loadAddon();
-  if (addon === null) throw new Error("the addon is built where the tests run");
-  const filePreallocate = (fd: number, size: number): number => volumes.get(fd)!.grow(size);
-  vi.spyOn(addons, "loadAddon").mockReturnValue({ ...addon, filePreallocate });
-});
-
-afterAll(() => {
-  vi.restoreAllMocks();
-});
-
-class Volume implements Disk {
-  fileBytes = gridAt;
-  limitBytes = Number.POSITIVE_INFINITY;
-  /** Of attempts to grow beyond the limit. */
-  error: number = Errno.fileTooBig;
-  private deferred: (() => void)[] = [];
-  private readonly fd = -1 - volumes.size;
-
-  constructor(
-    private readonly node: Node,
-    readonly conditionOf: (replica: number) => Condition | null,
-  ) {
-    volumes.set(this.fd, this);
-    node.disk = this;
-  }
-
-  open(): GridGrowth {
-    const deferred: (() => void)[] = [];
-    this.deferred = deferred;
-    return new GridGrowth({
-      io: this.node.io,
-      file: { path: "file", fd: this.fd, sizeBytes: this.fileBytes, isDevice: false },
-      gridAt,
-      defer: (run) => deferred.push(run),
-      onGrown: () => {},
-      // As with a quota, the file system reports more than the file may have.
-      freeBytes: () => 64 * mebibyte,
-    });
-  }
-
-  step(): void {
-    const { sizeBytes } = this.node.parts!.storage.grid;
-    assert(gridAt + sizeBytes <= this.fileBytes, "the grid lies within the file");
-    for (const run of this.deferred.splice(0)) run();
-  }
-
-  grow(size: number): number {
-    if (size > this.limitBytes) return this.error;
-    this.fileBytes = size;
-    return 0;
-  }
-
-  /** What is left of the file beyond the highest block. Bytes. */
-  get leftBytes(): number {
-    return this.fileBytes - gridAt - this.node.parts!.storage.grid.freeSet.high * blockSize;
-  }
-}
 
 class World extends Cluster {
   readonly volumes: readonly Volume[];
   readonly writer: TestClient;
   /** Transfers that were sent. Each moves one unit from account 1 to account 2. */
   sent = 0;
-  /** The conditions that peers have last exchanged. */
-  private heard: (Condition | null)[] = [];
-  exchangesConditions = true;
-  private ticks = 0;
 
   /** @param limits - Of the files, in the order in which their replicas will lead. */
   constructor(...limits: number[]) {
     super(3, { stopped: true });
-    this.volumes = this.nodes.map((node) => new Volume(node, (peer) => this.heard[peer] ?? null));
+    this.volumes = this.nodes.map((node) => new Volume(node));
     // The first primary is replica 1.
     for (const [turn, limit] of limits.entries()) this.volumes[(turn + 1) % 3]!.limitBytes = limit;
     for (const node of this.nodes) node.start();
@@ -118,12 +45,6 @@ class World extends Cluster {
     const accounts = encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]);
     this.build(this.writer, Operation.createAccounts, accounts);
     expect(this.answers(this.writer)).toBe(true);
-  }
-
-  override tick(): void {
-    super.tick();
-    this.ticks += 1;
-    if (this.ticks % 100 === 0 && this.exchangesConditions) this.heard = this.conditions;
   }
 
   conditionOf(index: number): Condition | null {
@@ -336,11 +257,8 @@ test("a full follower stops no write, waits through a state sync and a restart, 
 
 test("a primary with room takes no writes while both followers are full", () => {
   const world = new World(any, small, small);
-  // The followers' own reports suffice.
   wait(world, 1);
-  world.exchangesConditions = false;
   world.fill();
-  world.exchangesConditions = true;
   expect(world.conditions).toEqual(allFull);
   for (const index of [0, 2]) {
     expect(world.volumes[index]!.leftBytes).toBeGreaterThan(startReserve + mebibyte);
@@ -360,12 +278,12 @@ test("a primary with room takes no writes while both followers are full", () => 
 test("a follower that was full counts again only when it is ready", () => {
   const world = new World(any, small, small);
   world.fill();
-  const conditionOf = world.conditionOf.bind(world);
   // As after a restart, when it has not executed its log yet.
-  world.conditionOf = (index) => (index === 2 ? "view_change" : conditionOf(index));
+  const hasCaughtUp = vi.spyOn(world.nodes[2]!.replica.follower, "hasCaughtUp", "get");
+  hasCaughtUp.mockReturnValue(false);
   world.volumes[2]!.limitBytes = any;
   expect(world.answers(world.writer, 5)).toBe(false);
-  world.conditionOf = conditionOf;
+  hasCaughtUp.mockRestore();
   world.expectResumes([1, 2]);
 });
 

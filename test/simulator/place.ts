@@ -233,8 +233,6 @@ export class Place implements Receiver, SocketHost {
     const space: DiskSpace = {
       path: this.name,
       growth,
-      // Simulated replicas exchange no `status` messages.
-      conditionOf: () => null,
       onRoom: null,
       onFatal: (text) => this.giveUp(generation, text),
     };

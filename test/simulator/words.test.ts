@@ -67,7 +67,7 @@ test("a fitness report: its figures, the replicas that it reaches, and its flags
   const words = new Uint32Array(64);
   const bytes = new Uint8Array(words.buffer);
   const flags = FitnessFlag.votes | FitnessFlag.resting;
-  const fields = { diskMs: 300, lostMs: 20, lag: 2, reaches: 0b101, flags };
+  const fields = { diskMs: 300, lostMs: 20, lag: 2, reaches: 0b101, flags, opAcknowledgedMax: 12 };
   writeFitness(bytes, words, new Uint32Array(4), 7, 1, fields);
   expect(new Acquaintances().message(bytes)).toBe(
     "fitness view 7, disk 300 ms, lost 20 ms, lag 2, reaches r0 r2, votes resting",

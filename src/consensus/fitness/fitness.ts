@@ -138,6 +138,7 @@ export class Fitness {
     fields.diskMs = this.disk.peakMs;
     fields.lostMs = this.processor.peakMs;
     fields.lag = state.commitMax - state.commitMin;
+    fields.opAcknowledgedMax = this.parts.follower.opAcknowledgedMax;
     fields.reaches = 0;
     for (let peer = 0; peer < state.replicaCount; peer += 1) {
       if (this.parts.watch.answersPings(peer)) fields.reaches |= 1 << peer;

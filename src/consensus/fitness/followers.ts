@@ -110,6 +110,11 @@ export class Followers {
     return bits;
   }
 
+  /** What a follower has reported within the last half second, or null. */
+  reportOf(replica: number): Readonly<FitnessFields> | null {
+    return this.isFresh(replica) ? this.reports[replica]! : null;
+  }
+
   private isFresh(replica: number): boolean {
     return this.ticks - this.reportedAt[replica]! <= reportValidTicks;
   }

@@ -115,6 +115,11 @@ export class Levels implements LevelRange {
     if (state.isNormalPrimary) this.parts.primary.pulseIfDue();
   }
 
+  /** The highest level that a peer's release runs, or null if it has not said so lately. */
+  supportedBy(member: number): number | null {
+    return this.reports.reportOf(member)?.supported ?? null;
+  }
+
   onPing(member: number): void {
     this.reports.onPing(member);
   }

@@ -1,0 +1,77 @@
+/** One replica of three has a full disk, and then the cluster needs it. */
+import { expect, test } from "vitest";
+import { Command } from "../../src/wire/header.ts";
+import { tinyFormat } from "../replica/harness.ts";
+import { TestClient } from "../replica/test-client.ts";
+import { type Cluster, fromClient } from "./cluster.ts";
+import { commandOf, otherClient, reach, replaceFile, votes, wait } from "./schedules.ts";
+import { gridAt, grow, mebibyte, withSmallDisk } from "./volume.ts";
+
+const { checkpointInterval, slotCount } = tinyFormat;
+
+test("a full follower whose state sync turns to a newer checkpoint still votes, so a lost file is rebuilt", () => {
+  const cluster = withSmallDisk(0, gridAt + 2 * mebibyte);
+  const full = cluster.nodes[0]!;
+  full.stop();
+  grow(cluster, 8);
+  cluster.askTimes(slotCount);
+  // Some blocks arrive and find no room. The next ones are late, and the others reach a newer checkpoint meanwhile.
+  const waitsForRoom = () => full.replica.fetching !== null && full.replica.lacksRoom;
+  let blocks = 0;
+  cluster.loses = (_from, _to, bytes) =>
+    commandOf(bytes) === Command.block && (waitsForRoom() || ++blocks % 4 === 0);
+  full.start();
+  reach(cluster, waitsForRoom);
+  cluster.askTimes(2 * checkpointInterval);
+  wait(cluster, 2);
+  cluster.loses = () => false;
+  wait(cluster, 5);
+  expect(full.replica.fetching!["abandoning"]).toBe(true);
+  const lost = cluster.nodes[2]!;
+  replaceFile(lost);
+  reach(cluster, () => votes(lost), 20);
+  // The move was called off, so the fetch goes on once there is room.
+  full.disk!.limitBytes = Number.POSITIVE_INFINITY;
+  reach(cluster, () => cluster.level([0, 1, 2]));
+});
+
+/** Replica 0 has been full for so long that it acknowledges few more ops, or none. */
+function withFullFollower(): Cluster {
+  const cluster = withSmallDisk(0);
+  grow(cluster, 24);
+  cluster.askTimes(slotCount + checkpointInterval);
+  wait(cluster, 6);
+  return cluster;
+}
+
+test("with one follower long full and the other down, new clients do not end the reads of an old one", () => {
+  const cluster = withFullFollower();
+  cluster.nodes[2]!.stop();
+  wait(cluster, 7);
+  let visitors = 0;
+  for (; visitors <= 2 * checkpointInterval; visitors += 1) {
+    cluster.lookUp();
+    const visitor = new TestClient(2 + visitors);
+    cluster.others.push(visitor);
+    cluster.primary!.receive(visitor.register(), fromClient);
+    if (!cluster.until(() => visitor.inFlight === null, 1)) break;
+  }
+  expect(visitors).toBeLessThanOrEqual(2 * checkpointInterval);
+  // The last session was refused, so a new primary has no op to wait for.
+  const { op, commitMax } = cluster.primary!.replica;
+  expect(op).toBe(commitMax);
+  cluster.lookUp();
+});
+
+test("a write that loses its quorum to a full follower causes no election, so reads go on", () => {
+  const cluster = withFullFollower();
+  const { replica } = cluster.primary!;
+  const { view } = replica;
+  const writer = otherClient(cluster);
+  while (replica.op % checkpointInterval !== 0) cluster.ask();
+  cluster.nodes[2]!.stop();
+  writer.post(cluster.primary!);
+  wait(cluster, 13);
+  expect([replica.view, replica.op]).toEqual([view, replica.commitMax + 1]);
+  cluster.lookUp();
+});
