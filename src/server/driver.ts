@@ -83,7 +83,7 @@ export class Driver {
 
   /** Whether to pass this message to the replica. */
   takes(message: Message): boolean {
-    return (this.room ?? this.fullDisk)?.takes(message) ?? true;
+    return this.room?.takes(message) ?? true;
   }
 
   /** The replica has opened, so the size of its grid is known. */
@@ -135,6 +135,7 @@ export class Driver {
     }
     this.fullDisk?.tick();
     this.room?.tick();
+    parts.replica.port.writesWait = this.servesOnlyReads;
     return this.windDown?.tick() ?? false;
   }
 

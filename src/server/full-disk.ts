@@ -5,13 +5,14 @@
  * A change that runs out of space is already in the log. It stops the replica, and the next start must execute it.
  * Repeated restarts and client retries would soon use up the reserve, and the file could no longer be opened.
  *
+ * The replica drops new writes because its pulses stay paused. It still repeats the reply to a write that has executed:
+ * the client cannot read without it.
+ *
  * When the file can grow again, it is reopened. This mode is for a cluster of one; cluster-room.ts is for larger
  * ones.
  */
-import type { Message } from "../bus/message-pool.ts";
 import { isFull } from "../io/write-failure.ts";
 import { OperationKind, operationKind, operationMutates } from "../protocol/operations.ts";
-import { Command, requestHeader } from "../wire/header.ts";
 
 /** Interval between attempts to grow the file. Ticks of 10 ms. */
 export const retryTicks = 100;
@@ -44,11 +45,6 @@ export class FullDisk {
       `there is no room for '${options.path}' to grow: this server still serves reads, but ` +
         "writes wait; free some space, and it resumes automatically.",
     );
-  }
-
-  takes(message: Message): boolean {
-    if (message.command !== Command.request) return true;
-    return !isWrite(message.bytes[requestHeader.at.operation]!);
   }
 
   tick(): void {

@@ -159,7 +159,8 @@ function pingClientRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number):
 function pongClientRuleHolds(words: Uint32Array, word: number): boolean {
   if (words[word + frame.word.size] !== headerSize) return false;
   if (words[word + frame.word.release] === 0) return false;
-  return zeroWords(words, word + pongClientHeader.word.reserved, 30);
+  if (words[word + pongClientHeader.word.disksFull]! > 1) return false;
+  return zeroWords(words, word + pongClientHeader.word.reserved, 29);
 }
 
 function replyRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {

@@ -73,7 +73,9 @@ export const pongClientHeader = defineLayout(
   128,
   [
     ["pingTimestampMonotonic", 8],
-    ["reserved", 120],
+    /** See disk-notice.ts. */
+    ["disksFull", 4],
+    ["reserved", 116],
   ],
   128,
 );

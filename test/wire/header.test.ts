@@ -70,7 +70,7 @@ const tables: [string, Layout<string>, number, Record<string, [number, number]>]
     "pong_client",
     pongClientHeader,
     128,
-    { pingTimestampMonotonic: [128, 8], reserved: [136, 120] },
+    { pingTimestampMonotonic: [128, 8], disksFull: [136, 4], reserved: [140, 116] },
   ],
   [
     "request",

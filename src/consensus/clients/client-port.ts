@@ -17,6 +17,7 @@ import { EvictionReason } from "../../protocol/status.ts";
 import { pingTakesRejections } from "../../wire/access-messages.ts";
 import { resealHeader, writeEviction, writePongClient } from "../../wire/build.ts";
 import { clusterSizeQuestion, writePongLevels } from "../../wire/cluster-size.ts";
+import { turnIntoDiskNotice } from "../../wire/disk-notice.ts";
 import {
   Command,
   frame,
@@ -64,6 +65,8 @@ interface ClientPortState {
 }
 
 export class ClientPort {
+  /** This replica is full, or a primary whose quorum is. The server sets this. */
+  writesWait = false;
   private readonly options: ClientPortOptions;
   private readonly state: ClientPortState;
 
@@ -93,8 +96,12 @@ export class ClientPort {
     let fault = 0;
     if (release < clientReleaseMin) fault = EvictionReason.clientReleaseTooLow;
     else if (release > clientReleaseMax) fault = EvictionReason.clientReleaseTooHigh;
-    if (fault === 0) this.pong(words, sender);
-    else if (evicts) this.evict(words, clientAt, fault, sender);
+    if (fault !== 0) {
+      if (evicts) this.evict(words, clientAt, fault, sender);
+      return;
+    }
+    if (this.writesWait && pingTakesRejections(ping)) this.pong(words, sender, true);
+    this.pong(words, sender, false);
   }
 
   sendEviction(request: Message, reason: number, sender: Sender): void {
@@ -133,7 +140,7 @@ export class ClientPort {
     }
   }
 
-  private pong(ping: Uint32Array, sender: Sender): void {
+  private pong(ping: Uint32Array, sender: Sender, isNotice: boolean): void {
     const message = this.options.replyPool.get(headerSize);
     if (message === null) {
       this.options.bus.relieve();
@@ -148,6 +155,7 @@ export class ClientPort {
       writePongLevels(message.words, this.state.levels);
       resealHeader(message.bytes, 0);
     }
+    if (isNotice) turnIntoDiskNotice(message);
     this.finish(message, sender);
   }
 

@@ -109,6 +109,10 @@ export class ClientRequests implements RequestContext {
     return this.state.readsSkipLog;
   }
 
+  get readsPassWrites(): boolean {
+    return this.readsSkipLog && this.parts.port.writesWait;
+  }
+
   get restoredOp(): number {
     return this.state.superblock.restoredOp;
   }
@@ -218,7 +222,7 @@ export class ClientRequests implements RequestContext {
   /** A full ledger or disk drops requests that would add to it, because the protocol has no status for this case. */
   private isFull(request: Message): boolean {
     const operation = operationOf(request);
-    // The server drops new writes itself, but not those that this replica has kept.
+    // A cluster member drops new writes earlier, but not those that it has kept.
     if (this.parts.pulses.paused && operation >= 128 && !isRead(operation)) return true;
     if (!this.stateMachine.isFull(operation)) return false;
     if (!this.toldFull) {

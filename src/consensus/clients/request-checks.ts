@@ -42,6 +42,8 @@ export interface RequestContext {
   readonly sessionsEndedOp: number;
   /** Reads use up request numbers that the session table never sees. */
   readonly readsSkipLog: boolean;
+  /** Disks are full, so a client may read while its write is queued or being replicated. */
+  readonly readsPassWrites: boolean;
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
   /** Most bytes of a request, header included. */
@@ -90,7 +92,8 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
       ? sessionEnded
       : verdict;
   }
-  if (context.inFlight(words, clientAt)) return Verdict.drop;
+  const passes = context.readsPassWrites && isRead(operation);
+  if (!passes && context.inFlight(words, clientAt)) return Verdict.drop;
   return timestampVerdict(words);
 }
 

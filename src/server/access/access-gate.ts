@@ -348,9 +348,14 @@ export class AccessGate implements Gate {
       return true;
     }
     assert(command === Command.reply, "clients get pongs, evictions and replies");
-    if (!binding.unbindReply(words)) return false;
+    if (!binding.unbindReply(message)) return false;
     const filtered = isOfBooks(bytes[replyHeader.at.operation]!)
-      ? filterBookReply(caller, verifiedName(visitor, caller), binding.bookRequests, message)
+      ? filterBookReply(
+          caller,
+          verifiedName(visitor, caller),
+          binding.bookRequestsFor(message),
+          message,
+        )
       : this.replyRules.filter(caller.read, message);
     if (filtered === Filtered.withheld) return false;
     if (filtered === Filtered.changed) sealHeader(bytes, words, 0);

@@ -9,14 +9,14 @@
  * owner, which is all that a limit per identity needs (consensus/clients/client-sessions.ts).
  *
  * The id is part of a header's checksum, and a reply names its request by that checksum. A binding therefore remembers
- * both checksums of the latest request.
+ * both checksums of the latest read and of the latest other request. On full disks, one of each is in flight.
  */
 import { createHash } from "node:crypto";
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerWords } from "../../core/limits.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
-import { clientOwnerWord } from "../../protocol/operations.ts";
+import { clientOwnerWord, isRead } from "../../protocol/operations.ts";
 import { resealHeader } from "../../wire/build.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
 import { type BookRequest, bookRequestsOf } from "./book-rules.ts";
@@ -42,16 +42,22 @@ export function ownerKeyOf(name: string): string {
 const scratchWords = new Uint32Array(headerWords);
 const scratchBytes = new Uint8Array(scratchWords.buffer);
 
+/** What a binding remembers of a request. */
+class Passed {
+  /** A reply does not name its book. */
+  bookRequests: readonly BookRequest[] | null = null;
+  /** Its number, or −1, and its checksum with each id. */
+  request = -1;
+  readonly chosenChecksum = new Uint32Array(4);
+  readonly boundChecksum = new Uint32Array(4);
+}
+
 /** The client id of one connection. */
 export class Binding {
-  /** Of the latest request, because a reply does not name its book. */
-  bookRequests: readonly BookRequest[] | null = null;
   private readonly chosen = new Uint32Array(4);
   private readonly bound = new Uint32Array(4);
-  /** The number of the latest request, or −1, and its checksum with each id. */
-  private request = -1;
-  private readonly chosenChecksum = new Uint32Array(4);
-  private readonly boundChecksum = new Uint32Array(4);
+  private readonly read = new Passed();
+  private readonly write = new Passed();
 
   constructor(name: string, words: Uint32Array, clientAt: number) {
     u128Copy(this.chosen, 0, words, clientAt);
@@ -59,6 +65,15 @@ export class Binding {
     this.bound[0] = digest.readUInt32LE(0);
     this.bound[1] = digest.readUInt32LE(4);
     writeOwner(name, this.bound);
+  }
+
+  private latest(operation: number): Passed {
+    return isRead(operation) ? this.read : this.write;
+  }
+
+  /** For a reply that `unbindReply` has accepted. */
+  bookRequestsFor({ bytes }: Message): readonly BookRequest[] | null {
+    return this.latest(bytes[replyHeader.at.operation]!).bookRequests;
   }
 
   isFor(words: Uint32Array, clientAt: number): boolean {
@@ -73,12 +88,13 @@ export class Binding {
   }
 
   bindRequest(request: Message): void {
-    const { words } = request;
-    this.request = words[requestHeader.word.request]!;
-    this.bookRequests = bookRequestsOf(request);
-    u128Copy(this.chosenChecksum, 0, words, frame.word.checksum);
+    const { words, bytes } = request;
+    const latest = this.latest(bytes[requestHeader.at.operation]!);
+    latest.request = words[requestHeader.word.request]!;
+    latest.bookRequests = bookRequestsOf(request);
+    u128Copy(latest.chosenChecksum, 0, words, frame.word.checksum);
     this.bind(request, requestHeader.word.client);
-    u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
+    u128Copy(latest.boundChecksum, 0, words, frame.word.checksum);
   }
 
   /**
@@ -86,17 +102,18 @@ export class Binding {
    * knows.
    */
   noteForwarded(request: Message): void {
-    const { words } = request;
+    const { words, bytes } = request;
+    const latest = this.latest(bytes[requestHeader.at.operation]!);
     assert(u128Equal(words, requestHeader.word.client, this.bound, 0), "it is this client's");
     // A late copy of an older request must not hide the latest.
-    if (words[requestHeader.word.request]! < this.request) return;
-    this.bookRequests = bookRequestsOf(request);
-    this.request = words[requestHeader.word.request]!;
-    u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
+    if (words[requestHeader.word.request]! < latest.request) return;
+    latest.bookRequests = bookRequestsOf(request);
+    latest.request = words[requestHeader.word.request]!;
+    u128Copy(latest.boundChecksum, 0, words, frame.word.checksum);
     for (let word = 0; word < headerWords; word += 1) scratchWords[word] = words[word]!;
     u128Copy(scratchWords, requestHeader.word.client, this.chosen, 0);
     resealHeader(scratchBytes, 0);
-    u128Copy(this.chosenChecksum, 0, scratchWords, frame.word.checksum);
+    u128Copy(latest.chosenChecksum, 0, scratchWords, frame.word.checksum);
   }
 
   /** Restores the id in a message for the client, and leaves it unsealed. False if it is for another client. */
@@ -107,10 +124,11 @@ export class Binding {
   }
 
   /** As `unbind`. Also false if the request never passed this connection; the client then repeats it. */
-  unbindReply(words: Uint32Array): boolean {
+  unbindReply({ words, bytes }: Message): boolean {
+    const latest = this.latest(bytes[replyHeader.at.operation]!);
     const { requestChecksum, client } = replyHeader.word;
-    if (!u128Equal(words, requestChecksum, this.boundChecksum, 0)) return false;
-    u128Copy(words, requestChecksum, this.chosenChecksum, 0);
+    if (!u128Equal(words, requestChecksum, latest.boundChecksum, 0)) return false;
+    u128Copy(words, requestChecksum, latest.chosenChecksum, 0);
     return this.unbind(words, client);
   }
 }
