@@ -119,7 +119,10 @@ export class CallLimits extends Calls {
 
   private abortedBy({ reason }: AbortSignal): unknown {
     if (this.throwsReason) return reason;
-    return new RequestError(ErrorCodes.ERR_ABORTED, "none", "", { cause: reason });
+    return new RequestError(ErrorCodes.ERR_ABORTED, "none", "", {
+      cause: reason,
+      reason: this.channel.send.reason?.(),
+    });
   }
 
   expire(): void {

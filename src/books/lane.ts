@@ -132,8 +132,8 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
   // No `instanceof`: the client may come from another copy of this package.
   const failed = error as RequestError | undefined;
   if (failed?.name !== "RequestError" || failed.outcome === outcome) return error;
-  const options = "cause" in failed ? { cause: failed.cause } : undefined;
-  const { code, message } = failed;
+  const { code, message, reason } = failed;
+  const options = "cause" in failed ? { cause: failed.cause, reason } : { reason };
   return Object.assign(new RequestError(code, outcome, "", options), { message });
 }
 

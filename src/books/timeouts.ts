@@ -50,7 +50,9 @@ export class Timeouts<T> {
 
 /** In the words of the client's own timeouts. */
 export function timedOut(send: SendRequest): RequestError {
-  return new RequestError(ErrorCodes.ERR_TIMEOUT, "none", send.trouble?.());
+  return new RequestError(ErrorCodes.ERR_TIMEOUT, "none", send.trouble?.(), {
+    reason: send.reason?.(),
+  });
 }
 
 export const isTimeout = (error: unknown): boolean =>

@@ -7,7 +7,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
-import type { ErrorCodes, Outcome } from "../core/request-error.ts";
+import type { ErrorCodes, Outcome, Reason } from "../core/request-error.ts";
 import { multiBatchFinish, multiBatchTrailerSize, subBatchesMax } from "../protocol/multi-batch.ts";
 import {
   eventMax,
@@ -43,7 +43,7 @@ export interface BatchCall {
   readonly settled: boolean;
   /** Delivers `count` results, starting at memory.words[at]. */
   answer(memory: Memory, at: number, count: number): void;
-  fail(code: ErrorCodes, outcome: Outcome, detail?: string): void;
+  fail(code: ErrorCodes, outcome: Outcome, detail?: string, reason?: Reason): void;
 }
 
 /** Whether these calls and events fit into one request, and their results into one reply. */
@@ -163,6 +163,15 @@ export class Batch {
     this.results -= call.results;
     this.calls.splice(index, 1);
     return true;
+  }
+
+  /** Its open calls in new memory, because a link may still be sending from this one. */
+  copy(): Batch {
+    const batch = new Batch(this.operation);
+    for (const [call, write] of this.split()) if (!call.settled) batch.take(call, write);
+    batch.isSuspect = this.isSuspect;
+    batch.turn = this.turn;
+    return batch;
   }
 
   /** Finishes the body. No call may be added or removed afterwards. */

@@ -3,7 +3,7 @@
  * and ignores later results.
  */
 
-import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
+import { ErrorCodes, type Outcome, type Reason, RequestError } from "../core/request-error.ts";
 import { onAbort } from "./abort.ts";
 import type { BatchCall } from "./batch.ts";
 import { Deadline } from "./deadline.ts";
@@ -77,8 +77,8 @@ export function checkOptions(options: CallOptions | undefined, timeoutMs: number
   return limits;
 }
 
-function aborted({ reason }: AbortSignal, outcome: Outcome): RequestError {
-  return new RequestError(ErrorCodes.ERR_ABORTED, outcome, "", { cause: reason });
+function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): RequestError {
+  return new RequestError(ErrorCodes.ERR_ABORTED, outcome, "", { cause: signal.reason, reason });
 }
 
 /** Keeps no reference to the application's objects, which may change as soon as the call has returned. */
@@ -105,12 +105,12 @@ class Call<Result> implements BatchCall {
     const { platform } = queue;
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       const onPassed = (): void =>
-        this.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(this), queue.trouble);
+        this.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(this), queue.trouble, queue.reason);
       this.deadline = new Deadline(timeoutMs, onPassed, platform);
     }
     if (signal === null) return;
     const end = (): void => {
-      if (!this.settled) this.end(aborted(signal, queue.remove(this)));
+      if (!this.settled) this.end(aborted(signal, queue.remove(this), queue.reason));
     };
     this.stopListening = onAbort(signal, () => {
       // `AbortSignal.timeout` is a timer like ours, so waiting replies are read first. Other aborts apply at once.
@@ -126,8 +126,8 @@ class Call<Result> implements BatchCall {
     this.resolve(result);
   }
 
-  fail(code: ErrorCodes, outcome: Outcome, detail = ""): void {
-    if (!this.settled) this.end(new RequestError(code, outcome, detail));
+  fail(code: ErrorCodes, outcome: Outcome, detail = "", reason?: Reason): void {
+    if (!this.settled) this.end(new RequestError(code, outcome, detail, { reason }));
   }
 
   private end(error: RequestError): void {

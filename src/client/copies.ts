@@ -1,5 +1,5 @@
 /**
- * Accounts for the copies of the request in flight. A rejection speaks only for one copy: another replica may have
+ * Accounts for the copies of a request in flight. A rejection speaks only for one copy: another replica may have
  * another access file, and may have accepted its copy. The request is known to have no effect only when every copy that
  * was sent has been rejected. A copy whose connection ended first stays unaccounted for.
  */
@@ -13,18 +13,10 @@ export class CopyAccount {
   /** Copies that were sent and not rejected. */
   unaccounted = 0;
   /** By link: those of them that were sent over its current connection. */
-  private readonly byLink: Uint32Array;
+  private readonly byLink: number[];
 
   constructor(linkCount: number) {
-    this.byLink = new Uint32Array(linkCount);
-  }
-
-  /** For a new request. */
-  reset(): void {
-    this.rejection = null;
-    this.ticks = 0;
-    this.unaccounted = 0;
-    this.byLink.fill(0);
+    this.byLink = new Array<number>(linkCount).fill(0);
   }
 
   sent(link: number): void {

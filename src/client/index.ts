@@ -1,6 +1,12 @@
 /** `pacioli/client`: a client for Pacioli and other servers of its protocol. See docs/client.md. */
 
-export { ErrorCodes, HistoryChanged, type Outcome, RequestError } from "../core/request-error.ts";
+export {
+  ErrorCodes,
+  HistoryChanged,
+  type Outcome,
+  type Reason,
+  RequestError,
+} from "../core/request-error.ts";
 export { formatAmount, parseAmount } from "./amounts.ts";
 export type { CallOptions } from "./call.ts";
 export { type Client, type ClientInitArgs, createClient, type ExtendedClient } from "./client.ts";

@@ -4,11 +4,13 @@
  * therefore execute out of order. An application that needs an order must await each call. Requests to books
  * have a batch each, and those that wait together are sent as one bundle (bundle.ts).
  *
+ * While a write waits for disk space, the session takes a second request: the oldest reads, which pass all writes.
+ *
  * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
  * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
-import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
+import { ErrorCodes, type Outcome, type Reason, RequestError } from "../core/request-error.ts";
 import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
 import {
   needsBookLevel,
@@ -64,6 +66,7 @@ interface QueueOptions {
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
 const isWrite = ({ operation }: Batch | Bundle): boolean => operationMutates[operation] === 1;
+const onlyReads = (batch: Batch): boolean => !isWrite(batch);
 const isAwaited = ({ calls }: Batch): boolean => calls.some(({ settled }) => !settled);
 
 /** Calls of one client. */
@@ -74,6 +77,8 @@ export class Queue implements SessionOwner {
   private batches: Batch[] = [];
   private turns = 0;
   private sent: Batch | Bundle | null = null;
+  /** Reads that were sent beside it. */
+  private passing: Batch | Bundle | null = null;
   /** Memory of the last request. */
   private spare: Memory | undefined;
   private ready = false;
@@ -103,9 +108,7 @@ export class Queue implements SessionOwner {
         embedded: options.embedded === true,
         isWaiting: () => this.batches.some(isForBooks),
         ping: () => this.session.pingAll(),
-        onReached: () => {
-          if (this.ready) this.sendNext();
-        },
+        onReached: () => this.sendNext(),
         onLacking: (detail) => this.failBooks(detail),
       },
       platform,
@@ -152,8 +155,12 @@ export class Queue implements SessionOwner {
     return this.options.embedded ? "" : this.session.trouble;
   }
 
+  get reason(): Reason | undefined {
+    return this.session.disksAreFull ? "disk_full" : undefined;
+  }
+
   hasSent(call: BatchCall): boolean {
-    return this.sent?.calls.includes(call) === true;
+    return this.sent?.calls.includes(call) === true || this.passing?.calls.includes(call) === true;
   }
 
   /** Withdraws a call that is no longer wanted, unless it was already sent. */
@@ -178,8 +185,7 @@ export class Queue implements SessionOwner {
     this.closedBy = code;
     this.session.close();
     this.bookLevel.stop();
-    const { sent } = this;
-    this.sent = null;
+    const sent = this.land(false);
     if (sent !== null) for (const call of sent.calls) call.fail(code, "unknown");
     this.failUnsent(code, "");
   }
@@ -217,6 +223,25 @@ export class Queue implements SessionOwner {
     this.batches.sort((a, b) => a.turn - b.turn);
   }
 
+  /** Takes out a request that has ended. Reads beside it end with it, and return to their places. */
+  private land(passed: boolean): Batch | Bundle | null {
+    const { sent, passing } = this;
+    if (passed) {
+      this.passing = null;
+      return passing;
+    }
+    this.recallPassing();
+    this.sent = null;
+    return sent;
+  }
+
+  private recallPassing(): void {
+    const { passing } = this;
+    if (passing === null) return;
+    this.passing = null;
+    this.putBack(passing instanceof Bundle ? passing.members : [passing.copy()]);
+  }
+
   private waitForSession(call: BatchCall): void {
     this.session.wake();
     this.comeback?.wake();
@@ -248,7 +273,7 @@ export class Queue implements SessionOwner {
     this.watchWaiting();
     this.remake((call) => !late.has(call));
     const { trouble } = this.session;
-    for (const call of late) call.fail(ErrorCodes.ERR_UNREACHABLE, "none", trouble);
+    for (const call of late) call.fail(ErrorCodes.ERR_UNREACHABLE, "none", trouble, this.reason);
   }
 
   private stopWaiting(): void {
@@ -257,18 +282,28 @@ export class Queue implements SessionOwner {
     this.waiting = [];
   }
 
+  private get maySend(): boolean {
+    return this.ready && (this.sent === null || this.session.letsReadPass);
+  }
+
+  readMayPass(): void {
+    this.sendNext();
+  }
+
   private sendNext(): void {
-    if (this.sent !== null) return;
-    const batch = this.takeBatch();
+    if (!this.maySend) return;
+    const batch = this.sent === null ? this.takeBatch() : this.takeFirst(onlyReads);
     if (batch === undefined) return;
     const shares = mayShare(batch) && this.batches.some(mayShare) && this.takesBundles();
     this.send(shares ? gather(batch, this.batches, this.sizeLimit) : [batch]);
   }
 
   private send(batches: readonly Batch[]): void {
-    this.sent = pack(batches);
-    this.options.callClock?.onSend(this.sent.calls.at(-1)!);
-    this.session.send(this.sent);
+    const request = pack(batches);
+    if (this.sent === null) this.sent = request;
+    else this.passing = request;
+    this.options.callClock?.onSend(request.calls.at(-1)!);
+    this.session.send(request);
   }
 
   /** A ledger in memory gets none, because it executes each request at the time of its own call. */
@@ -282,8 +317,12 @@ export class Queue implements SessionOwner {
     if (bookLevel.reached || batches.length === 0 || !isForBooks(batches[0]!))
       return batches.shift();
     bookLevel.inquire();
-    const index = batches.findIndex((batch) => !isForBooks(batch));
-    return index === -1 ? undefined : batches.splice(index, 1)[0];
+    return this.takeFirst((batch) => !isForBooks(batch));
+  }
+
+  private takeFirst(matches: (batch: Batch) => boolean): Batch | undefined {
+    const index = this.batches.findIndex(matches);
+    return index === -1 ? undefined : this.batches.splice(index, 1)[0];
   }
 
   get levelSeen(): number {
@@ -326,9 +365,8 @@ export class Queue implements SessionOwner {
     }
   }
 
-  replied(memory: Memory, size: number): void {
-    const batch = this.sent!;
-    this.sent = null;
+  replied(memory: Memory, size: number, passed: boolean): void {
+    const batch = this.land(passed)!;
     const { operation, calls, events } = batch;
     const { latencyMs, sends } = this.session;
     const isBundle = batch instanceof Bundle;
@@ -356,13 +394,12 @@ export class Queue implements SessionOwner {
   }
 
   /** Fails the calls that are not allowed. The others go first in the next request, unless they could execute twice. */
-  rejected(rejection: Rejection, mayExecute: boolean): void {
-    const sent = this.sent!;
-    this.sent = null;
+  rejected(rejection: Rejection, mayExecute: boolean, passed: boolean): void {
+    const sent = this.land(passed)!;
     this.ready = this.session.established;
     if (sent instanceof Bundle) this.divideRejectedBundle(sent, rejection, mayExecute);
     else this.divideRejected(sent, rejection, mayExecute);
-    if (this.ready) this.sendNext();
+    this.sendNext();
   }
 
   private divideRejectedBundle(bundle: Bundle, rejection: Rejection, mayExecute: boolean): void {
@@ -378,7 +415,7 @@ export class Queue implements SessionOwner {
     const allowed = members.filter(isAwaited).filter(mayShare);
     this.putBack(members.filter(({ isSuspect }) => isSuspect));
     // No other call joins them, or new rejections could delay them forever.
-    if (this.ready && allowed.length > 0) this.send(allowed);
+    if (this.maySend && allowed.length > 0) this.send(allowed);
     else this.putBack(allowed);
   }
 
@@ -409,6 +446,7 @@ export class Queue implements SessionOwner {
   refused(code: ErrorCodes, detail: string): void {
     const { sent, session } = this;
     if (sent !== null) {
+      this.recallPassing();
       const outcome = session.withdraw() ? "none" : "unknown";
       if (outcome === "none") this.sent = null;
       for (const call of sent.calls) call.fail(code, outcome, detail);
@@ -419,8 +457,8 @@ export class Queue implements SessionOwner {
 
   evicted(code: ErrorCodes, isCurable = false): void {
     // A ledger that was restored to a lower level refuses a bundle before it looks for the session.
-    if ((isCurable || this.sent instanceof Bundle) && this.comeback !== null)
-      this.reconnect(this.comeback);
+    const hasBundle = this.sent instanceof Bundle || this.passing instanceof Bundle;
+    if ((isCurable || hasBundle) && this.comeback !== null) this.reconnect(this.comeback);
     else this.close(code);
   }
 
@@ -429,8 +467,7 @@ export class Queue implements SessionOwner {
    * write to a book depends on its chart and poster, so it goes back to the library, which makes it again.
    */
   private reconnect(comeback: Comeback): void {
-    const { sent } = this;
-    this.sent = null;
+    const sent = this.land(false);
     this.ready = false;
     this.firstEpoch = this.session.epoch + 1;
     this.bookLevel.forget();

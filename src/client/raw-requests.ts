@@ -1,6 +1,6 @@
 /** How the libraries of this package send their own operations through a client. It is no public interface. */
 
-import { ErrorCodes } from "../core/request-error.ts";
+import { ErrorCodes, type Reason } from "../core/request-error.ts";
 import { wideAt } from "../protocol/books/integers.ts";
 import { begin } from "./call.ts";
 import type { Request } from "./forms.ts";
@@ -34,6 +34,8 @@ export interface SendRequest {
   readonly timeoutMs?: number;
   /** The `detail` for an `ERR_TIMEOUT` at this moment: each address with its last cause. Empty for an embedded ledger. */
   readonly trouble?: () => string;
+  /** The `reason` for such an error. */
+  readonly reason?: () => Reason | undefined;
   /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
   readonly nowMs?: (() => number) | undefined;
   readonly lastReply?: (() => LastReply) | undefined;
@@ -60,7 +62,8 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
       const call = begin(queue, request, limits, resolve, reject);
       onQueued?.({
         isSent: () => queue.hasSent(call),
-        abandon: () => call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call), queue.trouble),
+        abandon: () =>
+          call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call), queue.trouble, queue.reason),
       });
     });
   const readOlderServers = (): void => {
@@ -77,6 +80,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     takesBundles: () => queue.takesBundles(),
     timeoutMs,
     trouble: () => queue.trouble,
+    reason: () => queue.reason,
     readOlderServers,
     nowMs: clock && (() => clock.nowMs()),
   });

@@ -17,6 +17,10 @@
  *
  * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
+ *
+ * While replicas say that their disks are full, one read at a time may pass the write in flight (wire.md §7.5). The
+ * write keeps its bytes and its retries, because an earlier copy may still execute. The read has the same parent and a
+ * higher number, so it is answered only until the write executes, and it ends when the write does.
  */
 
 import { assert } from "../core/assert.ts";
@@ -30,16 +34,18 @@ import { EvictionReason } from "../protocol/status.ts";
 import { rejectionsMark } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { clusterSizeQuestion } from "../wire/cluster-size.ts";
+import { isDiskNotice } from "../wire/disk-notice.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { readHereMark } from "../wire/read-index-message.ts";
 import { warnOfAddressCount } from "./address-count.ts";
-import { CopyAccount } from "./copies.ts";
+import { DiskNotices } from "./disk-notices.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
+import { Flight, type Request } from "./flight.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { ReadRoute } from "./read-route.ts";
 import { refusalOfAll } from "./refusals.ts";
-import { whyEvicted, whyNoReply, whyNoSession } from "./trouble.ts";
+import { whyDisksFull, whyEvicted, whyNoReply, whyNoSession } from "./trouble.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
 const tickMs = 50;
@@ -73,27 +79,24 @@ const readerMs = 1000;
 /** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
 
-/** A message whose body follows the space reserved for its header. */
-interface Request {
-  readonly memory: Memory;
-  readonly operation: number;
-  readonly bodySize: number;
-  /** An owner may compute it while the previous request is in flight. */
-  readonly bodyChecksum?: Uint8Array;
-}
-
 export interface SessionOwner {
   /** The owner only reads, so the session may state the release of an older server. */
   readonly readsOlderServers?: boolean;
   /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
   registered(batchSizeLimit: number): void;
-  /** The reply to the request in flight. The callback may send the next one. `memory` is valid until it returns. */
-  replied(memory: Memory, size: number): void;
+  /**
+   * The reply to a request. The callback may send the next one. `memory` is valid until it returns.
+   * @param passed - It is the read beside a write. Otherwise such a read is no longer in flight either.
+   */
+  replied(memory: Memory, size: number, passed: boolean): void;
   /**
    * The request in flight is not allowed, and is no longer in flight.
    * @param mayExecute - Another copy of it is unaccounted for. A new session follows, announced by `registered`.
+   * @param passed - As in `replied`.
    */
-  rejected(rejection: Rejection, mayExecute: boolean): void;
+  rejected(rejection: Rejection, mayExecute: boolean, passed: boolean): void;
+  /** `letsReadPass` holds. */
+  readMayPass?(): void;
   /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
   refused(code: ErrorCodes, detail: string): void;
   /** A replica has answered a ping. `memory` is valid until it returns. */
@@ -112,7 +115,7 @@ export interface FollowerReads {
 }
 
 export class Session implements LinkOwner {
-  /** How often the current or last request was sent, and how long it took. */
+  /** How often the last answered request was sent, and how long it took. */
   sends = 0;
   latencyMs = 0;
   /** See `LastReply`. Times are two words. */
@@ -124,25 +127,20 @@ export class Session implements LinkOwner {
   private readonly links: readonly Link[];
   private readonly allLinks: readonly Link[];
   private readonly route: ReadRoute | null = null;
-  /** The link that `route` chose for the request in flight. */
-  private reader: Link | null = null;
   private readonly fields = new RequestFields();
   private readonly ping = allocateMemory(headerSize);
   private view = 0;
   /** Bit per replica that has answered, or could not be reached. */
   private heard = 0;
   private openedAtMs = 0;
-  private inFlight: Request | null = null;
+  /** Its number is `fields.request`. */
+  private inFlight: Flight | null = null;
+  /** The read beside the write in flight, and how many reads have had numbers above that write's. */
+  private passing: Flight | null = null;
+  private passed = 0;
+  private readonly notices = new DiskNotices();
   /** A request that waits for a new session, because the old one ran out of request numbers. */
   private next: Request | null = null;
-  private sentAtMs = 0;
-  private retryAtMs = 0;
-  private retryWaitMs = 0;
-  /** The link for the next copy of the request, counted from the primary. */
-  private linkOffset = 0;
-  /** Bit per replica that was sent the request in flight over its current connection. */
-  private copies = 0;
-  private readonly account: CopyAccount;
   /** Requests that were rejected under the current request number. */
   private reuses = 0;
   /** `register` was rejected. It is sent again only for a new call. */
@@ -182,7 +180,6 @@ export class Session implements LinkOwner {
     const all = makeLinks(this, fields.cluster);
     this.allLinks = all;
     this.links = all.slice(0, all.length - (followerReads?.standbys ?? 0));
-    this.account = new CopyAccount(all.length);
     this.silentTicks = all.map(() => 0);
     this.replicas = all.map(() => -1);
     if (followerReads !== undefined) {
@@ -197,12 +194,35 @@ export class Session implements LinkOwner {
     return this.fields.session !== 0;
   }
 
+  /** Whether the request in flight waits for disk space. A follower knows only its own disk, so the primary decides. */
+  get disksAreFull(): boolean {
+    const { notices, replicas } = this;
+    if (!notices.any || this.inFlight === null || this.closed) return false;
+    const primary = this.likelyPrimary;
+    const link = this.links.find(({ index, open }) => open && replicas[index] === primary);
+    return link === undefined || notices.has(link);
+  }
+
+  /** Whether a read may be sent now, although a request is in flight. */
+  get letsReadPass(): boolean {
+    const { inFlight } = this;
+    if (inFlight === null || this.passing !== null || !this.disksAreFull) return false;
+    const writes = this.established && !isRead(inFlight.request.operation);
+    return writes && this.notices.readsSkipLog && inFlight.number + this.passed < requestNumberMax;
+  }
+
+  /** The write comes first. */
+  private get flights(): readonly Flight[] {
+    return [this.inFlight, this.passing].filter((flight) => flight !== null);
+  }
+
   /** Why there is no reply, as far as is known; for messages. */
   get trouble(): string {
     const { links, replicas } = this;
     const answers = ({ index, owesAnswer }: Link): boolean =>
       (this.heard & (1 << index)) !== 0 && !(owesAnswer && this.silentTicks[index]! > 0);
     if (this.closed) return whyEvicted(links);
+    if (this.disksAreFull) return whyDisksFull(links, answers, this.established);
     if (!this.established) return whyNoSession(links, answers);
     const primary = this.likelyPrimary;
     return whyNoReply(links, answers, ({ index }) => ![-1, primary].includes(replicas[index]!));
@@ -261,47 +281,80 @@ export class Session implements LinkOwner {
     for (const link of this.allLinks) link.renew();
   }
 
-  /** The request's memory must not change until the reply. */
+  /**
+   * The request's memory must not change until the reply. It is the only one in flight, or a read while
+   * `letsReadPass`.
+   */
   send(request: Request): void {
-    assert(this.inFlight === null, "one request in flight");
     const { fields } = this;
-    if (fields.request > requestNumberMax) {
+    if (this.inFlight !== null) {
+      assert(this.letsReadPass && isRead(request.operation), "only a read passes a write");
+      this.passed += 1;
+      this.passing = this.seal(request, fields.request + this.passed);
+      this.launch(this.passing);
+    } else if (fields.request > requestNumberMax) {
       this.renew(request);
-      return;
+    } else {
+      this.notices.reset();
+      this.inFlight = this.seal(request, fields.request);
+      this.launch(this.inFlight);
     }
+  }
+
+  private seal(request: Request, number: number): Flight {
+    const { fields } = this;
     const { memory, operation, bodySize } = request;
     fields.view = this.view;
     fields.operation = operation;
     fields.bodySize = bodySize;
     fields.bodyChecksum = request.bodyChecksum;
-    this.sentAtMs = this.platform.nowMs();
+    const nowMs = this.platform.nowMs();
     const reads = isRead(operation);
-    this.reader = reads ? (this.route?.choose(this.likelyPrimary, this.sentAtMs) ?? null) : null;
-    const marked = this.reader !== null || (reads && !this.reachesPrimary);
+    const reader = reads ? (this.route?.choose(this.likelyPrimary, nowMs) ?? null) : null;
+    const marked = reader !== null || (reads && !this.reachesPrimary);
     const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
     // Requests that share a number differ in their checksums, so a rejection can never match a later one.
     fields.previousRequestLatencyUs = ((marked ? readHereMark : latencyUs) + this.reuses) >>> 0;
+    const first = fields.request;
+    fields.request = number;
     writeRequest(memory.bytes, memory.words, 0, fields);
-    this.inFlight = request;
-    this.sends = 0;
-    this.linkOffset = 0;
-    this.copies = 0;
-    this.account.reset();
+    fields.request = first;
+    return new Flight(request, number, nowMs, reader, this.allLinks.length);
+  }
+
+  private launch(flight: Flight): void {
+    const { reader, sentAtMs } = flight;
     this.patienceMs = silentMs;
-    this.retryWaitMs = this.firstWaitMs;
-    if (this.reader === null) {
-      this.sendCopy(this.sentAtMs);
+    flight.retryWaitMs = this.firstWaitMs;
+    if (reader === null) {
+      this.sendCopy(flight, sentAtMs);
     } else {
-      this.sendOver(this.reader, request, this.sentAtMs);
-      this.retryAtMs = this.sentAtMs + readerMs;
+      this.sendOver(reader, flight, sentAtMs);
+      flight.retryAtMs = sentAtMs + readerMs;
     }
     if (this.timer === null) this.watch();
   }
 
-  /** Takes back the owner's request, unless a copy of it may have reached a replica. */
+  /**
+   * Ends the request in flight, and with it the read beside it.
+   * @param usedNumber - Otherwise the next request takes it, unless reads have passed: a replica drops a read that is
+   * numbered below an earlier one.
+   */
+  private land(usedNumber: boolean): void {
+    if (usedNumber || this.passed > 0) this.fields.request += 1 + this.passed;
+    this.inFlight = null;
+    this.passing = null;
+    this.passed = 0;
+  }
+
+  /**
+   * Takes back the owner's request, unless a copy of it may have reached a replica. A passing read is taken back
+   * anyway.
+   */
   withdraw(): boolean {
+    this.passing = null;
     if (this.next !== null) this.next = null;
-    else if (this.account.unaccounted === 0) this.inFlight = null;
+    else if ((this.inFlight?.account.unaccounted ?? 0) === 0) this.land(false);
     else return false;
     return true;
   }
@@ -340,24 +393,36 @@ export class Session implements LinkOwner {
   }
 
   private tick(nowMs: number): void {
-    if (this.inFlight === null) {
+    const { inFlight } = this;
+    if (inFlight === null) {
       if (this.fields.session === 0) this.begin(nowMs);
       return;
     }
     this.watch();
-    if (this.account.rejection !== null) {
-      this.account.ticks += 1;
-      if (this.account.ticks * tickMs >= otherCopiesMs) this.endRejected();
-      return;
-    }
+    if (this.waitsForRejections(inFlight)) return;
     for (const link of this.allLinks) this.dropIfSilent(link);
     // Round to the nearest tick: timers may fire a little early.
-    if (nowMs >= this.retryAtMs - tickMs / 2) this.sendCopy(nowMs);
-    if (nowMs - this.sentAtMs < askAfterMs) return;
+    const dueMs = nowMs + tickMs / 2;
+    const { passing } = this;
+    if (passing !== null && !this.waitsForRejections(passing) && dueMs >= passing.retryAtMs) {
+      // The write may have executed, and then only its reply lets the session read again.
+      if (this.sendCopy(passing, nowMs)) inFlight.retryAtMs = 0;
+    }
+    if (dueMs >= inFlight.retryAtMs) this.sendCopy(inFlight, nowMs);
+    if (nowMs - inFlight.sentAtMs < askAfterMs) return;
     const asked = this.askedAtMs > this.copiedAtMs && nowMs - this.askedAtMs < askAloneEveryMs;
     if (this.links.length === 1 && asked) return;
     this.askedAtMs = nowMs;
     for (const link of this.links) this.askForView(link);
+  }
+
+  /** Once per tick: whether a copy was rejected. The other copies then have a limited time. */
+  private waitsForRejections(flight: Flight): boolean {
+    const { account } = flight;
+    if (account.rejection === null) return false;
+    account.ticks += 1;
+    if (account.ticks * tickMs >= otherCopiesMs) this.endRejected(flight);
+    return true;
   }
 
   private dropIfSilent(link: Link): void {
@@ -376,44 +441,53 @@ export class Session implements LinkOwner {
   /**
    * Sends the request to the primary first, then round-robin to the other replicas, which forward it. Skips a link
    * whose previous copy may not have fully arrived: copies of a large request would pile up on a stalled link.
+   * @returns Whether a copy was sent.
    */
-  private sendCopy(nowMs: number): void {
-    const { links, inFlight } = this;
-    assert(inFlight !== null, "something is in flight");
-    if (this.account.rejection !== null) return;
+  private sendCopy(flight: Flight, nowMs: number): boolean {
+    const { links } = this;
+    if (flight.account.rejection !== null) return false;
     for (let tries = 0; tries < links.length; tries += 1) {
-      const link = links[(this.view + this.linkOffset) % links.length]!;
-      this.linkOffset += 1;
+      const link = links[(this.view + flight.linkOffset) % links.length]!;
+      flight.linkOffset += 1;
       const bit = 1 << link.index;
-      if (!link.open || (link.owesAnswer && (this.copies & bit) !== 0)) continue;
+      if (!link.open || (link.owesAnswer && (flight.copies & bit) !== 0)) continue;
       if ((this.unproven & bit) !== 0) {
         // A replica that is still opening drops pings.
         this.askForView(link);
         continue;
       }
-      this.sendOver(link, inFlight, nowMs);
+      this.sendOver(link, flight, nowMs);
       if (!this.reachesPrimary) {
         // The pong shows that the copy has arrived, so that another one may follow.
         this.askForView(link);
-        if (this.sends === 1) {
-          this.retryAtMs = nowMs + relayedAfterMs;
-          return;
+        if (flight.sends === 1) {
+          flight.retryAtMs = nowMs + relayedAfterMs;
+          return true;
         }
       }
-      this.retryAtMs = nowMs + this.retryWaitMs;
-      this.retryWaitMs = Math.min(2 * this.retryWaitMs, retryAfterMsMax);
-      return;
+      flight.retryAtMs = nowMs + flight.retryWaitMs;
+      flight.retryWaitMs = Math.min(2 * flight.retryWaitMs, retryAfterMsMax);
+      return true;
     }
     // No link can take it now. The first link that opens gets the request.
-    this.linkOffset = 0;
-    this.retryAtMs = 0;
+    flight.linkOffset = 0;
+    flight.retryAtMs = 0;
+    return false;
   }
 
-  private sendOver(link: Link, { memory, bodySize }: Request, nowMs: number): void {
-    this.copies |= 1 << link.index;
-    this.account.sent(link.index);
+  /** Starts the retries anew. @param linkOffset - Of the first link to try, counted from the primary. */
+  private sendAfresh(flight: Flight, linkOffset: number, nowMs: number): void {
+    flight.linkOffset = linkOffset;
+    flight.retryWaitMs = this.firstWaitMs;
+    this.sendCopy(flight, nowMs);
+  }
+
+  private sendOver(link: Link, flight: Flight, nowMs: number): void {
+    const { memory, bodySize } = flight.request;
+    flight.copies |= 1 << link.index;
+    flight.account.sent(link.index);
     link.send(memory.bytes.subarray(0, headerSize + bodySize));
-    this.sends += 1;
+    flight.sends += 1;
     this.copiedAtMs = nowMs;
   }
 
@@ -434,8 +508,10 @@ export class Session implements LinkOwner {
   opened(link: Link): void {
     const nowMs = this.platform.nowMs();
     if (this.openedAtMs === 0) this.openedAtMs = nowMs;
-    this.copies &= ~(1 << link.index);
-    this.account.reconnected(link.index);
+    for (const flight of this.flights) {
+      flight.copies &= ~(1 << link.index);
+      flight.account.reconnected(link.index);
+    }
     this.replicas[link.index] = -1;
     if (link.secure) this.unproven |= 1 << link.index;
     this.askForView(link);
@@ -445,16 +521,21 @@ export class Session implements LinkOwner {
 
   /** For a new connection: anything sent over the previous one is lost. */
   private resendOver({ index }: Link, nowMs: number): void {
-    const primary = this.view % this.links.length;
-    if (index >= this.links.length || (index !== primary && this.retryAtMs !== 0)) return;
-    this.linkOffset = index + this.links.length - primary;
-    this.retryWaitMs = this.firstWaitMs;
-    this.sendCopy(nowMs);
+    const { length } = this.links;
+    const primary = this.view % length;
+    for (const flight of index < length ? this.flights : []) {
+      if ((flight.copies & (1 << index)) !== 0) continue;
+      if (index === primary || flight.retryAtMs === 0)
+        this.sendAfresh(flight, index + length - primary, nowMs);
+    }
   }
 
   lost(link: Link): void {
-    if (link === this.reader && this.sends === 1) this.retryAtMs = 0;
-    else if (this.tookOnlyCopy(link)) this.sendCopy(this.platform.nowMs());
+    this.notices.forget(link);
+    for (const flight of this.flights) {
+      if (flight.isOnlyAtReader(link)) flight.retryAtMs = 0;
+      else if (this.tookOnlyCopy(link, flight)) this.sendCopy(flight, this.platform.nowMs());
+    }
     this.heard |= 1 << link.index;
     this.begin(this.platform.nowMs());
     const code = this.isStandby(link) ? null : refusalOfAll(this.links, link);
@@ -462,29 +543,35 @@ export class Session implements LinkOwner {
   }
 
   /** A primary that stops has handed over, so another replica can answer at once. After a crash, it keeps the copy. */
-  private tookOnlyCopy({ index }: Link): boolean {
-    return this.inFlight !== null && this.links.length > 1 && this.copies === 1 << index;
+  private tookOnlyCopy({ index }: Link, { copies }: Flight): boolean {
+    return this.links.length > 1 && copies === 1 << index;
   }
 
   rejected({ index }: Link, rejection: Rejection): void {
-    const { inFlight, account } = this;
-    if (inFlight === null) return;
-    const { words } = inFlight.memory;
-    if (!u128Equal(rejection.requestChecksum, 0, words, frame.word.checksum)) return;
+    const flight = this.flights.find(({ request }) =>
+      u128Equal(rejection.requestChecksum, 0, request.memory.words, frame.word.checksum),
+    );
+    if (flight === undefined) return;
+    const { account } = flight;
     account.rejected(index, rejection);
-    if (account.rejection !== null && account.unaccounted === 0) this.endRejected();
+    if (account.rejection !== null && account.unaccounted === 0) this.endRejected(flight);
   }
 
-  private endRejected(): void {
-    const { inFlight } = this;
-    const { rejection, unaccounted } = this.account;
-    assert(inFlight !== null && rejection !== null, "the request in flight was rejected");
-    this.inFlight = null;
+  private endRejected(flight: Flight): void {
+    const { rejection, unaccounted } = flight.account;
+    assert(rejection !== null, "the request was rejected");
+    if (flight === this.passing) {
+      // It is never logged, and its number is not used again.
+      this.passing = null;
+      this.owner.rejected(rejection, false, true);
+      return;
+    }
+    this.land(false);
     this.reuses += 1;
-    this.dormant = inFlight.operation === Operation.register;
+    this.dormant = flight.request.operation === Operation.register;
     if (unaccounted > 0) this.renew(this.next);
     if (this.dormant) this.owner.refused(ErrorCodes.ERR_FORBIDDEN, rejection.text);
-    else this.owner.rejected(rejection, unaccounted > 0);
+    else this.owner.rejected(rejection, unaccounted > 0, false);
   }
 
   arrived(link: Link, memory: Memory, size: number): void {
@@ -494,13 +581,17 @@ export class Session implements LinkOwner {
         this.replyArrived(link, memory, size);
         break;
       case Command.pongClient:
+        if (isDiskNotice(memory)) {
+          this.noticeArrived(link, memory);
+          break;
+        }
         this.pongArrived(link, memory);
         this.owner.ponged?.(memory);
         break;
       case Command.eviction:
         if (this.isStandby(link)) {
-          const unanswered = this.inFlight !== null && link === this.reader && this.sends === 1;
-          if (unanswered) this.sendCopy(this.platform.nowMs());
+          const unanswered = this.flights.find((flight) => flight.isOnlyAtReader(link));
+          if (unanswered !== undefined) this.sendCopy(unanswered, this.platform.nowMs());
           break;
         }
         if (words[frame.word.view]! < this.view) break;
@@ -531,9 +622,17 @@ export class Session implements LinkOwner {
     return true;
   }
 
+  private noticeArrived(link: Link, notice: Memory): void {
+    if (this.isStandby(link)) return;
+    this.notices.onNotice(link, notice);
+    if (this.letsReadPass) this.owner.readMayPass?.();
+  }
+
   private pongArrived(link: Link, { bytes, words }: Memory): void {
     const bit = 1 << link.index;
     const proves = (this.unproven & bit) !== 0;
+    const { disksAreFull, view } = this;
+    this.notices.onPong(link);
     this.unproven &= ~bit;
     this.heard |= bit;
     this.replicas[link.index] = bytes[frame.at.replica]!;
@@ -543,61 +642,66 @@ export class Session implements LinkOwner {
     }
     const nowMs = this.platform.nowMs();
     if (this.inFlight === null) this.begin(nowMs);
-    else if (proves && (this.copies & bit) === 0) this.resendOver(link, nowMs);
+    else if (proves) this.resendOver(link, nowMs);
+    else if (disksAreFull && !this.disksAreFull && view === this.view)
+      this.sendAfresh(this.inFlight, 0, nowMs);
   }
 
   private learnView(view: number): void {
     if (view <= this.view) return;
     this.view = view;
     this.primary = -1;
-    if (this.inFlight === null) return;
-    this.linkOffset = 0;
-    this.retryWaitMs = this.firstWaitMs;
-    this.sendCopy(this.platform.nowMs());
+    for (const flight of this.flights) this.sendAfresh(flight, 0, this.platform.nowMs());
   }
 
   private replyArrived(link: Link, memory: Memory, size: number): void {
-    const { inFlight, fields } = this;
+    const { inFlight, passing, fields } = this;
     const { words, bytes } = memory;
-    if (!u128Equal(words, replyHeader.word.client, fields.client, 0)) return;
+    if (inFlight === null || !u128Equal(words, replyHeader.word.client, fields.client, 0)) return;
+    const number = words[replyHeader.word.request]!;
+    const flight = number === passing?.number ? passing : inFlight;
     // The answer to a request that was sent twice may come twice.
-    if (inFlight === null || words[replyHeader.word.request]! < fields.request) return;
+    if (number !== flight.number && number <= inFlight.number + this.passed) return;
+    const { request, reader } = flight;
     const matches =
-      words[replyHeader.word.request] === fields.request &&
+      number === flight.number &&
       words[frame.word.release] === fields.release &&
-      bytes[replyHeader.at.operation] === inFlight.operation &&
-      u128Equal(
-        words,
-        replyHeader.word.requestChecksum,
-        inFlight.memory.words,
-        frame.word.checksum,
-      );
+      bytes[replyHeader.at.operation] === request.operation &&
+      u128Equal(words, replyHeader.word.requestChecksum, request.memory.words, frame.word.checksum);
     if (!matches) {
       link.drop("sent a reply that does not belong to its request");
       return;
     }
-    this.inFlight = null;
-    if (this.reader !== null && link !== this.reader && this.sends > 1) {
-      this.route?.avoid(this.reader, this.platform.nowMs());
-    }
-    this.latencyMs = this.platform.nowMs() - this.sentAtMs;
-    this.view = Math.max(this.view, words[frame.word.view]!);
-    this.primary = bytes[frame.at.replica]!;
+    const nowMs = this.platform.nowMs();
+    if (reader !== null && link !== reader && flight.sends > 1) this.route?.avoid(reader, nowMs);
+    this.sends = flight.sends;
+    this.latencyMs = nowMs - flight.sentAtMs;
     if (words[frame.word.view] !== this.replyView) this.epoch += 1;
     this.replyView = words[frame.word.view]!;
     copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
-    if (!isRead(inFlight.operation)) this.sessionTime.set(this.replyTime);
+    if (flight === passing) {
+      this.passing = null;
+      this.learnView(this.replyView);
+      this.primary = bytes[frame.at.replica]!;
+      // While reads follow each other, this is the only moment at which their link owes no answer.
+      if (nowMs >= inFlight.retryAtMs) this.sendCopy(inFlight, nowMs);
+      this.owner.replied(memory, size, true);
+      return;
+    }
+    this.land(true);
+    this.view = Math.max(this.view, this.replyView);
+    this.primary = bytes[frame.at.replica]!;
+    if (!isRead(request.operation)) this.sessionTime.set(this.replyTime);
     u128Copy(fields.parent, 0, words, replyHeader.word.context);
-    fields.request += 1;
     this.reuses = 0;
-    if (inFlight.operation === Operation.register) {
+    if (request.operation === Operation.register) {
       fields.session = u64ReadNumber(words, replyHeader.word.commit);
       const { next } = this;
       this.next = null;
       if (next === null) this.owner.registered(words[headerSize / 4]!);
       else this.send(next);
     } else {
-      this.owner.replied(memory, size);
+      this.owner.replied(memory, size, false);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Says why a session has no reply, for the messages of failed calls. Each text names the address of every replica. */
+/** Says why a session has no reply, for the messages of failed calls. Each text names the addresses concerned. */
 import type { Link } from "./link.ts";
 
 /** @param answers - Whether the replica behind a link without an error is known to be alive. */
@@ -32,6 +32,18 @@ export function whyNoReply(
   return links
     .map((link) => causeOf(link, answers(link)) || `${link.addressText} ${stateOf(link)}`)
     .join("; ");
+}
+
+/** The replicas have said so. One that is down may be the one with room. */
+export function whyDisksFull(
+  links: readonly Link[],
+  answers: (link: Link) => boolean,
+  hasSession: boolean,
+): string {
+  const waits = hasSession ? "writes" : "new clients";
+  const causes = links.map((link) => causeOf(link, answers(link))).filter((text) => text !== "");
+  const full = `the cluster's disks are full, so ${waits} wait until you free some space`;
+  return [full, ...causes].join("; ");
 }
 
 /** Between two sessions. */

@@ -46,6 +46,9 @@ export type ErrorCodes = (typeof ErrorCodes)[keyof typeof ErrorCodes];
  */
 export type Outcome = "none" | "unknown";
 
+/** Why the cluster did not answer. With `disk_full`, writes wait until it has disk space again. */
+export type Reason = "disk_full";
+
 const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_CLIENT_CLOSED: "The client is closed.",
   ERR_CLIENT_EVICTED: "The cluster evicted this client; create a new one.",
@@ -73,12 +76,20 @@ export class RequestError extends Error {
   readonly code: ErrorCodes;
   /** Whether the call's events may have been executed. */
   readonly outcome: Outcome;
+  /** Set if the cluster has said why it did not answer before the call timed out or was aborted. */
+  declare readonly reason?: Reason;
 
   /** @param detail - Extra information for the code's standard message; not a full sentence. */
-  constructor(code: ErrorCodes, outcome: Outcome = "none", detail = "", options?: ErrorOptions) {
+  constructor(
+    code: ErrorCodes,
+    outcome: Outcome = "none",
+    detail = "",
+    options?: ErrorOptions & { readonly reason?: Reason | undefined },
+  ) {
     super(detail === "" ? sentences[code] : withDetail(code, detail), options);
     this.code = code;
     this.outcome = outcome;
+    if (options?.reason !== undefined) this.reason = options.reason;
   }
 
   /** Returns the standard message for a code. */

@@ -31,6 +31,7 @@ import {
   writeReply,
 } from "../../src/wire/build.ts";
 import { writePongLevels } from "../../src/wire/cluster-size.ts";
+import { turnIntoDiskNotice } from "../../src/wire/disk-notice.ts";
 import { Command, frame, pongClientHeader, requestHeader } from "../../src/wire/header.ts";
 
 export interface Received {
@@ -80,6 +81,8 @@ export class FakeReplica {
   onHello: (hello: Hello) => string | null = () => null;
   /** It answers pings: it has opened its data file. */
   pongs = true;
+  /** A notice precedes each pong. */
+  disksFull = false;
   readonly server: Server;
   private readonly refused = new WeakSet<Socket>();
   private readonly sockets = new Set<Socket>();
@@ -91,7 +94,12 @@ export class FakeReplica {
   constructor(cluster = 0, secure?: tls.TlsOptions) {
     this.cluster[0] = cluster;
     const serve = (socket: Socket): void => this.serve(socket);
-    this.server = secure === undefined ? createServer(serve) : tls.createServer(secure, serve);
+    // A message that waits for an acknowledgement would be seconds late in a test's time.
+    const noDelay = true;
+    this.server =
+      secure === undefined
+        ? createServer({ noDelay }, serve)
+        : tls.createServer({ ...secure, noDelay }, serve);
     this.server.on("connection", (socket: Socket) => {
       this.connections += 1;
       this.accepted.add(socket);
@@ -191,6 +199,12 @@ export class FakeReplica {
         pongWords[pongClientHeader.word.pingTimestampMonotonic] = 1;
         writePongLevels(pongWords, { level, levelMin: 1, supported: level, max: level });
         resealHeader(pong, 0);
+      }
+      if (this.disksFull) {
+        const notice = pong.slice();
+        turnIntoDiskNotice({ bytes: notice, words: new Uint32Array(notice.buffer) });
+        socket.write(Buffer.concat([notice, pong]));
+        return;
       }
       socket.write(pong);
       return;

@@ -48,6 +48,10 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
   await Promise.all(replicas.map(start));
   await allFull();
   expect(await posted()).toBeGreaterThanOrEqual(acknowledged);
+  // The writer's own read passes its write.
+  await writer.lookupAccounts([1n]);
+  const late = writer.createAccounts([makeAccount(3n)], { timeoutMs: 500 });
+  await expect(late).rejects.toMatchObject({ outcome: "none", reason: "disk_full" });
   const { status, stdout } = pacioli([
     "status",
     "--cluster=0",

@@ -64,6 +64,11 @@ test("writes resume when a file size limit is raised, and a clock jump stays ign
   const reader = createClient({ cluster_id: 0n, replica_addresses: [String(port)] });
   await reader.lookupAccounts([1n]);
   reader.destroy();
+  // The write that stopped the server has executed since, and its client cannot read without the reply.
+  const waiting = client.createAccounts([makeAccount(4n)]);
+  await client.lookupAccounts([1n]);
+  const late = client.createAccounts([makeAccount(5n)], { timeoutMs: 0 });
+  await expect(late).rejects.toMatchObject({ code: "ERR_TIMEOUT", reason: "disk_full" });
   await says("the ledger ignores the jump");
   expect(server.log).not.toContain("available again");
   // A restart would not help.
@@ -72,7 +77,7 @@ test("writes resume when a file size limit is raised, and a clock jump stays ign
 
   execFileSync("prlimit", [`--pid=${server.processId}`, "--fsize=unlimited:"]);
   await says("available again");
-  await load;
+  await Promise.all([load, waiting]);
   const [created] = await client.createAccounts([makeAccount(3n)]);
   expect(Number(created!.timestamp / 1_000_000n)).toBeLessThan(Date.now() + yearMs / 2);
   const [payer] = await client.lookupAccounts([1n]);

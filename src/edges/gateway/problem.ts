@@ -5,7 +5,12 @@
  * a 503, whatever stopped it.
  */
 import { STATUS_CODES } from "node:http";
-import { ErrorCodes, type HistoryChanged, RequestError } from "../../core/request-error.ts";
+import {
+  ErrorCodes,
+  type HistoryChanged,
+  type Reason,
+  RequestError,
+} from "../../core/request-error.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 
 export const problemType = "application/problem+json";
@@ -14,6 +19,7 @@ interface About {
   readonly line?: number | undefined;
   readonly account?: string | undefined;
   readonly resume?: string | undefined;
+  readonly reason?: Reason | undefined;
 }
 
 /** It is no `Error`, because a stack trace would make refusing a request cost more than serving it. */
@@ -22,6 +28,7 @@ export class Problem {
   readonly line: number | undefined;
   readonly account: string | undefined;
   readonly resume: string | undefined;
+  readonly reason: Reason | undefined;
 
   constructor(
     readonly status: number,
@@ -33,6 +40,7 @@ export class Problem {
     this.line = about.line;
     this.account = about.account;
     this.resume = about.resume;
+    this.reason = about.reason;
   }
 }
 
@@ -60,6 +68,13 @@ export const outcomeUnknown = new Problem(
   "the request may or may not take effect; repeat it unchanged to find out",
 );
 
+/** The code stays, because it tells the caller what became of the request. */
+function withReason(problem: Problem, { reason }: RequestError): Problem {
+  if (reason === undefined) return problem;
+  const detail = `the cluster's disks are full; ${problem.detail}`;
+  return new Problem(problem.status, problem.code, detail, { reason });
+}
+
 export function found<T>(value: T | undefined, code: string, detail: string): T {
   if (value === undefined) throw new Problem(404, code, detail);
   return value;
@@ -77,7 +92,7 @@ export function problemOf(error: unknown, writes: boolean): Problem | null {
   if (error instanceof Problem) return error;
   if (error instanceof Refused) return problemOfRefusal(error, writes);
   if (!(error instanceof RequestError)) return null;
-  if (writes && error.outcome === "unknown") return outcomeUnknown;
+  if (writes && error.outcome === "unknown") return withReason(outcomeUnknown, error);
   switch (error.code) {
     case ErrorCodes.ERR_UNAUTHENTICATED:
       return unknownToken;
@@ -91,6 +106,6 @@ export function problemOf(error: unknown, writes: boolean): Problem | null {
       return new Problem(422, "too_large", error.message);
     default:
       // The message names the replicas' addresses, and the caller may be a stranger. It goes to the log.
-      return unavailable;
+      return withReason(unavailable, error);
   }
 }

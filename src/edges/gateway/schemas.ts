@@ -67,6 +67,7 @@ export const Problem = object(
     resume: optional(
       text("With history_changed: a cursor that continues without a gap, if there is one."),
     ),
+    reason: optional(text("With 503: disk_full if writes wait for disk space.", "disk_full")),
   },
   "Problem",
 );

@@ -49,8 +49,8 @@ const cancelledShiftsResults = ofClient(
       return remove(call);
     };
     const replied = client.replied.bind(client);
-    client.replied = (reply, size) => {
-      const { calls, operation } = client["sent"]!;
+    client.replied = (reply, size, passed) => {
+      const { calls, operation } = client[passed ? "passing" : "sent"]!;
       const resultWords = operationResultSize[operation]! / 4;
       let skipped = 0;
       for (const call of calls) {
@@ -60,7 +60,7 @@ const cancelledShiftsResults = ofClient(
           if (cancelled.has(call)) skipped += count;
         };
       }
-      replied(reply, size);
+      replied(reply, size, passed);
     };
   },
 );
@@ -78,9 +78,13 @@ const abandonRequest = ofClient(
     client.remove = (call) => {
       const outcome = remove(call);
       const sent = client["sent"];
-      if (outcome === "unknown" && sent?.calls.length === 1 && session["inFlight"] === sent) {
-        client["sent"] = null;
-        session["inFlight"] = null;
+      if (
+        outcome === "unknown" &&
+        sent?.calls.length === 1 &&
+        session["inFlight"]?.request === sent
+      ) {
+        client["land"](false);
+        session["land"](false);
         client["sendNext"]();
       }
       return outcome;

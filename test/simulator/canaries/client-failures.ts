@@ -13,10 +13,11 @@ const oneReplica: Canary = {
     const session = client["session"];
     const links = session["links"];
     const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (nowMs) => {
+    session["sendCopy"] = (flight, nowMs) => {
       Object.assign(session, { links: links.slice(0, 1) });
-      sendCopy(nowMs);
+      const isSent = sendCopy(flight, nowMs);
       Object.assign(session, { links });
+      return isSent;
     };
   },
 };

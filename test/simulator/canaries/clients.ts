@@ -23,14 +23,14 @@ export const newNumber = clientCanary(
   "a client sends a request again under another number",
   (session) => {
     const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (nowMs) => {
-      const inFlight = session["inFlight"];
-      if (session.sends > 0 && inFlight !== null) {
-        const { bytes, words } = inFlight.memory;
+    session["sendCopy"] = (flight, nowMs) => {
+      if (flight.sends > 0) {
+        const { bytes, words } = flight.request.memory;
         session["fields"].request += 1;
+        Object.assign(flight, { number: session["fields"].request });
         writeRequest(bytes, words, 0, session["fields"]);
       }
-      sendCopy(nowMs);
+      return sendCopy(flight, nowMs);
     };
   },
 );
@@ -40,14 +40,12 @@ export const newSession = clientCanary(
   "a client sends a request again in another session",
   (session) => {
     const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (nowMs) => {
-      const inFlight = session["inFlight"];
-      if (session.sends === 0 || inFlight === null || inFlight.operation === Operation.register) {
-        sendCopy(nowMs);
-        return;
-      }
-      session["inFlight"] = null;
-      session["renew"](inFlight);
+    session["sendCopy"] = (flight, nowMs) => {
+      const { sends, request } = flight;
+      if (sends === 0 || request.operation === Operation.register) return sendCopy(flight, nowMs);
+      session["land"](false);
+      session["renew"](request);
+      return false;
     };
   },
 );
@@ -58,9 +56,9 @@ export const oldReply = clientCanary(
   (session) => {
     const replyArrived = session["replyArrived"].bind(session);
     session["replyArrived"] = (link, memory, size) => {
-      const inFlight = session["inFlight"];
+      const inFlight = session["inFlight"]?.request;
       const { bytes, words } = memory;
-      if (inFlight !== null) {
+      if (inFlight !== undefined) {
         words[replyHeader.word.request] = session["fields"].request;
         bytes[replyHeader.at.operation] = inFlight.operation;
         const { requestChecksum } = replyHeader.word;

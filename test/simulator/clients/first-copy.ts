@@ -15,12 +15,13 @@ export function watchFirstCopies(
   world: World,
   onRequest: (reader: number) => void,
 ): readonly Link[] {
-  let last = "";
+  /** Of the last write and the last read. On full disks, copies of both alternate. */
+  const last = ["", ""];
   const check = (link: Link, request: Uint8Array): void => {
     const checksum = hex(request, frame.at.checksum);
-    if (checksum === last) return;
-    last = checksum;
     const reads = isRead(request[requestHeader.at.operation]!);
+    if (checksum === last[Number(reads)]) return;
+    last[Number(reads)] = checksum;
     onRequest(reads ? link.index : -1);
     if (reads) return;
     const primary = links[Number(readInteger(request, frame.at.view, 4)) % world.replicaCount]!;

@@ -1,0 +1,48 @@
+/**
+ * What the replicas say about their disks while a request is in flight (wire/disk-notice.ts). Each pong renews or ends
+ * the notice of its link.
+ *
+ * Invariant: notices decide only what errors say, and when reads are sent. A wrong one harms no write and no read.
+ */
+import { formatLevel } from "../core/format-level.ts";
+import { readPongLevels } from "../wire/cluster-size.ts";
+import type { Memory } from "./fields.ts";
+import type { Link } from "./link.ts";
+
+export class DiskNotices {
+  /** As of the last notice. A read that is logged cannot pass a write, because it would need the write's number. */
+  readsSkipLog = false;
+  /** Bit per link: its replica lacks space, and a notice has come since its last pong. */
+  private full = 0;
+  private fresh = 0;
+
+  /** For a new request. An idle session sends no pings, so what it has heard may be old. */
+  reset(): void {
+    this.full = 0;
+    this.fresh = 0;
+  }
+
+  onNotice({ index }: Link, { words }: Memory): void {
+    this.full |= 1 << index;
+    this.fresh |= 1 << index;
+    this.readsSkipLog = formatLevel(readPongLevels(words).level)?.readsSkipLog ?? true;
+  }
+
+  onPong(link: Link): void {
+    if ((this.fresh & (1 << link.index)) === 0) this.forget(link);
+    this.fresh &= ~(1 << link.index);
+  }
+
+  forget({ index }: Link): void {
+    this.full &= ~(1 << index);
+    this.fresh &= ~(1 << index);
+  }
+
+  get any(): boolean {
+    return this.full !== 0;
+  }
+
+  has({ index }: Link): boolean {
+    return (this.full & (1 << index)) !== 0;
+  }
+}
