@@ -576,6 +576,8 @@ export class Session implements LinkOwner {
 
   arrived(link: Link, memory: Memory, size: number): void {
     const { bytes, words } = memory;
+    // A busy link owes the next answer again before the next tick.
+    this.silentTicks[link.index] = 0;
     switch (bytes[frame.at.command]) {
       case Command.reply:
         this.replyArrived(link, memory, size);

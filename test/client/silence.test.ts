@@ -54,3 +54,13 @@ test("a replica that is slow and there keeps its connection, and is asked again"
   expect(answered).toBe(true);
   expect(replica.connections).toBe(1);
 });
+
+test("a connection that owes an answer at every tick, but gives them all, is kept", async () => {
+  const replica = await start();
+  replica.onRequest = (received) => void setTimeout(received.reply, 20);
+  const client = connect([replica]);
+  const readOn = (): void => void client.lookupAccounts([1n]).then(readOn, () => {});
+  readOn();
+  await pass(11_000);
+  expect(replica.connections).toBe(1);
+});
