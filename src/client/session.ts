@@ -18,9 +18,9 @@
  * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
  *
- * While replicas say that their disks are full, one read at a time may pass the write in flight (wire.md §7.5). The
- * write keeps its bytes and its retries, because an earlier copy may still execute. The read has the same parent and a
- * higher number, so it is answered only until the write executes, and it ends when the write does.
+ * While replicas say that their disks are full, one read at a time may pass the write in flight
+ * (docs/protocol/wire.md §7.5). The write keeps its bytes and its retries, because an earlier copy may still execute. The
+ * read has the same parent and a higher number, so it is answered only until the write executes, and ends with it.
  */
 
 import { assert } from "../core/assert.ts";
