@@ -3,9 +3,8 @@
  * is removed at the end.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { discardTree } from "../native/clean-up.ts";
 import { askToStop, childServerOptions } from "../service/child-server.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
@@ -46,7 +45,7 @@ export class TemporaryServer {
   /** The process's output until it listened. */
   startText = "";
   private child: ChildProcess | undefined;
-  private readonly remove = (): void => discardTree(this.folder);
+  private readonly remove = (): void => rmSync(this.folder, { recursive: true, force: true });
 
   /** @param folder - The server's own folder, which is removed with it. */
   constructor(

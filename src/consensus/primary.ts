@@ -122,6 +122,8 @@ export class Primary {
   private upgradeInFlight = false;
   /** Reads wait for this op although it may not be committed yet; see `readIndex`. */
   private readFloor = 0;
+  /** The same for the last pulse. */
+  private pulseFloor = 0;
   /** Items of the queue that are older than the last `upgrade` op, and so may hold reads. */
   private queuedBeforeUpgrade = 0;
   private readonly wall = new Uint32Array(2);
@@ -177,6 +179,7 @@ export class Primary {
     this.ticksSincePrepare = 0;
     this.ticksHeld = 0;
     this.readFloor = state.op;
+    this.pulseFloor = 0;
     this.queuedBeforeUpgrade = 0;
     this.parts.followers.reset();
     this.parts.progress.reset();
@@ -271,7 +274,13 @@ export class Primary {
     if (this.queuedBeforeUpgrade > 0 || this.parts.progress.isCutOff) return -1;
     const { wall } = this;
     if (this.parts.clock.wallNs(wall, 0) && this.pulseWanted(wall)) this.pulseAt(wall);
-    return Math.max(this.state.commitMax, this.readFloor);
+    return this.opToRead;
+  }
+
+  /** While disks are full, a pulse may never commit. No hold ends then anyway, so reads do not wait for it. */
+  get opToRead(): number {
+    const pulse = this.parts.pulses.paused ? 0 : this.pulseFloor;
+    return Math.max(this.state.commitMax, this.readFloor, pulse);
   }
 
   /** Whether a read with this index must wait for overdue holds of books. @param since - See `HoldGate.delaysRead`. */
@@ -617,8 +626,12 @@ export class Primary {
     writeOwnPrepare(message, this.fields, upgrade);
     this.noteOwn(message, true);
     this.replicate(message);
+    if (upgrade === null) {
+      this.pulseFloor = this.state.op;
+      return true;
+    }
     this.readFloor = this.state.op;
-    if (upgrade !== null) this.queuedBeforeUpgrade = this.queue.length;
+    this.queuedBeforeUpgrade = this.queue.length;
     return true;
   }
 

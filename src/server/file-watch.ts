@@ -7,7 +7,6 @@
  */
 
 import {
-  type BigIntStats,
   closeSync,
   constants,
   existsSync,
@@ -15,6 +14,7 @@ import {
   openSync,
   readlinkSync,
   readSync,
+  rmSync,
   statSync,
 } from "node:fs";
 import { copyFile, open, statfs, writeFile } from "node:fs/promises";
@@ -22,7 +22,6 @@ import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
-import { discard } from "../io/give-name.ts";
 import { withFlush } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
 import { platform } from "../native/platform.ts";
@@ -133,12 +132,7 @@ export class FileWatch {
   private look(): Fate {
     const { path, fd } = this;
     if (platform.openFilesKeepNames && awaitsDeletion(path)) return { kind: "deleted" };
-    let file: BigIntStats;
-    try {
-      file = fstatSync(fd, { bigint: true });
-    } catch {
-      return there; // The volume has failed, so nothing can be saved. The next read or write reports that.
-    }
+    const file = fstatSync(fd, { bigint: true });
     try {
       const named = statSync(path, { bigint: true });
       if (!this.numbered || (named.ino === file.ino && named.dev === file.dev)) return there;
@@ -216,7 +210,7 @@ async function copyContent(from: number, to: string): Promise<boolean> {
     );
     return false;
   } catch {
-    discard(to);
+    removeDraft(to);
   }
   // Other programs may need the remaining space, so do not fill the disk with an attempt that must fail.
   const { blocks, mode } = fstatSync(from);
@@ -273,6 +267,15 @@ async function makeCopy(from: number, to: string): Promise<string | null> {
   } catch (error) {
     return codeOf(error);
   } finally {
-    discard(draft);
+    removeDraft(draft);
+  }
+}
+
+/** Never throws: an exception would end the process and lose the data. */
+function removeDraft(draft: string): void {
+  try {
+    rmSync(draft, { force: true });
+  } catch {
+    // Then the draft could not be created either.
   }
 }

@@ -63,7 +63,7 @@ test("with one follower long full and the other down, new clients do not end the
   cluster.lookUp();
 });
 
-test("a write that loses its quorum to a full follower causes no election, so reads go on", () => {
+test("a write and a pulse that lose their quorum to a full follower hold up no read", () => {
   const cluster = withFullFollower();
   const { replica } = cluster.primary!;
   const { view } = replica;
@@ -71,7 +71,11 @@ test("a write that loses its quorum to a full follower causes no election, so re
   while (replica.op % checkpointInterval !== 0) cluster.ask();
   cluster.nodes[2]!.stop();
   writer.post(cluster.primary!);
+  wait(cluster, 0.05);
+  replica.pulses.fillTo(replica.op + 1);
+  // Its round begins before the primary knows that the pulse cannot commit.
+  cluster.lookUp();
   wait(cluster, 13);
-  expect([replica.view, replica.op]).toEqual([view, replica.commitMax + 1]);
+  expect([replica.view, replica.op]).toEqual([view, replica.commitMax + 2]);
   cluster.lookUp();
 });

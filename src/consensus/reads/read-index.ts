@@ -196,6 +196,9 @@ export class ReadIndex {
 
   /** Every 10 ms, in a cluster of several. */
   tick(): void {
-    if (this.isOpen && this.repeat.tick()) this.ask();
+    if (!this.isOpen) return;
+    // The round waits for a pulse that reads no longer need. The next `flush` begins another.
+    if (this.state.isPrimary && this.op > this.parts.primary.opToRead) this.view = -1;
+    else if (this.repeat.tick()) this.ask();
   }
 }

@@ -6,6 +6,7 @@
  * file is opened, but may answer everything else from its cache.
  */
 import {
+  closeSync,
   fdatasyncSync,
   fstatSync,
   futimesSync,
@@ -15,7 +16,6 @@ import {
   readlinkSync,
   writeSync,
 } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
 import { lookMs, unknownHolder } from "./lock-file.ts";
 import { isSameFile, type LockHolder } from "./lock-holder.ts";
 import { type LockLease, moment } from "./lock-lease.ts";
@@ -83,7 +83,7 @@ export class HeldLockFile {
   }
 
   close(): void {
-    if (this.fd !== null) closeQuietly(this.fd);
+    if (this.fd !== null) closeSync(this.fd);
     this.fd = null;
   }
 
@@ -91,12 +91,9 @@ export class HeldLockFile {
   private open(): void {
     const fd = openIfThere(this.path);
     if (fd === null) return;
-    try {
-      const holder = parseHolder(readFileSync(fd, "utf8"));
-      if (holder !== null && isSameLock(holder, this.own)) this.fd = fd;
-    } finally {
-      if (this.fd === null) closeQuietly(fd);
-    }
+    const holder = parseHolder(readFileSync(fd, "utf8"));
+    if (holder !== null && isSameLock(holder, this.own)) this.fd = fd;
+    else closeSync(fd);
   }
 
   private write(fd: number): void {
@@ -143,5 +140,5 @@ function openIfThere(path: string): number | null {
 
 /** The code of an error, for messages. */
 export function reasonOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code || String(error);
+  return (error as NodeJS.ErrnoException).code ?? String(error);
 }

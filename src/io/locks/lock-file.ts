@@ -28,8 +28,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
-import { discard, isLinkRefused, removeFile } from "../give-name.ts";
+import { isLinkRefused, removeFile } from "../give-name.ts";
 import { judge, type LockHolder, type OwnHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, isSameLock, parseHolder, parseLink } from "./lock-text.ts";
 import { sleep } from "./sleep.ts";
@@ -115,10 +114,10 @@ function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Re
   return unknownRefusal;
 }
 
-/** Never throws: a file that cannot be removed stays, as after a crash. So does another process's lock file. */
+/** Releases the lock. Leaves another process's lock file in place. */
 export function releaseLockFile(path: string, own: LockHolder): void {
   const holder = readLockFile(path);
-  if (holder !== null && isSameLock(holder, own)) discard(path);
+  if (holder !== null && isSameLock(holder, own)) removeFile(path);
 }
 
 /** The holder that the lock file names, running or not. Null if there is none or the file is unreadable. */
@@ -212,7 +211,7 @@ function createWhole(path: string, own: LockHolder): boolean {
       return createInPlace(path, own);
     throw error;
   } finally {
-    discard(draft);
+    removeFile(draft);
   }
 }
 
@@ -233,13 +232,11 @@ function writeNew(path: string, text: string): void {
     try {
       writeFileSync(fd, text);
       syncIfPossible(fd);
-    } catch (error) {
-      closeQuietly(fd);
-      throw error;
+    } finally {
+      closeSync(fd); // A network file system may report a full disk only now.
     }
-    closeSync(fd); // A network file system may report a full disk only now.
   } catch (error) {
-    discard(path);
+    removeFile(path);
     throw error;
   }
 }

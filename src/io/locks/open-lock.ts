@@ -4,10 +4,8 @@
  * Invariant: the lock counts only after it has been seen to refuse another open, because a runtime may drop the flag.
  */
 import { randomBytes } from "node:crypto";
-import { constants, fstatSync, openSync } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
+import { closeSync, constants, fstatSync, openSync, rmSync } from "node:fs";
 import { codeOf } from "../../native/file-errors.ts";
-import { discard } from "../give-name.ts";
 import type { Attempt } from "./kernel-lock.ts";
 import { isSameFile } from "./lock-holder.ts";
 
@@ -19,8 +17,8 @@ export function lockByOpening(path: string, fd: number): Attempt {
   if (held === "EAGAIN") return refusesAnyOpenFile(path) ? "ENOTSUP" : held;
   if (typeof held === "string") return held;
   const isOurFile = isSameFile(fstatSync(held), fstatSync(fd));
-  if (isOurFile && isRefused(path)) return () => closeQuietly(held);
-  closeQuietly(held);
+  if (isOurFile && isRefused(path)) return () => closeSync(held);
+  closeSync(held);
   return isOurFile ? "ENOTSUP" : "EAGAIN";
 }
 
@@ -36,7 +34,7 @@ function openLocked(path: string): number | string {
 
 function isRefused(path: string): boolean {
   const result = openLocked(path);
-  if (typeof result === "number") closeQuietly(result);
+  if (typeof result === "number") closeSync(result);
   return result === "EAGAIN";
 }
 
@@ -50,7 +48,7 @@ function refusesAnyOpenFile(path: string): boolean {
     return false;
   }
   const refuses = isRefused(probe);
-  closeQuietly(fd);
-  discard(probe);
+  closeSync(fd);
+  rmSync(probe, { force: true });
   return refuses;
 }
