@@ -46,14 +46,14 @@ function stateOf({ parts, paused, standby, state }: Place): string {
   return paused ? `${status}, paused` : status;
 }
 
-function diskOf({ index, disk, diskFull }: Place, { atlas }: Simulation): string {
+function diskOf({ index, disk, volume }: Place, { atlas }: Simulation): string {
   const damaged = atlas.damaged(index);
   const facts = [
     atlas.isLost(index) ? "was lost" : "",
     damaged > 0 ? `${damaged} damaged places` : "",
     disk.failing ? "fails" : "",
     disk.slowness > 1 ? "slow" : "",
-    diskFull ? "full" : "",
+    volume.isFull ? "full" : "",
   ];
   return facts.filter((fact) => fact !== "").join(", ");
 }

@@ -104,6 +104,8 @@ export class SimulatedDisk {
   reads = 0;
   writes = 0;
   syncs = 0;
+  /** Where the highest write to this file ends. */
+  writtenBytes = 0;
 
   private readonly medium: DiskSectors;
   /** A write-back has failed, and no process has seen the error. */
@@ -140,6 +142,7 @@ export class SimulatedDisk {
     this.inFlight.length = 0;
     this.medium.clear();
     this.errorUntold = false;
+    this.writtenBytes = 0;
   }
 
   /** Releases the disk, so that another one may use its memory. */
@@ -171,6 +174,8 @@ export class SimulatedDisk {
     operation.refused = this.failed && kind !== FileOperation.read;
     operation.completedBefore = this.completedWrites;
     if (kind === FileOperation.write && !operation.refused) this.takeContent(operation);
+    if (kind === FileOperation.write)
+      this.writtenBytes = Math.max(this.writtenBytes, fileAt + length);
     this.inFlight.push(operation);
     if (this.traps.size > 0 && kind !== FileOperation.sync) {
       for (const [name, trap] of this.traps) if (trap(kind, fileAt)) this.traps.delete(name);

@@ -17,6 +17,7 @@ import { Echoes } from "./echoes.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
 import { Failovers } from "./failovers.ts";
+import { FullDisks } from "./full-disks.ts";
 import type { Load, LoadOptions } from "./interfaces.ts";
 import { RaiseAmbush } from "./levels/raise-ambush.ts";
 import type { Rollout } from "./levels/rollout.ts";
@@ -59,9 +60,6 @@ export interface FaultsOwner {
 const slownessMax = 50;
 const slowUsMax = 10_000_000;
 
-/** A full disk gets room again after up to this time. Microseconds. */
-const fullUsMax = 10_000_000;
-
 /** Mean time between the returns of replicas after an outage. Microseconds. */
 const apartUsMax = 5_000_000;
 
@@ -80,6 +78,7 @@ export class Faults {
   readonly echoes: Echoes;
   readonly staleReads: StaleReads;
   readonly stops: CleanStops;
+  readonly fullDisks: FullDisks;
   private readonly ambush: Ambush;
   private readonly stragglers: Stragglers;
   private readonly damage: DiskDamage;
@@ -113,6 +112,7 @@ export class Faults {
     this.echoes = new Echoes(this);
     this.staleReads = new StaleReads(this);
     this.wrecks = new Wrecks(this, this.damage);
+    this.fullDisks = new FullDisks(this);
     this.stragglers = new Stragglers(this);
   }
 
@@ -145,7 +145,6 @@ export class Faults {
     );
     this.repeat("disk-error", options.diskErrorUs, () => this.failDisk());
     this.repeat("failed-sync", options.failedSyncUs, () => this.failedSyncs.strike(this.pick()));
-    this.repeat("disk-full", options.diskFullUs, () => this.fillDisk());
     this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk(this.pickDisk()));
     this.repeat("slot-rot", options.slotRotUs, () => this.wrecks.rotSlots(this.pickDisk()));
     this.repeat("zone-rot", options.zoneRotUs, () => this.wrecks.rotZones(this.pickDisk()));
@@ -161,6 +160,9 @@ export class Faults {
     this.again("rebuild-gap", options.rebuildGapUs, () => amnesia.rebuildWithGap(), amnesia.random);
     const readStale = (): void => staleReads.strike(this.primary());
     this.again("stale-read", options.staleReadUs, readStale, staleReads.random);
+    const { fullDisks } = this;
+    fullDisks.start();
+    this.again("disk-full", options.diskFullUs, () => fullDisks.strike(), fullDisks.random);
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
   }
@@ -292,7 +294,7 @@ export class Faults {
   private pause(): void {
     const place = this.pick();
     const durationUs = exponential(this.random, this.options.pauseMeanUs) + 1;
-    if (place.state !== PlaceState.up || place.paused || !this.mayStop(place)) return;
+    if (place.state === PlaceState.down || place.paused || !this.mayStop(place)) return;
     this.happened("pauses", place, () => `for ${durationUs} µs`);
     place.pause(durationUs);
   }
@@ -440,18 +442,6 @@ export class Faults {
     this.owner.loseDisk(place, downUs);
   }
 
-  private fillDisk(): void {
-    const place = this.pick();
-    const durationUs = this.random.below(fullUsMax);
-    if (place.diskFull) return;
-    place.diskFull = true;
-    place.fatalAllowed = true;
-    this.owner.callbacks.after(durationUs, () => {
-      place.diskFull = false;
-    });
-    this.happened("full disks", place, () => `for ${durationUs} µs`);
-  }
-
   /** Ends what lasts: paused, slow, sick, full and failing machines, cut and clogged links. */
   heal(): void {
     const { network, places, queue } = this.owner;
@@ -460,12 +450,12 @@ export class Faults {
     this.ambush.disarm();
     this.stops.heal();
     this.sicknesses.heal();
+    this.fullDisks.heal();
     network.healed = true;
     network.restoreLinks();
     network.unclog();
     for (const place of places) {
       place.disk.slowness = 1;
-      place.diskFull = false;
       place.disk.misdirectRead = null;
       place.disk.misdirectWrite = null;
       place.disk.traps.clear();

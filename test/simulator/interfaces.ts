@@ -16,6 +16,9 @@ import type { Queue } from "../../src/client/queue.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 
+/** What the clients of fillings.ts do, by endpoint. */
+export const roles = ["writer", "reader", "visitor"] as const;
+
 /** The settings of clients and the workload. The world draws them from the seed. */
 export interface LoadOptions {
   /** Sessions that the data files were formatted for. */
@@ -26,6 +29,8 @@ export interface LoadOptions {
   readonly programs: number;
   /** Programs set no time limits and keep their clients, so that nothing hides a pause. */
   readonly patient?: boolean;
+  /** Each client keeps to one of `roles`, behaves well and repeats its requests without backing off. */
+  readonly hasRoles?: boolean;
   /** Accounts that the workload works on, roughly. */
   readonly accounts: number;
   /** Events of a request at most. */
@@ -150,6 +155,8 @@ export interface Load {
    * @param replayed - Executed again after a restart: it was executed before, or was committed.
    */
   onPrepareExecuted(replica: number, op: number, prepare: Uint8Array, replayed: boolean): void;
+  /** A primary whose pulses are paused prepares this op, or takes it as the index of a read. */
+  onPausedOp?(op: number): void;
   /** A checkpoint has become durable on a replica. `id` has four words; copy it to keep it. */
   onCheckpoint(replica: number, op: number, id: Uint32Array): void;
   /** A replica has moved to a checkpoint of the cluster's: its next executed op is op + 1. */
@@ -170,6 +177,8 @@ export interface Load {
   readonly idle: boolean;
   /** One for each program. */
   readonly pauses?: readonly Pause[];
+  /** For how long this client has waited for its present answer; 0 if it waits for none. Microseconds. */
+  waitedUs?(client: number): number;
   /** Describes each waiting client, its request and its start time, for the report. */
   readonly waitingText?: string;
   /**

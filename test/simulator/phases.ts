@@ -10,6 +10,7 @@
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
+import type { Fillings } from "./fillings.ts";
 import type { Outages } from "./outages.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { exitUs, type Replicas } from "./replicas.ts";
@@ -58,7 +59,7 @@ export class Phases {
     private readonly simulation: Simulation,
     private readonly replicas: Replicas,
     /** Power failures or trials are all that happens, one after the other; null: faults as drawn. */
-    private readonly script: Outages | Trials | null,
+    private readonly script: Outages | Trials | Fillings | null,
     /** Of the faults. */
     private readonly random: Prng,
   ) {
@@ -185,6 +186,7 @@ export class Phases {
         else this.forsake(place, random.below(4));
       });
     }
+    this.core = faults.fullDisks.leaveOneFull(this.core);
     const { nightUs } = swarm;
     if (nightUs > 0) {
       // Some more is to be done in the morning.
@@ -223,6 +225,7 @@ export class Phases {
   private healPlace(place: Place): void {
     const { replicas } = this;
     place.clock.skewUs = this.random.range(-500_000, 500_000);
+    place.volume.free();
     if (place.paused) place.resume();
     const restarts = place.disk.failing || this.simulation.rollout.isOverdue(place);
     if (restarts && place.state !== PlaceState.down) {

@@ -29,7 +29,7 @@ import {
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
-import { type DiskSpace, Driver } from "../../src/server/driver.ts";
+import { Driver } from "../../src/server/driver.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
@@ -39,7 +39,7 @@ import { Computing } from "./computing.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import { DiskIo } from "./disk-io.ts";
 import { type Callbacks, type EventQueue, SimulatedEvent } from "./event-queue.ts";
-import { fileGrowth } from "./file-growth.ts";
+import { Volume } from "./file-growth.ts";
 import { type Launch, thisRelease } from "./levels/release.ts";
 import type { PlaceMemory } from "./memory.ts";
 import type { Network, Packet, Receiver } from "./network.ts";
@@ -88,9 +88,13 @@ export interface PlaceOwner {
   onMoved(place: Place): void;
   /** The process cannot go on. */
   onFatal(place: Place, text: string): void;
+  crash(place: Place, power: boolean, downUs: number): void;
   note(place: Place, event: string, detail: string): void;
   fail(reason: string): never;
 }
+
+/** From the end of a read-only server to its next start. Microseconds. */
+const reopenUs = 1000;
 
 let checksumInUse: ChecksumImplementation | null = null;
 
@@ -115,9 +119,7 @@ export class Place implements Receiver, SocketHost {
   executedMax = 0;
   /** Something was done to the machine after which the process may give up. */
   fatalAllowed = false;
-  diskFull = false;
-  /** Bytes of the data file that are allocated. */
-  fileBytes = 0;
+  readonly volume: Volume;
   /** It has moved to a checkpoint of the cluster's, whose blocks it may not have yet. */
   syncing = false;
   /** Data files that were replaced through `recover`. */
@@ -141,6 +143,7 @@ export class Place implements Receiver, SocketHost {
     private readonly owner: PlaceOwner,
   ) {
     this.name = standby ? `s${index}` : `r${index}`;
+    this.volume = new Volume(this, new DataFileLayout(options.format).gridAt, owner.callbacks);
     this.tickEvent = new Tick(this);
     this.turnEvent = new Turn(this);
   }
@@ -191,7 +194,9 @@ export class Place implements Receiver, SocketHost {
     const complete = (completion: Completion): void => this.complete(completion);
     const { computing, computeUs } = options;
     const { release, levelMax, changedPagesMax } = this.launch;
-    const growth = fileGrowth(this, gridAt, this.owner.callbacks);
+    const { volume } = this;
+    // The rules for full disks and missed ticks know only today's replica.
+    const growth = release.name === thisRelease.name ? volume.open(io) : null;
     const parts = release.composeReplica({
       io,
       computeIo:
@@ -199,7 +204,7 @@ export class Place implements Receiver, SocketHost {
           ? null
           : new Computing(computing, computeUs, this.owner.callbacks, alive, complete),
       file: 0,
-      fileSize: Math.max(gridAt, this.fileBytes),
+      fileSize: growth?.usableBytes ?? volume.fileBytes,
       time: this.clock,
       superblock,
       createBus: (pool, replica) => this.createBus(pool, replica, superblock.sequence),
@@ -221,8 +226,10 @@ export class Place implements Receiver, SocketHost {
       allocateWords: (count) => this.memory.allocateWords(count),
       allocateScratch: (count) => this.memory.allocateScratch(count),
       sparseMemory: garblingMemory((count) => this.memory.allocateWords(count)),
-      // Not yet `driver.extend`: a full disk stops a simulated member, while a real one waits for room.
-      extend: growth.extend,
+      extend:
+        growth === null
+          ? volume.extendOldRelease
+          : volume.checked((gridBytes, onDone) => driver.extend(gridBytes, onDone)),
       gridBlocksMax,
       log: (text) => this.owner.note(this, "log", text),
       onMoved: () => {
@@ -230,19 +237,16 @@ export class Place implements Receiver, SocketHost {
       },
       onFatal: (text) => this.giveUp(generation, text),
     });
-    const space: DiskSpace = {
-      path: this.name,
-      growth,
-      onRoom: null,
-      onFatal: (text) => this.giveUp(generation, text),
-    };
-    const driver = new Driver({
+    const driver: Driver = new Driver({
       parts,
       time: this.clock,
-      // The rules for full disks know only today's replica.
-      space: release.name === thisRelease.name ? space : null,
-      // Not yet: a paused process loses its ticks.
-      makesUpTicks: false,
+      space: growth && {
+        path: this.name,
+        growth,
+        onRoom: () => this.reopen(generation),
+        onFatal: (text) => this.giveUp(generation, text),
+      },
+      makesUpTicks: growth !== null,
       tickNetwork: () => this.messageBus?.tick(),
       isStopping: () => this.stopping,
       log: (_level, text) => this.owner.note(this, "log", text),
@@ -267,6 +271,13 @@ export class Place implements Receiver, SocketHost {
     });
   }
 
+  /** A read-only server has room again. Here its process ends, which is harder on it than closing the file. */
+  private reopen(generation: number): void {
+    this.owner.callbacks.after(0, () => {
+      if (generation === this.generation) this.owner.crash(this, false, reopenUs);
+    });
+  }
+
   /** When unsure, stop: nothing is acknowledged any more. The process ends a little later. */
   private giveUp(generation: number, text: string): void {
     if (generation !== this.generation) return;
@@ -281,6 +292,7 @@ export class Place implements Receiver, SocketHost {
     this.state = PlaceState.down;
     this.pausedUntilUs = 0;
     this.disk.crash(power);
+    this.volume.close();
     this.held.length = 0;
     this.parts = null;
     this.driver = null;
@@ -298,7 +310,7 @@ export class Place implements Receiver, SocketHost {
   /** The data file is another one, as long as when it was formatted. */
   forgetFile(): void {
     assert(this.state === PlaceState.down, "nobody uses the file");
-    this.fileBytes = 0;
+    this.volume.forgetFile();
     this.syncing = false;
     this.filesLost += 1;
   }

@@ -21,10 +21,12 @@ import { observeRuns } from "./observe-runs.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { stepClusterTime } from "./pulse-border.ts";
 import { watchReplacement } from "./reach/replacements.ts";
+import { watchRoom } from "./reach/room.ts";
 import type { Simulation } from "./simulation.ts";
 import { slowDownSync } from "./slow-syncs.ts";
 import { holdLog } from "./state-query.ts";
 import { type Counts, Kind } from "./trace.ts";
+import { watched } from "./watched.ts";
 
 /** A process that gave up, or that the faults killed, ends after this time. Microseconds. */
 export const exitUs = 1000;
@@ -180,9 +182,21 @@ export class Replicas {
     faults.amnesia.onComposed(place, parts);
     faults.echoes.onComposed(place, parts);
     faults.staleReads.onComposed(place, parts);
+    faults.fullDisks.onComposed(place, parts);
+    watchRoom(place, parts);
+    this.watchPausedOps(parts);
     slowDownSync(faults, place, parts);
     simulation.trials?.onComposed(parts);
     this.canary?.install(parts, { place, simulation });
+  }
+
+  private watchPausedOps({ replica }: ReplicaParts): void {
+    const { primary, pulses } = replica;
+    const note = (op: number): void => {
+      if (pulses.paused) this.simulation.load.onPausedOp?.(op);
+    };
+    primary["prepare"] = watched(primary["prepare"], { before: () => note(replica.op + 1) });
+    primary.delaysRead = watched(primary.delaysRead, { before: note });
   }
 
   private onExecuted(place: Place, op: number, prepare: Uint8Array): void {
@@ -252,7 +266,10 @@ export class Replicas {
     const unusable = budget.isDoomed(place) && /superblock/i.test(text);
     const refuses =
       unusable || this.raise.isRefusal(place, text) || wrecks.explainsRefusal(place, text);
-    if (!refuses && !place.fatalAllowed && !place.disk.failing && !place.diskFull) {
+    // A cluster member with the current code waits for room.
+    const stopsWhenFull = simulation.replicaCount === 1 || place.launch.release !== thisRelease;
+    const isFull = stopsWhenFull && /no space left/i.test(text);
+    if (!refuses && !place.fatalAllowed && !place.disk.failing && !isFull) {
       simulation.fail(`${place.name} gave up: ${text}`);
     }
     this.count("gave up");

@@ -20,6 +20,7 @@ import { Deliveries } from "./deliveries.ts";
 import { type DiskHost, SimulatedDisk } from "./disk.ts";
 import { Callbacks, EventQueue } from "./event-queue.ts";
 import { Faults, type FaultsOwner } from "./faults.ts";
+import { Fillings } from "./fillings.ts";
 import { type DiskImage, formattedImage, simulatedCluster } from "./formatted.ts";
 import type { CreateLoad, Load, LoadOptions, ReplicaView, World } from "./interfaces.ts";
 import { crowdFilters } from "./kernels.ts";
@@ -177,7 +178,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     const wanted = options.overrides.outages;
     const outages = wanted === undefined ? null : new Outages(this, this.random("outages"), wanted);
     this.trials = swarm.trials.length === 0 ? null : new Trials(this, swarm.trials);
-    this.phases = new Phases(this, this.replicas, outages ?? this.trials, faultRandom);
+    const script = outages ?? this.trials ?? (swarm.fillings ? new Fillings(this) : null);
+    this.phases = new Phases(this, this.replicas, script, faultRandom);
     this.load = options.createLoad(this);
   }
 

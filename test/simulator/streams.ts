@@ -31,6 +31,10 @@ export const Stream = {
   handovers: "handovers",
   /** Whether a seed consists of trials, and what happens in them. */
   trials: "trials",
+  /** When and which disks fill up. */
+  fullDisks: "full-disks",
+  /** Whether a seed consists of fillings, and what happens in them. */
+  fillings: "fillings",
   /** When and how replicas forget their heads. */
   amnesia: "amnesia",
   /** Which old messages they get then. */

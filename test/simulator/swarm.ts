@@ -15,6 +15,7 @@ import { drawAmnesia } from "./amnesia.ts";
 import { drawStopUs } from "./clean-stops.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
+import { drawFillings, withFillings } from "./fillings.ts";
 import type { LoadOptions } from "./interfaces.ts";
 import { drawOrigin } from "./levels/large-rows.ts";
 import { drawRollout, type RolloutPlan, towardsBooks } from "./levels/rollout.ts";
@@ -124,6 +125,8 @@ export interface Swarm {
   readonly faults: FaultOptions;
   /** If there are any, they are the only faults. */
   readonly trials: readonly Trial[];
+  /** Full disks are the only faults (`fillings.ts`). */
+  readonly fillings?: true;
   readonly rollout: RolloutPlan;
   readonly replicas: readonly ReplicaOptions[];
 }
@@ -148,6 +151,8 @@ export interface SwarmOverrides {
   readonly outages?: number;
   /** The only faults are those of these trials (`trials.ts`). */
   readonly trials?: readonly Trial[];
+  /** The only faults are full disks and absent members, and clients must be answered in time (`fillings.ts`). */
+  readonly fillings?: boolean;
   /** Of all replicas. */
   readonly checksum?: ChecksumImplementation;
   /** Kinds that are left out, by the names of `faultNames`; all other draws stay the same. */
@@ -342,6 +347,10 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     const without = ["themes", "books", "copies"];
     const calm = { ...overrides, replicas: Math.max(3, replicaCount), calm: true, without };
     return withTrials(drawSwarm(seed, { ...calm, trials: [] }), trials);
+  }
+  if (drawFillings(seed, overrides)) {
+    const calm = { ...overrides, replicas: Math.max(3, replicaCount), calm: true, streams: false };
+    return withFillings(drawSwarm(seed, { ...calm, fillings: false }));
   }
   const standbys = overrides.standbys ?? drawStandbys(seed, replicaCount);
   const journal = journals[random.below(journals.length)]!;
@@ -592,7 +601,7 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number, wide: bool
     misdirectedWriteUs: every(0.3, 5, 60),
     superblockUs: every(0.3, 5, 60),
     diskErrorUs: every(0.3, 10, 100),
-    diskFullUs: every(0.2, 20, 200),
+    diskFullUs: every(0.3, 5, 60),
     diskLossUs: every(0.3, 10, 100),
     resetUs: every(0.5, 1, 20),
     failedSyncUs: every(0.3, 5, 60),

@@ -25,6 +25,7 @@ export function drawTrials(seed: bigint, overrides: SwarmOverrides): readonly Tr
   const { trials, replicas, streams, outages, calm, mixed, books, copies, without } = overrides;
   if (trials !== undefined) return trials;
   if ([replicas, streams, outages].some((given) => given !== undefined)) return [];
+  if (overrides.fillings) return [];
   if (calm || mixed || books || copies || without?.includes("trials")) return [];
   const random = stream(seed, Stream.trials);
   if (!random.chance(0.1)) return [];

@@ -30,6 +30,7 @@ import { markCanaries } from "./marks.ts";
 import { promiseCanaries } from "./promises.ts";
 import { readCanaries } from "./reads.ts";
 import { repairCanaries } from "./repair.ts";
+import { roomCanaries } from "./room.ts";
 import { runCanaries } from "./runs.ts";
 import {
   endUnknownSessions,
@@ -85,4 +86,5 @@ export const canaries: readonly Canary[] = [
   ...readCanaries,
   ...promiseCanaries,
   ...fitnessCanaries,
+  ...roomCanaries,
 ];

@@ -54,7 +54,7 @@ export class Checkers {
   readonly timestamps: Timestamps;
   readonly checkpoints: Checkpoints;
   readonly liveness: Liveness;
-  private readonly deadlines: Deadlines | null;
+  readonly deadlines: Deadlines | null;
   private readonly fail: Fail;
   /** Accounts and changes of the reference that `money` has seen. */
   private changesSeen = 0;

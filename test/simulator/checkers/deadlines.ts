@@ -1,7 +1,10 @@
 /**
  * No request meets a hold of a book beyond its deadline. An op with requests begins before the deadline of every open
  * hold. A read shows no hold that was due at the newest op that any client had seen before the read was sent.
+ *
+ * No hold ends while a full disk pauses pulses. Reads and ops that post no entries may then meet it.
  */
+import { mayPostEntries } from "../../../src/protocol/operations.ts";
 import type { ReferenceBooks } from "../../reference/books/books.ts";
 import { deadlineOf } from "../../reference/books/rules.ts";
 import type { Fail } from "./history.ts";
@@ -12,6 +15,8 @@ const never = 2n ** 64n;
 export class Deadlines {
   /** By op: its timestamp, and the first deadline of the holds that are open after it. */
   private readonly ops = [{ time: 0n, deadline: never }];
+  /** Ops that a primary has prepared, or chosen as a read's index, while its pulses were paused. */
+  readonly pausedOps = new Set<number>();
 
   constructor(
     private readonly books: ReferenceBooks,
@@ -21,7 +26,9 @@ export class Deadlines {
   /** After the model has executed the op. */
   executed({ op, base, timestamp, requests }: ObservedPrepare): void {
     const before = this.ops[op - 1]!.deadline;
-    if (before <= base && requests[0]!.client !== "")
+    const isExcused =
+      this.pausedOps.has(op) && !requests.some(({ operation }) => mayPostEntries(operation));
+    if (before <= base && requests[0]!.client !== "" && !isExcused)
       this.fail(`op ${op} begins at time ${base}, and meets a hold that was due at ${before}`);
     let deadline = never;
     for (const hold of this.books.openHolds)
@@ -31,6 +38,7 @@ export class Deadlines {
 
   /** A read that was sent after the op `seen` shows the state after `op`. */
   read(seen: number, op: number): void {
+    for (let index = seen; index <= op; index += 1) if (this.pausedOps.has(index)) return;
     const { deadline } = this.ops[op]!;
     if (deadline <= this.ops[seen]!.time)
       this.fail(`a read of op ${op} meets a hold that was due at ${deadline}, before op ${seen}`);

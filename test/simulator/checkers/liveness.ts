@@ -42,6 +42,11 @@ export class Liveness {
     this.longestUs = Math.max(this.longestUs, this.waitedUs(waiting, nowUs));
   }
 
+  /** When the client first sent the request that it waits for, or null. */
+  sinceUs(client: number): number | null {
+    return this.waiting.get(client)?.sinceUs ?? null;
+  }
+
   healed(nowUs: number): void {
     this.healedUs = nowUs;
   }

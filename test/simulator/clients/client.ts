@@ -15,7 +15,7 @@ import type { Prng } from "../../../src/core/prng.ts";
 import { Operation } from "../../reference/operations.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { reads } from "../checkers/replay.ts";
-import type { World } from "../interfaces.ts";
+import { roles, type World } from "../interfaces.ts";
 import { exponential } from "../streams.ts";
 import { reasonName, requestText } from "../words.ts";
 import type { Workload } from "../workload/workload.ts";
@@ -82,6 +82,10 @@ export class Client {
     return `c${this.endpoint}`;
   }
 
+  private get role(): (typeof roles)[number] | undefined {
+    return this.house.world.options.hasRoles ? roles[this.endpoint] : undefined;
+  }
+
   /** After at most so long, begins a session. */
   private pause(mostUs: number): void {
     this.afterDelay(this.random.below(mostUs + 1), () => this.register());
@@ -116,6 +120,10 @@ export class Client {
     const { world, workload, manners } = this.house;
     const { session, random } = this;
     if (world.enough || session === null) return;
+    if (this.role === "visitor") {
+      this.end("leaves");
+      return;
+    }
     if (world.nowUs < this.quietUntilUs) {
       this.afterDelay(this.quietUntilUs - world.nowUs, () => this.next());
       return;
@@ -125,7 +133,8 @@ export class Client {
       this.offend(session);
       return;
     }
-    const { operation, body } = workload.next(session.bodySizeMax);
+    const only = this.role === "reader" ? Operation.lookupAccounts : undefined;
+    const { operation, body } = workload.next(session.bodySizeMax, only);
     this.send(session.begin(operation, body));
   }
 
@@ -198,7 +207,8 @@ export class Client {
         this.sendTo((primary + random.range(1, replicaCount - 1)) % replicaCount, request);
       }
     }
-    const doubled = Math.min(world.options.retryUs * 2 ** Math.min(repeats, 10), backoffUsMax);
+    const doublings = this.role === undefined ? Math.min(repeats, 10) : 0;
+    const doubled = Math.min(world.options.retryUs * 2 ** doublings, backoffUsMax);
     this.afterDelay(doubled + random.below(doubled + 1), () => this.repeat(request));
   }
 

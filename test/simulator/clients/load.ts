@@ -54,7 +54,10 @@ class SimulatedLoad implements Load {
       now: () => rightTime(wallClocks, world.nowUs) + this.clockOff,
     };
     const coarseClock = wallClocks.stepUs > 1 ? coarse : null;
-    const manners = drawManners(world.random("load.manners"));
+    const manners = {
+      ...drawManners(world.random("load.manners")),
+      ...(world.options.hasRoles ? { offenceShare: 0, crashShare: 0, beatUs: 0 } : {}),
+    };
     const themes = world.options.themed ? new Themes(world.seed) : null;
     const [bookRequest, copyRequest] = [this.bookRequests(), this.copyRequests()];
     const instead = (bodySizeMax: number) => copyRequest(bodySizeMax) ?? bookRequest(bodySizeMax);
@@ -136,6 +139,10 @@ class SimulatedLoad implements Load {
     this.clockOff = shown - rightTime(this.wallClocks, this.world.nowUs);
   }
 
+  onPausedOp(op: number): void {
+    this.checkers.deadlines?.pausedOps.add(op);
+  }
+
   onCheckpoint(replica: number, op: number, id: Uint32Array): void {
     this.checkers.checkpoints.durable(replica, op, id);
   }
@@ -181,6 +188,11 @@ class SimulatedLoad implements Load {
 
   get pauses(): readonly Pause[] {
     return this.programs.map((program) => program.pause);
+  }
+
+  waitedUs(client: number): number {
+    const { nowUs } = this.world;
+    return nowUs - (this.checkers.liveness.sinceUs(client) ?? nowUs);
   }
 
   get waitingText(): string {

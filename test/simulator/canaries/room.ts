@@ -1,0 +1,17 @@
+/** The fixes for outages on full disks, taken out one at a time. */
+import type { Canary } from "./canary.ts";
+
+export const roomCanaries: readonly Canary[] = [
+  {
+    name: "abandoning-has-no-vote",
+    what: "a syncing replica stays out of elections until the writes of an abandoned fetch end, also on a full disk",
+    replicasMin: 3,
+    install({ replica }) {
+      const joinEarly = replica["joinEarly"].bind(replica);
+      replica["joinEarly"] = () => {
+        // With room, those writes end within milliseconds, and the next vote finds the replica ready.
+        if (!(replica.fetching?.["abandoning"] && replica.lacksRoom)) joinEarly();
+      };
+    },
+  },
+];
