@@ -24,7 +24,7 @@ test("changes count as writes, also those of old clients; questions and sessions
 
 test.each([
   ["goes on when the file can grow", 0, /^room$/],
-  ["stops when the disk fails", Errno.io, /^growing 'books' failed with errno 5\./],
+  ["stops when the disk fails", Errno.io, /^growing 'books' failed: error 5 /],
 ])("it tries every second, and %s", (_, last, outcome) => {
   const { disk, said } = make([Errno.noSpace, Errno.fileTooBig, last]);
   for (let tick = 0; tick < 299; tick += 1) disk.tick();

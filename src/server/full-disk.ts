@@ -11,7 +11,7 @@
  * When the file can grow again, it is reopened. This mode is for a cluster of one; cluster-room.ts is for larger
  * ones.
  */
-import { isFull } from "../io/write-failure.ts";
+import { isFull, writeFailureText } from "../io/write-failure.ts";
 import { OperationKind, operationKind, operationMutates } from "../protocol/operations.ts";
 
 /** Interval between attempts to grow the file. Ticks of 10 ms. */
@@ -23,7 +23,7 @@ export function isWrite(operation: number): boolean {
 }
 
 export function growthFailureText(path: string, result: number): string {
-  return `growing '${path}' failed with errno ${-result}. Check the disk, then restart this replica.`;
+  return writeFailureText(`growing '${path}' failed`, result);
 }
 
 interface FullDiskOptions {

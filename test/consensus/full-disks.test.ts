@@ -226,7 +226,7 @@ test("a little room does not resume writes, and a failing disk stops the replica
   node.mayEnd = true;
   volume.error = Errno.io;
   reach(world, () => node.ended !== null, 2);
-  expect(node.ended).toMatch(/^growing 'file' failed with errno 5\./);
+  expect(node.ended).toMatch(/^growing 'file' failed: error 5 /);
 });
 
 test("a full follower stops no write, waits through a state sync and a restart, and catches up", () => {
