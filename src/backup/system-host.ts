@@ -1,12 +1,13 @@
 /** The real files, clocks and randomness behind host.ts. */
 
 import { randomFillSync } from "node:crypto";
-import { closeSync, constants, openSync, statSync } from "node:fs";
+import { constants, openSync, statSync } from "node:fs";
 import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { whenFree } from "../io/busy-files.ts";
 import { lockDataFile, unlockDataFile } from "../io/locks/data-file-lock.ts";
+import { closeQuietly } from "../native/clean-up.ts";
 import { syncDirectory } from "../native/create-data-file.ts";
 import { withFlush } from "../native/flush.ts";
 import { platform } from "../native/platform.ts";
@@ -28,7 +29,7 @@ const files: Files = {
   async syncFolder(path) {
     if (!platform.syncsFolders) return syncDirectory(path);
     const handle = withFlush(await open(path, "r"));
-    await handle.sync().finally(() => handle.close());
+    await handle.sync().finally(() => handle.close().catch(() => {}));
   },
   rename: (from, to) => whenFree(() => rename(from, to)),
   remove: (path) => whenFree(() => rm(path, { force: true })),
@@ -42,14 +43,14 @@ function lock(path: string): (() => void) | null {
   try {
     lockDataFile(path, fd);
   } catch (error) {
-    closeSync(fd);
+    closeQuietly(fd);
     if (!(error instanceof DataFileError)) throw error;
     if (error.code === DataFileErrorCode.locked) return null;
     throw new BackupError(error.message);
   }
   return () => {
     unlockDataFile(path, fd);
-    closeSync(fd);
+    closeQuietly(fd);
   };
 }
 

@@ -13,6 +13,7 @@ import { nearest } from "../formats/terminal/nearest.ts";
 import type { Terminal } from "../formats/terminal/terminal.ts";
 import { visible } from "../formats/terminal/visible.ts";
 import { IoBackendError } from "../io/open-io.ts";
+import { fileError, isVolumeFailure } from "../native/file-errors.ts";
 import type { Command } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { amqpCommand } from "./commands/amqp.ts";
@@ -101,6 +102,10 @@ export function explain(error: unknown): string {
   if (error instanceof DataFileError || error instanceof IoBackendError) return error.message;
   const shortage = shortageText(error);
   if (shortage !== null) return shortage;
+  const { code = "", syscall, path } = Object(error) as NodeJS.ErrnoException;
+  if (path !== undefined && isVolumeFailure(code)) return fileError(path, code).message;
+  if (code === "EROFS" || (code === "EIO" && syscall !== undefined))
+    return `a file cannot be used (${(error as Error).message}); check its disk and the system log.`;
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return `this is a bug; keep a copy of the data file and this text: ${text}`;
 }

@@ -3,8 +3,9 @@
  * is removed at the end.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
+import { discardTree } from "../native/clean-up.ts";
 import { askToStop, childServerOptions } from "../service/child-server.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
@@ -45,7 +46,7 @@ export class TemporaryServer {
   /** The process's output until it listened. */
   startText = "";
   private child: ChildProcess | undefined;
-  private readonly remove = (): void => rmSync(this.folder, { recursive: true, force: true });
+  private readonly remove = (): void => discardTree(this.folder);
 
   /** @param folder - The server's own folder, which is removed with it. */
   constructor(

@@ -10,10 +10,14 @@ const program = globalThis as { [place]?: Map<string, Promise<void>> };
 program[place] ??= new Map();
 const closing = program[place];
 
-/** Null if the file does not exist. */
+/** Null if the file does not exist or cannot be examined. Opening or using it then reports why. */
 export function identityOf(path: string): string | null {
-  const status = statSync(path, { bigint: true, throwIfNoEntry: false });
-  return status === undefined ? null : `${status.dev}:${status.ino}`;
+  try {
+    const { dev, ino } = statSync(path, { bigint: true });
+    return `${dev}:${ino}`;
+  } catch {
+    return null;
+  }
 }
 
 /** @param ended - Resolves when the file is free. Never rejects. */

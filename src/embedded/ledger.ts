@@ -224,9 +224,9 @@ function open(
       onStopped: (error) => {
         client?.destroy();
         closing.abort();
+        end(); // First, because `onFailure` may throw.
         if (client === null) reject(new Error(error ?? "the ledger was closed while it opened"));
         else if (error !== null) tell(new Error(error));
-        end();
       },
     });
     function tell(error: Error): void {

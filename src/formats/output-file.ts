@@ -3,12 +3,12 @@
  * a draft in the same folder.
  */
 import { randomBytes } from "node:crypto";
-import { rmSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "../io/files.ts";
 import { giveName, removeFile } from "../io/give-name.ts";
 import { isTaken, writeError } from "../io/new-files.ts";
+import { discardTree } from "../native/clean-up.ts";
 import { endBy } from "../service/stop-signals.ts";
 import { Appender } from "./appender.ts";
 
@@ -16,7 +16,7 @@ const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const temporaries = new Set<string>();
 
 function onSignal(signal: (typeof signals)[number]): void {
-  for (const path of temporaries) rmSync(path, { recursive: true, force: true });
+  for (const path of temporaries) discardTree(path);
   endBy(signal);
 }
 
@@ -36,11 +36,7 @@ export async function withTemporary<Result>(
   } finally {
     temporaries.delete(temporary);
     if (temporaries.size === 0) for (const signal of signals) process.off(signal, onSignal);
-    try {
-      rmSync(temporary, { recursive: true, force: true });
-    } catch {
-      // The name could not be created either, and that error is the one to report.
-    }
+    discardTree(temporary);
   }
 }
 
@@ -65,7 +61,7 @@ export function writeOutput<Result>(
       await appender.settled();
       await file.sync();
     } finally {
-      await file.close();
+      await file.close().catch(() => {}); // The sync has reported any lost write.
     }
     giveName(draft, path);
     removeFile(draft);

@@ -6,22 +6,14 @@
  * created survives a power cut; a creation that fails leaves nothing behind.
  */
 
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  openSync,
-  readSync,
-  rmSync,
-  type Stats,
-  statSync,
-} from "node:fs";
+import { constants, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "../native/addon.ts";
+import { closeQuietly } from "../native/clean-up.ts";
 import { createDataFile, type NewDataFile, trySyncDirectory } from "../native/create-data-file.ts";
 import {
   codeOf,
@@ -36,6 +28,7 @@ import { flushWeakness } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
 import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
 import { platform } from "../native/platform.ts";
+import { discard } from "./give-name.ts";
 import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
 import type { LockPatience } from "./locks/lock-patience.ts";
 
@@ -105,18 +98,18 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
     }
     return { path, fd, sizeBytes, directIo: options.directIo, readOnly, weakFlush, ...checked };
   } catch (error) {
-    if (creates) rmSync(path, { force: true });
+    if (creates) discard(path);
     if (locked) unlockDataFile(path, fd);
-    closeSync(fd);
+    closeQuietly(fd);
     throw error;
   }
 }
 
-/** Releases the lock and closes. No I/O on the file may be in flight. */
+/** Releases the lock and closes, on a failed volume too. No I/O on the file may be in flight. */
 export function closeDataFile(file: DataFile): void {
-  if (file.readFd !== file.fd) closeSync(file.readFd);
+  if (file.readFd !== file.fd) closeQuietly(file.readFd);
   if (!file.readOnly) unlockDataFile(file.path, file.fd);
-  closeSync(file.fd);
+  closeQuietly(file.fd);
 }
 
 export function isBlockDevice(path: string): boolean {
@@ -150,7 +143,7 @@ function open(path: string, directIo: boolean, readOnly: boolean, creates: boole
     if (creates && (code === "ENOENT" || code === "ENOTDIR")) throw noFolder(path);
     if (code !== "EINVAL" || !directIo) throw fileError(path, code);
     // The file may have been created before O_DIRECT was refused.
-    if (creates) rmSync(path, { force: true });
+    if (creates) discard(path);
     // Special files such as /dev/null refuse O_DIRECT too.
     throw (statusOf(path)?.isFile() ?? true) ? noDirectIo(path) : wrongKind(path);
   }

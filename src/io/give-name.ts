@@ -1,15 +1,19 @@
 /** Gives a finished draft its name, and never replaces a file that has taken that name meanwhile. */
 
-import { closeSync, linkSync, openSync, renameSync, rmSync } from "node:fs";
+import { closeSync, linkSync, openSync, renameSync, unlinkSync } from "node:fs";
 import { codeOf } from "../native/file-errors.ts";
 import { whenFreeSync } from "./busy-files.ts";
 
-/** Succeeds if it is absent. */
+/** Succeeds if it is absent. Not `rmSync`, whose errors may lack a code from Node.js 23 on. */
 export function removeFile(path: string): void {
-  whenFreeSync(() => rmSync(path, { force: true }));
+  try {
+    whenFreeSync(() => unlinkSync(path));
+  } catch (error) {
+    if (codeOf(error) !== "ENOENT") throw error;
+  }
 }
 
-/** Removes a file after a failure. */
+/** Removes a file that may as well stay, as after a crash. Never throws (native/clean-up.ts). */
 export function discard(path: string): void {
   try {
     removeFile(path);

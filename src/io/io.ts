@@ -235,6 +235,7 @@ export const Errno = {
   invalid: -22,
   fileTooBig: -27,
   noSpace: -28,
+  readOnly: -30,
   pipe: -32,
   /** A TLS handshake failed, or the peer broke a rule of TLS. */
   protocol: -71,

@@ -3,18 +3,11 @@
  * failure leaves none of the files behind.
  */
 
-import {
-  closeSync,
-  fsyncSync,
-  lstatSync,
-  mkdtempSync,
-  openSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { fsyncSync, lstatSync, mkdtempSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../core/user-error.ts";
+import { closeQuietly, discardTree } from "../native/clean-up.ts";
+import { codeOf } from "../native/file-errors.ts";
 import { whenFreeSync } from "./busy-files.ts";
 
 export interface NewFile {
@@ -42,7 +35,7 @@ export function writeNewFolder(folder: string, files: readonly NewFile[]): void 
     writeAllOrNone(made, files);
     whenFreeSync(() => renameSync(made, folder));
   } catch (error) {
-    if (draft !== null) rmSync(draft, { recursive: true, force: true });
+    if (draft !== null) discardTree(draft);
     throw writeError(error, folder);
   }
 }
@@ -67,11 +60,11 @@ function writeAllOrNone(folder: string, files: readonly NewFile[]): void {
         writeFileSync(fd, text);
         fsyncSync(fd);
       } finally {
-        closeSync(fd);
+        closeQuietly(fd);
       }
     }
   } catch (error) {
-    for (const path of created) rmSync(path, { force: true });
+    for (const path of created) discardTree(path);
     throw error;
   }
 }
@@ -86,6 +79,6 @@ export function writeError(error: unknown, path: string): unknown {
     );
   }
   return new UserError(
-    `'${path}' cannot be created (${code}); check that its folder exists, is writable and has free space.`,
+    `'${path}' cannot be created (${codeOf(error)}); check that its folder exists, is writable and has free space.`,
   );
 }

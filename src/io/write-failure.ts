@@ -9,10 +9,29 @@ export function isFull(result: number): boolean {
   return result === Errno.noSpace || result === Errno.quotaExceeded || result === Errno.fileTooBig;
 }
 
+/**
+ * The cause and its remedy, without a full stop: the caller adds what to do after that. The number is that of Linux.
+ * @param result - A negative errno.
+ */
+export function diskFailureText(result: number): string {
+  const error = `error ${-result}`;
+  const check = "check the disk and the system log";
+  switch (result) {
+    case Errno.noSpace:
+    case Errno.quotaExceeded:
+      return `no space left (${error}); free some space`;
+    case Errno.fileTooBig:
+      return `${error} (file too large); raise the limit ('ulimit -f') or use another file system`;
+    case Errno.readOnly:
+      return `${error} (the file system has turned read-only); ${check}, mount it read-write again`;
+    case Errno.io:
+      return `${error} (I/O error); ${check}`;
+    default:
+      return `${error}; ${check}`;
+  }
+}
+
 /** @param what - For example "cannot write op 7". @param result - A negative errno. */
 export function writeFailureText(what: string, result: number): string {
-  if (result === Errno.noSpace || result === Errno.quotaExceeded) {
-    return `${what}: no space left (error ${-result}). Free some space, then restart this replica.`;
-  }
-  return `${what}: error ${-result}. Check the disk before you restart this replica.`;
+  return `${what}: ${diskFailureText(result)}, then restart.`;
 }

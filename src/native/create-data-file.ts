@@ -5,21 +5,14 @@
  */
 
 import { spawnSync } from "node:child_process";
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  statfsSync,
-  writeSync,
-} from "node:fs";
+import { constants, fstatSync, ftruncateSync, openSync, statfsSync, writeSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "./addon.ts";
+import { closeQuietly } from "./clean-up.ts";
 import { codeOf, fileError, isNoSpace, noSpace } from "./file-errors.ts";
 import { flushSync } from "./flush.ts";
 import { freeSpaceOf } from "./free-space.ts";
@@ -187,6 +180,6 @@ function flushPath(path: string, flags: number): void {
   try {
     flushSync(fd);
   } finally {
-    closeSync(fd);
+    closeQuietly(fd);
   }
 }

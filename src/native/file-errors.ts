@@ -8,11 +8,16 @@ import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import type { FreeSpace } from "./free-space.ts";
 import { savedCopyText } from "./saved-copy.ts";
 
-/** The `code` of a system error. */
+/** The `code` of a system error. Never empty, although that of `rmSync` may be. */
 export function codeOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
   if (typeof code !== "string") throw error; // Not a system error: a bug.
-  return code;
+  return code || "UNKNOWN";
+}
+
+/** How a volume says that it has turned read-only, has failed or is gone. */
+export function isVolumeFailure(code: string): boolean {
+  return ["EROFS", "EIO", "ENODEV", "ENXIO", "ESTALE", "ENOTCONN"].includes(code);
 }
 
 export const directIoAdvice = "use --direct-io=off to run through the page cache.";

@@ -39,7 +39,8 @@ import { loadAddon } from "../native/addon.ts";
 import type { RowKernels } from "../native/row-kernels.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
-import type { SparseMemory, StorageOptions } from "../storage/options.ts";
+import { isReadFailure } from "../storage/grid/verified-read.ts";
+import type { DamagedBlock, SparseMemory, StorageOptions } from "../storage/options.ts";
 import {
   filterCacheBytesDefault,
   type RunOptions,
@@ -251,12 +252,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     commitAhead: options.commitAhead,
     extend: options.extend,
     counters: counters.storage,
-    onDamaged: (block) => {
-      onFatal(
-        `${block.name} is damaged (${block.reason}) and no other replica has a copy; ` +
-          `${lossRemedy(format.replicaCount)}.`,
-      );
-    },
+    onDamaged: (block) => onFatal(lostBlockText(block, format.replicaCount)),
     onFatal,
   });
   const seed = startSeed(superblock.sequence * 16 + format.replica, options.time);
@@ -446,4 +442,12 @@ function startSeed(number: number, time: Time): number {
   let seed = number >>> 0;
   for (const word of clocks) seed = (Math.imul(seed, 0x9e37_79b1) ^ word) >>> 0;
   return seed;
+}
+
+/** A volume that is gone fails reads too. Its data may be whole, and a restore would lose the newest of it. */
+function lostBlockText({ name, reason }: DamagedBlock, replicaCount: number): string {
+  const remedy = lossRemedy(replicaCount);
+  return isReadFailure(reason)
+    ? `${name} is unreadable (${reason}); check the disk and the system log, restart, and only if this recurs, ${remedy}.`
+    : `${name} is damaged (${reason}) and no other replica has a copy; ${remedy}.`;
 }

@@ -44,7 +44,7 @@ export function removeLeftDrafts(path: string): void {
       if (error instanceof DataFileError) continue;
       throw error;
     }
-    removeFile(draft);
+    discard(draft);
     closeDataFile(file);
   }
 }

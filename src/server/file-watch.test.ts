@@ -52,6 +52,13 @@ function pass(ticks: number): string[] {
   return said.slice(before);
 }
 
+test("a volume that fails even fstat ends neither the checks nor the stop", async () => {
+  watch = new FileWatch(path, 2 ** 30, true, (_, text) => said.push(text));
+  pass(look);
+  await watch.save();
+  expect(said).toEqual([]);
+});
+
 test("a file that stays where it is, is written to and grows is no news, also at the end", async () => {
   writeFileSync(path, "more of the books");
   expect(pass(3 * repeat)).toEqual([]);

@@ -7,6 +7,7 @@
  */
 
 import {
+  type BigIntStats,
   closeSync,
   constants,
   existsSync,
@@ -14,7 +15,6 @@ import {
   openSync,
   readlinkSync,
   readSync,
-  rmSync,
   statSync,
 } from "node:fs";
 import { copyFile, open, statfs, writeFile } from "node:fs/promises";
@@ -22,6 +22,7 @@ import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
+import { discard } from "../io/give-name.ts";
 import { withFlush } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
 import { platform } from "../native/platform.ts";
@@ -132,7 +133,12 @@ export class FileWatch {
   private look(): Fate {
     const { path, fd } = this;
     if (platform.openFilesKeepNames && awaitsDeletion(path)) return { kind: "deleted" };
-    const file = fstatSync(fd, { bigint: true });
+    let file: BigIntStats;
+    try {
+      file = fstatSync(fd, { bigint: true });
+    } catch {
+      return there; // The volume has failed, so nothing can be saved. The next read or write reports that.
+    }
     try {
       const named = statSync(path, { bigint: true });
       if (!this.numbered || (named.ino === file.ino && named.dev === file.dev)) return there;
@@ -210,7 +216,7 @@ async function copyContent(from: number, to: string): Promise<boolean> {
     );
     return false;
   } catch {
-    removeDraft(to);
+    discard(to);
   }
   // Other programs may need the remaining space, so do not fill the disk with an attempt that must fail.
   const { blocks, mode } = fstatSync(from);
@@ -267,15 +273,6 @@ async function makeCopy(from: number, to: string): Promise<string | null> {
   } catch (error) {
     return codeOf(error);
   } finally {
-    removeDraft(draft);
-  }
-}
-
-/** Never throws: an exception would end the process and lose the data. */
-function removeDraft(draft: string): void {
-  try {
-    rmSync(draft, { force: true });
-  } catch {
-    // Then the draft could not be created either.
+    discard(draft);
   }
 }

@@ -4,9 +4,10 @@
  * under the final name can always be opened, even after a crash. A failure leaves nothing behind. A block device is
  * formatted in place.
  */
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { closeDataFile, fileError, isBlockDevice } from "../io/files.ts";
+import { discard } from "../io/give-name.ts";
 import { openIo } from "../io/open-io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import {
@@ -68,7 +69,7 @@ export async function formatFile(options: FormatFileOptions): Promise<void> {
   });
   await new Promise<void>((resolve) => io.stop(resolve));
   const error = failure ?? (draft === null ? null : publishDraft(draft, path));
-  if (draft !== null) rmSync(draft, { force: true });
+  if (draft !== null) discard(draft);
   closeDataFile(file);
   if (error !== null) throw error;
 }

@@ -6,10 +6,12 @@
  * zeroed first and the copies are written when all else is durable: a file whose formatting was
  * interrupted has no superblock and is refused, never half accepted, whatever it held before.
  */
+
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { headerSize, replySlotSize, sectorSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { diskFailureText } from "../io/write-failure.ts";
 import {
   checkFormatOptions,
   DataFileLayout,
@@ -168,7 +170,7 @@ class Formatting {
 
   private check(completion: Completion, what: string): boolean {
     if (completion.result >= 0) return true;
-    const text = `Cannot ${what}: error ${-completion.result}.`;
+    const text = `Cannot ${what}: ${diskFailureText(completion.result)}, then try again.`;
     this.error = new DataFileError(DataFileErrorCode.io, text);
     return false;
   }

@@ -74,6 +74,12 @@ export function mount(folder, ...args) {
   return folder;
 }
 
+/** Makes an ext4 file system in a new image, and mounts it. It reserves nothing for root. */
+export function ext4(folder, image, mebibytes) {
+  run("mkfs.ext4", "-q", "-F", "-m0", "-b4096", "-N64", "-Jsize=4", image, `${mebibytes}M`);
+  return mount(folder, "-o", "loop", image);
+}
+
 /** Writes a file that takes all space but some. Bytes. */
 export function fill(path, left = 0) {
   if (left > 0) appendFileSync(`${path}.left`, new Uint8Array(left));

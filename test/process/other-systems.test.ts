@@ -66,7 +66,7 @@ test("on macOS, one failed flush stops the ledger, or fails a backup", () => {
     await post(books).then(() => books.close(), () => console.log("not acknowledged"));`,
   );
   expect(stdout).toMatch(/cannot write .*\(EIO\)/);
-  expect(stdout).toContain("error 5. Check the disk");
+  expect(stdout).toContain("error 5 (I/O error); check the disk");
   expect(stdout).toContain("not acknowledged");
   expect(stderr).toBe("");
 });
@@ -94,7 +94,7 @@ test("on Windows, files get their names without hard links and despite a virus s
   const setUp = `
     fs.linkSync = () => fail("EISDIR");
     const scanned = new Set();
-    for (const [calls, name] of [[fs, "renameSync"], [fs, "rmSync"], [fs.promises, "rename"]]) {
+    for (const [calls, name] of [[fs, "renameSync"], [fs, "unlinkSync"], [fs.promises, "rename"]]) {
       const call = calls[name];
       calls[name] = (path, more) => {
         if (scanned.has(path)) return call(path, more);

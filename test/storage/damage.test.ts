@@ -263,7 +263,7 @@ describe("fatal errors", () => {
     world.file.failAtWrite = world.file.writes + 21;
     const { code, text } = runUntilFatal(world);
     expect(code).toBe(FatalCode.writeFailed);
-    expect(text).toMatch(/^writing grid block \d+ failed \(errno 5\)/);
+    expect(text).toMatch(/^writing grid block \d+ failed: error 5 \(I\/O error\)/);
   });
 
   test("no space left", () => {

@@ -107,7 +107,7 @@ describe("replies", () => {
     replies.write(2, buffer, 0, () => texts.push("done"));
     io.run();
     expect(texts).toEqual([
-      "cannot write client reply slot 2: error 5. Check the disk before you restart this replica.",
+      "cannot write client reply slot 2: error 5 (I/O error); check the disk and the system log, then restart.",
     ]);
   });
 

@@ -298,7 +298,7 @@ describe("updates", () => {
       superblock.updateView(1, 1, 0, noHeaders, 0, () => texts.push("durable"));
       io.run();
       expect(texts).toEqual([
-        `cannot write superblock copy ${write - 1}: error 5. Check the disk before you restart this replica.`,
+        `cannot write superblock copy ${write - 1}: error 5 (I/O error); check the disk and the system log, then restart.`,
       ]);
     }
   });

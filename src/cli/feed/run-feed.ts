@@ -72,7 +72,15 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
       idleMs,
       failuresMax: once ? 5 : Number.POSITIVE_INFINITY,
       once,
-    })).finally(() => file?.save());
+    })).catch((error: unknown) => {
+      try {
+        file?.save();
+      } catch {
+        // The first failure is the one to report. An older cursor only repeats events.
+      }
+      throw error;
+    });
+    file?.save();
   } finally {
     file?.close();
   }

@@ -4,15 +4,7 @@
  * It is one line of fixed length within one sector, overwritten in place: a crash leaves the old or the new cursor, and
  * the lock stays with the file. An empty file has no cursor yet.
  */
-import {
-  closeSync,
-  constants,
-  fdatasyncSync,
-  fstatSync,
-  openSync,
-  readFileSync,
-  writeSync,
-} from "node:fs";
+import { constants, fdatasyncSync, fstatSync, openSync, readFileSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { UserError } from "../../core/user-error.ts";
 import { syncDirectory } from "../../io/files.ts";
@@ -21,6 +13,7 @@ import {
   unlockDataFile,
   whenDataFileLockLost,
 } from "../../io/locks/data-file-lock.ts";
+import { closeQuietly } from "../../native/clean-up.ts";
 import { checkCursor } from "./events.ts";
 import { reasonOf } from "./runner.ts";
 
@@ -81,7 +74,7 @@ export class CursorFile implements CursorStore {
   close(): void {
     this.isOurs = false;
     unlockDataFile(this.path, this.fd);
-    closeSync(this.fd);
+    closeQuietly(this.fd);
   }
 
   private inUse(): UserError {

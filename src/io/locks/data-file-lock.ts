@@ -18,9 +18,10 @@
  * cover writes that its system had already queued for the volume. Nor does it cover a virtual machine whose clocks also
  * stopped, until its next renewal.
  */
-import { closeSync, fstatSync, readlinkSync, realpathSync, utimesSync } from "node:fs";
+import { fstatSync, readlinkSync, realpathSync, utimesSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
+import { closeQuietly } from "../../native/clean-up.ts";
 import { codeOf, fileError, fileInUse } from "../../native/file-errors.ts";
 import { findEarlierHolder, leadsTo } from "./earlier-holder.ts";
 import { claimDevice, type KernelLocks, lockByKernel } from "./kernel-lock.ts";
@@ -111,7 +112,7 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
     heldLocks.set(fd, { own, kernel, claim: claimed, lockPaths: taken, renewal });
     locksOfThread.add(own.details.id);
   } catch (error) {
-    if (claimed !== null) closeSync(claimed);
+    if (claimed !== null) closeQuietly(claimed);
     kernel.release();
     throw error;
   }
@@ -135,19 +136,16 @@ export function confirmDataFileLock(path: string, fd: number): void {
   if (holder === null || !isSameLock(holder, held.own)) throw inUse(path, holder, held.own);
 }
 
-/** No I/O on the file may be in flight. Call it before the file is closed. */
+/** No I/O on the file may be in flight. Call it before the file is closed. Succeeds on a failed volume too. */
 export function unlockDataFile(_path: string, fd: number): void {
   const held = heldLocks.get(fd);
   heldLocks.delete(fd);
   if (held === undefined) return;
   held.renewal?.stop();
   locksOfThread.delete(held.own.details.id);
-  try {
-    for (const lockPath of held.lockPaths) releaseLockFile(lockPath, held.own);
-  } finally {
-    if (held.claim !== null) closeSync(held.claim);
-    held.kernel.release();
-  }
+  for (const lockPath of held.lockPaths) releaseLockFile(lockPath, held.own);
+  if (held.claim !== null) closeQuietly(held.claim);
+  held.kernel.release();
 }
 
 /**

@@ -6,7 +6,6 @@
  * file is opened, but may answer everything else from its cache.
  */
 import {
-  closeSync,
   fdatasyncSync,
   fstatSync,
   futimesSync,
@@ -16,6 +15,7 @@ import {
   readlinkSync,
   writeSync,
 } from "node:fs";
+import { closeQuietly } from "../../native/clean-up.ts";
 import { lookMs, unknownHolder } from "./lock-file.ts";
 import { isSameFile, type LockHolder } from "./lock-holder.ts";
 import { type LockLease, moment } from "./lock-lease.ts";
@@ -83,7 +83,7 @@ export class HeldLockFile {
   }
 
   close(): void {
-    if (this.fd !== null) closeSync(this.fd);
+    if (this.fd !== null) closeQuietly(this.fd);
     this.fd = null;
   }
 
@@ -91,9 +91,12 @@ export class HeldLockFile {
   private open(): void {
     const fd = openIfThere(this.path);
     if (fd === null) return;
-    const holder = parseHolder(readFileSync(fd, "utf8"));
-    if (holder !== null && isSameLock(holder, this.own)) this.fd = fd;
-    else closeSync(fd);
+    try {
+      const holder = parseHolder(readFileSync(fd, "utf8"));
+      if (holder !== null && isSameLock(holder, this.own)) this.fd = fd;
+    } finally {
+      if (this.fd === null) closeQuietly(fd);
+    }
   }
 
   private write(fd: number): void {
@@ -140,5 +143,5 @@ function openIfThere(path: string): number | null {
 
 /** The code of an error, for messages. */
 export function reasonOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException).code ?? String(error);
+  return (error as NodeJS.ErrnoException).code || String(error);
 }

@@ -28,7 +28,8 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { isLinkRefused, removeFile } from "../give-name.ts";
+import { closeQuietly } from "../../native/clean-up.ts";
+import { discard, isLinkRefused, removeFile } from "../give-name.ts";
 import { judge, type LockHolder, type OwnHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, isSameLock, parseHolder, parseLink } from "./lock-text.ts";
 import { sleep } from "./sleep.ts";
@@ -114,10 +115,10 @@ function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Re
   return unknownRefusal;
 }
 
-/** Releases the lock. Leaves another process's lock file in place. */
+/** Never throws: a file that cannot be removed stays, as after a crash. So does another process's lock file. */
 export function releaseLockFile(path: string, own: LockHolder): void {
   const holder = readLockFile(path);
-  if (holder !== null && isSameLock(holder, own)) removeFile(path);
+  if (holder !== null && isSameLock(holder, own)) discard(path);
 }
 
 /** The holder that the lock file names, running or not. Null if there is none or the file is unreadable. */
@@ -211,7 +212,7 @@ function createWhole(path: string, own: LockHolder): boolean {
       return createInPlace(path, own);
     throw error;
   } finally {
-    removeFile(draft);
+    discard(draft);
   }
 }
 
@@ -232,11 +233,13 @@ function writeNew(path: string, text: string): void {
     try {
       writeFileSync(fd, text);
       syncIfPossible(fd);
-    } finally {
-      closeSync(fd); // A network file system may report a full disk only now.
+    } catch (error) {
+      closeQuietly(fd);
+      throw error;
     }
+    closeSync(fd); // A network file system may report a full disk only now.
   } catch (error) {
-    removeFile(path);
+    discard(path);
     throw error;
   }
 }

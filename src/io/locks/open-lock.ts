@@ -4,8 +4,10 @@
  * Invariant: the lock counts only after it has been seen to refuse another open, because a runtime may drop the flag.
  */
 import { randomBytes } from "node:crypto";
-import { closeSync, constants, fstatSync, openSync, rmSync } from "node:fs";
+import { constants, fstatSync, openSync } from "node:fs";
+import { closeQuietly } from "../../native/clean-up.ts";
 import { codeOf } from "../../native/file-errors.ts";
+import { discard } from "../give-name.ts";
 import type { Attempt } from "./kernel-lock.ts";
 import { isSameFile } from "./lock-holder.ts";
 
@@ -17,8 +19,8 @@ export function lockByOpening(path: string, fd: number): Attempt {
   if (held === "EAGAIN") return refusesAnyOpenFile(path) ? "ENOTSUP" : held;
   if (typeof held === "string") return held;
   const isOurFile = isSameFile(fstatSync(held), fstatSync(fd));
-  if (isOurFile && isRefused(path)) return () => closeSync(held);
-  closeSync(held);
+  if (isOurFile && isRefused(path)) return () => closeQuietly(held);
+  closeQuietly(held);
   return isOurFile ? "ENOTSUP" : "EAGAIN";
 }
 
@@ -34,7 +36,7 @@ function openLocked(path: string): number | string {
 
 function isRefused(path: string): boolean {
   const result = openLocked(path);
-  if (typeof result === "number") closeSync(result);
+  if (typeof result === "number") closeQuietly(result);
   return result === "EAGAIN";
 }
 
@@ -48,7 +50,7 @@ function refusesAnyOpenFile(path: string): boolean {
     return false;
   }
   const refuses = isRefused(probe);
-  closeSync(fd);
-  rmSync(probe, { force: true });
+  closeQuietly(fd);
+  discard(probe);
   return refuses;
 }

@@ -2,9 +2,10 @@
  * Reads a file that this process has just written from its disk. The page cache would show what was meant to be written,
  * so it is dropped or bypassed as before a start (native/page-cache.ts), as far as the system allows.
  */
-import { closeSync, fstatSync, readSync } from "node:fs";
+import { fstatSync, readSync } from "node:fs";
 import { messageSizeMax, sectorSize } from "../../core/limits.ts";
 import { codeOf } from "../../io/files.ts";
+import { closeQuietly } from "../../native/clean-up.ts";
 import { allocatePages } from "../../native/memory.ts";
 import { checkPageCache } from "../../native/page-cache.ts";
 import { sectorCeil } from "../../wal/data-file.ts";
@@ -52,7 +53,7 @@ export class ReadBack implements StoppedFile {
   }
 
   close(): void {
-    if (this.readFd !== this.fd) closeSync(this.readFd);
+    if (this.readFd !== this.fd) closeQuietly(this.readFd);
   }
 }
 

@@ -21,7 +21,7 @@ import {
   type FileIo,
   type IoBuffer,
 } from "../../io/io.ts";
-import { isFull } from "../../io/write-failure.ts";
+import { isFull, writeFailureText } from "../../io/write-failure.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { BlockType, blockLayout, blockWords, gridBlocksLimit } from "../format.ts";
 import { FatalCode } from "../options.ts";
@@ -407,8 +407,7 @@ export class Grid {
     const result = this.syncCompletion.result;
     if (result < 0) {
       this.fatal(
-        `fdatasync of the data file failed (errno ${-result}): writes that seemed to succeed may ` +
-          "be lost. Check the disk, then restart this replica; it recovers from its log.",
+        writeFailureText("fdatasync of the data file failed", result),
         FatalCode.syncFailed,
       );
       return;
@@ -458,11 +457,7 @@ export class Grid {
       );
       return;
     }
-    this.fatal(
-      `${what} failed (errno ${-result}). Check the disk, then restart this replica; it recovers ` +
-        "from its log.",
-      FatalCode.writeFailed,
-    );
+    this.fatal(writeFailureText(`${what} failed`, result), FatalCode.writeFailed);
   }
 
   /** Reports that the grid has no room for `blocks` more. */

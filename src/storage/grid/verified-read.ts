@@ -114,6 +114,11 @@ function readFailure(result: number): string {
   return `read error (errno ${-result})${ends}`;
 }
 
+/** Whether this reason of a damaged block says that the disk gave no data, rather than wrong data. */
+export function isReadFailure(reason: string): boolean {
+  return reason.startsWith("read error");
+}
+
 export function damagedBlock(request: BlockRequest, reason: string): DamagedBlock {
   const address = request.ref[0]!;
   return {

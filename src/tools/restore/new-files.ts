@@ -39,7 +39,7 @@ import {
   openDataFile,
   syncDirectory,
 } from "../../io/files.ts";
-import { isUnsupported, removeFile } from "../../io/give-name.ts";
+import { discard, isUnsupported } from "../../io/give-name.ts";
 import type { FileIo } from "../../io/io.ts";
 import { openIo } from "../../io/open-io.ts";
 import { cannotFit } from "../../native/create-data-file.ts";
@@ -213,7 +213,7 @@ class NewFiles {
       throw error;
     } finally {
       for (const draft of drafts) closeDataFile(draft);
-      for (const draft of names.keys()) removeFile(draft);
+      for (const draft of names.keys()) discard(draft);
     }
   }
 
@@ -268,7 +268,7 @@ class NewFiles {
       clearInterval(timer);
     }
     closeDataFile(this.drafts.pop()!);
-    removeFile(draft.path);
+    discard(draft.path);
     return this.copy(from, path, copyByHand, false);
   }
 
@@ -294,7 +294,7 @@ class NewFiles {
     for (const [index, path] of paths.entries()) {
       const error = publishDraft(this.drafts[index]!.path, path);
       if (error === null) continue;
-      for (const published of paths.slice(0, index)) removeFile(published);
+      for (const published of paths.slice(0, index)) discard(published);
       throw error;
     }
   }
@@ -316,7 +316,7 @@ function preparePlace(path: string): void {
   removeLeftDrafts(path);
   const probe = createDraft(path, draftOf(path), false, sectorSize);
   closeDataFile(probe);
-  removeFile(probe.path);
+  discard(probe.path);
 }
 
 /** Refuses files that cannot fit into their folder together. Where copies may share blocks, each is checked in its turn. */

@@ -70,7 +70,7 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
       const pages = read(source, selection, spool, progress);
       return { until, ...(await writeRows(options, scope, columns, pages)) };
     } finally {
-      await spool.close();
+      await spool.close().catch(() => {});
     }
   });
 }

@@ -221,7 +221,7 @@ function compareAccounts({ source, target, bar }: Pass, until: bigint): Promise<
         rawAccountPages(target, { since: 0n, until: timestampMax }, 0),
       );
     } finally {
-      await spool.close();
+      await spool.close().catch(() => {});
     }
   });
 }
