@@ -13,6 +13,7 @@ import type { Executor } from "./executor.ts";
 import type { Fitness } from "./fitness/fitness.ts";
 import type { Followers } from "./fitness/followers.ts";
 import type { Handover } from "./fitness/handover.ts";
+import type { Leadership } from "./fitness/leadership.ts";
 import type { Progress } from "./fitness/progress.ts";
 import type { Follower } from "./follower.ts";
 import type { Levels } from "./levels/levels.ts";
@@ -72,6 +73,8 @@ export interface ConsensusParts {
   readonly fitness: Fitness;
   /** What a primary knows about the fitness of the others. */
   readonly followers: Followers;
+  /** Decides when a primary gives way. */
+  readonly leadership: Leadership;
   /** Passes the primary's role to a chosen follower. */
   readonly handover: Handover;
   /** Makes a primary that is cut off or stuck fall silent. */

@@ -32,6 +32,8 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly counters: Counters;
   readonly meter?: Meter | undefined;
   readonly time: Time;
+  /** See `TimedIo.tick`. */
+  readonly ioAgeMs: () => number;
   /** Checksum of the root prepare. */
   readonly formatId: Uint32Array;
   readonly levels: LevelLimits;

@@ -31,6 +31,7 @@ import { Executor } from "./executor.ts";
 import { Fitness } from "./fitness/fitness.ts";
 import { Followers } from "./fitness/followers.ts";
 import { Handover } from "./fitness/handover.ts";
+import { Leadership } from "./fitness/leadership.ts";
 import { Progress } from "./fitness/progress.ts";
 import { Follower } from "./follower.ts";
 import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
@@ -85,6 +86,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly follower: Follower;
   readonly fitness: Fitness;
   readonly followers: Followers;
+  readonly leadership: Leadership;
   readonly handover: Handover;
   readonly progress: Progress;
   readonly requests: ClientRequests;
@@ -137,6 +139,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.follower = new Follower(this, options);
     this.fitness = new Fitness(this, options);
     this.followers = new Followers(this, options.checkpointInterval);
+    this.leadership = new Leadership(this, options);
     this.handover = new Handover(this, options);
     this.progress = new Progress(this, options);
     this.requests = new ClientRequests(this, options);
@@ -432,8 +435,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
         else if (this.watch.mayCommitWith(from)) this.primary.onPrepareOk(message);
         return;
       case Command.fitness:
-        if (this.isNormalPrimary) this.followers.onReport(message);
-        else this.viewChange.onFitness(message);
+        if (this.viewChange.leads) this.followers.onReport(message);
         return;
       case Command.commit:
         this.follower.onCommit(message);
@@ -578,6 +580,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.replicaCount === 1) return;
     if (!madeUp) this.fitness.tick();
     if (this.isNormalPrimary) this.handover.tick();
+    if (this.viewChange.leads) this.leadership.tick();
     this.noticeCheckpoint();
     this.requests.tick();
     this.readIndex.tick();

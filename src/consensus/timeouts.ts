@@ -27,6 +27,8 @@ export const pingTicks = 100;
 export const pingTicksUnsynchronized = 10;
 /** A peer that has answered no ping for this long counts as unreachable. */
 export const thereTicks = 300;
+/** After this long, the followers' reports would show that too, if the peer were down. */
+export const unheardTicks = 360;
 /** After this long without a quorum's answers, the primary pings every `doubtPingTicks`. */
 export const doubtTicks = 25;
 export const doubtPingTicks = 10;
@@ -43,12 +45,19 @@ export const forgetTicks = 500;
 /** A replica repeats its `join_view`. The log that it reports counts for `logValidTicks`. */
 export const joinPeriod = { ticks: 25, jitterPercent: 20 };
 export const logValidTicks = 300;
-/** Between two looks at a view that has not begun. Each may end in a vote against it. */
+/** A view whose primary shows no progress for this long is voted against. Slow disks and links get more time. */
+export const electionTicks = 180;
+/** The same if its primary is absent. It limits how fast views can change. */
+export const absentTicks = 20;
+/** A replica whose disk was slow tries it again from this time in an election on, with this pause. */
+export const probeAfterTicks = 100;
+export const probePauseTicks = 20;
+/** Between two looks at a view that has not begun. The first logs a warning. */
 export const statusPeriod = { ticks: 200, jitterPercent: 30 };
 /** Between two heartbeats of a new primary that still opens, repairs or executes. */
 export const progressTicks = 20;
-/** A new primary that is still opening keeps its view for this long after a peer has opened. */
-export const outrunTicksMax = 100;
+/** A new primary that still opens or replays keeps its view for this long, although a peer would be sooner. */
+export const behindTicksMax = 100;
 /** Between two requests to all peers for the log of a view that has not begun here. */
 export const askTicks = 200;
 /** Between two requests of a replica that lacks its head, or a block to open with. */
@@ -62,6 +71,8 @@ export const noticeTicks = 5;
 export const drainTicksMax = 50;
 /** Equal disks fill at the same op, and each replica looks for new room once a second. So a full primary waits longer. */
 export const fullTicksMax = 120;
+/** A primary that is stuck for this long looks for a follower with better links. */
+export const strandedTicks = 200;
 /** A follower that runs answers a ping within this time. */
 export const pingedTicks = 110;
 /** An ailment is shown for this long after its last sign, and the first rest lasts as long. */
@@ -83,15 +94,20 @@ assert(lostTicks < shortest(silencePeriod), "a closed connection hastens the vot
 
 assert(reportValidTicks > 3 * reportTicks, "a report outlasts two lost ones");
 assert(thereTicks > 2 * pingTicks, "one lost ping makes no peer unreachable");
+assert(unheardTicks > thereTicks + reportValidTicks, "no report names a dead peer that long");
 assert(doubtTicks > 2 * reportTicks, "one lost report raises no doubt");
 assert(cutOffTicks > doubtTicks + 3 * doubtPingTicks, "a primary pings before it falls silent");
 assert(stalledTicks > cutOffTicks, "a primary that is cut off falls silent before it gives up");
 
 assert(forgetTicks > 3 * longest(exitPeriod), "standing votes meet before they are forgotten");
 assert(logValidTicks > 3 * longest(joinPeriod), "a reported log outlasts two lost repetitions");
-assert(shortest(statusPeriod) > 3 * longest(joinPeriod), "two lost reports fail no election");
-assert(shortest(statusPeriod) > 3 * progressTicks, "a new primary that advances keeps its view");
-assert(shortest(statusPeriod) > outrunTicksMax, "an outrun primary leaves before it is voted out");
+assert(electionTicks > 3 * longest(joinPeriod), "two lost reports fail no election");
+assert(electionTicks > 3 * progressTicks, "a new primary that advances keeps its view");
+assert(electionTicks > behindTicksMax, "a primary that is behind leaves before it is voted out");
+assert(
+  longest(silencePeriod) + 2 * electionTicks + 2 * longest(exitPeriod) < 500,
+  "an election passes over two sick replicas within five seconds",
+);
 
 assert(drainTicksMax < stalledTicks, "a handover ends before its primary counts as stalled");
 assert(pingedTicks > pingTicks, "a follower that runs stays a candidate between two pings");

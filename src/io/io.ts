@@ -28,6 +28,8 @@ export class Completion {
   busy = false;
   /** Reserved for the backend's bookkeeping. */
   slot = -1;
+  /** Reserved for consensus/fitness/timed-io.ts. */
+  ageMs = -1;
 
   /**
    * @param onDone - Called when the operation has ended. May start the next one with the same

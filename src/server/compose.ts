@@ -8,6 +8,7 @@ import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../bus/send-queue
 import { Checkpointer } from "../consensus/checkpointer.ts";
 import { ClientSessions } from "../consensus/clients/client-sessions.ts";
 import { keptLargeMax, keptSmallMax } from "../consensus/clients/kept-requests.ts";
+import { TimedIo } from "../consensus/fitness/timed-io.ts";
 import { type LevelOptions, levelLimits } from "../consensus/levels/level-options.ts";
 import type { Meter } from "../consensus/meter.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
@@ -213,8 +214,10 @@ export interface ComposeOptions {
 const opRowsMax = 8192;
 
 export function composeReplica(options: ComposeOptions): ReplicaParts {
-  const { io, file, superblock, memory, onFatal } = options;
+  const { file, superblock, memory, onFatal } = options;
   const format = superblock.formatOptions;
+  const timedIo = format.replicaCount === 1 ? null : new TimedIo(options.io);
+  const io = timedIo ?? options.io;
   const memberCount = format.replicaCount + (options.standbyCount ?? 0);
   const layout = new DataFileLayout(format);
   const ticks = options.journalTicks === true;
@@ -374,6 +377,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     pool,
     replyPool,
     time: options.time,
+    ioAgeMs: () => timedIo?.tick() ?? 0,
     requestQueueMax: memory.requestQueueMax ?? pipelineRequestQueueMax,
     requestSizeMax: messageSizeMax,
     grouping: options.grouping,

@@ -41,7 +41,7 @@ export abstract class WindDown {
   /** Returns null if the server should stop at once. */
   static begin(options: WindDownOptions): WindDown | null {
     const { handover } = options.parts.replica;
-    if (handover.isDispensable && handover.begin()) return new HandingOver(options);
+    if (handover.isDispensable && handover.begin(-1, true)) return new HandingOver(options);
     if (backupIsAway(options)) return null;
     const op = finalCheckpointOp(options.parts, options.replayBytesMin);
     return op !== null && hasRoom(options, op) ? new Checkpointing(options, op) : null;

@@ -195,6 +195,11 @@ export class Superblock {
     this.writer.rewrite(copies, () => this.afterWrite());
   }
 
+  /** Times the disk: writes one copy again and reads all back. Does nothing while a copy is bad, or an update runs. */
+  probe(): void {
+    if (!this.busy && this.copiesGood === superblockCopies) this.rewriteCopies([0]);
+  }
+
   /** What the file was formatted with. After `open`. */
   get formatOptions(): FormatOptions {
     assert(this.format !== null, "the superblock is open");

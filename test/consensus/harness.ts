@@ -181,6 +181,8 @@ export class OneReplica {
       lacksReleasedBlock: false,
       cannotComplete: () => false,
       fitness: { lacksRoom: false },
+      followers: { tick: ignore },
+      leadership: { reset: ignore },
       primary: { leave: ignore },
       execution: { drain: ignore },
       takingOver: { start: ignore, stop: ignore },
@@ -195,6 +197,8 @@ export class OneReplica {
       watch: {
         viewChangeQuorum: this.state.quorums.viewChange,
         viewToAskFor: -1,
+        isAbsent: () => false,
+        quorumRoundTripMs: 0,
         nothingAfter: () => true,
         mayLeaveFor: () => this.othersThere,
         mayCommitWith: () => true,

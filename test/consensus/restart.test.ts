@@ -111,7 +111,7 @@ test("a new primary that opens much more slowly than its peers passes the view o
   for (const node of cluster.nodes) node.start();
   expect(cluster.until(() => cluster.primary === last, 4)).toBe(true);
   expect(next.opened).toBe(false);
-  expect(next.notes.join()).toContain("opened its data file sooner");
+  expect(next.notes.join()).toContain("takes long to open its data file");
 });
 
 test("a new primary whose opening hangs loses its view", () => {

@@ -1,10 +1,11 @@
 /** A primary that is much worse than its followers gives way soon, and only then. All times are simulated. */
 import { expect, test } from "vitest";
 import { restTicks } from "../../src/consensus/timeouts.ts";
+import { Completion } from "../../src/io/io.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { begin, otherClient, reach, said, wait } from "./schedules.ts";
-import { codesOf, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
+import { codesOf, hangOne, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
 
 const restS = restTicks / 100;
 
@@ -73,8 +74,8 @@ test("a primary whose execution hangs on the grid tries the followers' disks, an
   const [cluster, primary, next] = begin();
   const { replica, storage } = primary.parts!;
   const { op } = replica;
-  Object.defineProperty(storage.grid, "inFlight", { value: 1 });
-  storage.grid.begun += 1;
+  hangOne(primary, 0);
+  storage.grid.io.sync(new Completion(() => {}), 0);
   Object.defineProperty(replica.execution, "idle", { value: false });
   reach(cluster, () => next.replica.isNormalPrimary, 1.5);
   expect(next.replica.op).toBe(op + 1);

@@ -18,6 +18,18 @@ export function slowDisk(cluster: Cluster, node: Node, ms: number): void {
   });
 }
 
+/** After so many more operations, one never ends. All others end as usual. */
+export function hangOne({ io }: Node, spared: number): void {
+  const seen: object[] = [];
+  const { queue } = io as unknown as { queue: object[] };
+  Object.defineProperty(io, "moving", {
+    get: () => {
+      seen.push(...queue.filter((operation) => seen.length <= spared && !seen.includes(operation)));
+      return queue.filter((operation) => operation !== seen[spared]);
+    },
+  });
+}
+
 /** From now on the replica gets only one tick in so many. No process computes, unless the test says so. */
 export function starve(cluster: Cluster, { replica }: Node, ticks: number): void {
   Object.assign(cluster.time, { computedMs: () => 0 });

@@ -22,9 +22,9 @@ test.each([
   post(next);
   reach(cluster, () => client.inFlight === null, 300);
   expect([next.replica.view, last.replica.view]).toEqual([view + 1, view + 1]);
-  // Three updates of five I/Os each, and two for the request.
+  // Three updates of five I/Os each, two for a probe that one of them meets, and two for the request.
   const tookMs = cluster.time.monotonicMs() - beganMs;
-  expect(tookMs).toBeLessThan(1500 + 17 * Math.max(nextMs, lastMs));
+  expect(tookMs).toBeLessThan(1500 + 19 * Math.max(nextMs, lastMs));
 });
 
 test("a new primary whose disk takes 8 s for each I/O leaves the role to its fast follower", () => {

@@ -9,11 +9,12 @@
  *   if the trouble follows the primary.
  * - Nothing here bears on safety. A wrong figure can cause or prevent a view change, and no more.
  */
+import { tickMs } from "../../core/limits.ts";
 import { FitnessFields, FitnessFlag } from "../../wire/fitness-message.ts";
 import type { Ailment } from "../../wire/status-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
-import type { ReplicaState } from "../replica-state.ts";
+import { type ReplicaState, Status } from "../replica-state.ts";
 import { repetitionTicks, reportTicks, restDoublingsMax, restTicks } from "../timeouts.ts";
 import { DiskGauge, ProcessorGauge, QueueWait } from "./gauges.ts";
 
@@ -23,8 +24,14 @@ export const ailmentText: Readonly<Record<Ailment, string>> = {
   starved: "gets too little processor time; check its CPU quota, swapping, and other programs",
 };
 
-type Parts = Pick<ConsensusParts, "execution" | "follower" | "peers" | "state" | "watch">;
-type Options = Pick<ReplicaOptions, "log" | "storage" | "time" | "warn">;
+/** Compaction and the scrubber may queue up for this long without harm, unless an op or a read waits. */
+const backgroundMsMax = 1500;
+
+type Parts = Pick<
+  ConsensusParts,
+  "execution" | "follower" | "peers" | "primary" | "state" | "viewChange" | "watch"
+>;
+type Options = Pick<ReplicaOptions, "ioAgeMs" | "log" | "time" | "warn">;
 
 export class Fitness {
   readonly disk = new DiskGauge();
@@ -36,11 +43,13 @@ export class Fitness {
   private readonly state: ReplicaState;
   private readonly journalWait = new QueueWait();
   private readonly superblockWait = new QueueWait();
-  private readonly gridWait = new QueueWait();
   private readonly fields = new FitnessFields();
   /** The ailments that the log has named since the replica was last well. */
   private readonly logged = new Set<Ailment>();
   private writesThen = 0;
+  private executedThen = 0;
+  /** For how long work has waited here without an op being executed. */
+  private stuckMs = 0;
   private ticks = 0;
   /** The ticks at which these last happened, or will. */
   private ailedAt = 0;
@@ -70,10 +79,10 @@ export class Fitness {
     this.restedAt = this.ticks + restTicks * 2 ** this.doublings;
   }
 
-  /** One wait for the disk of this length is an emergency: 1 s, or up to 8 s if this replica keeps giving way. */
+  /** One wait for the disk of this length is an emergency: 1 s, or up to 4 s if this replica keeps giving way. */
   get hungMs(): number {
     const repeated = this.ticks - this.gaveWayAt < repetitionTicks;
-    return 1000 * 2 ** (repeated ? Math.min(this.doublings + 1, 3) : 0);
+    return 1000 * 2 ** (repeated ? Math.min(this.doublings + 1, 2) : 0);
   }
 
   /** Every 10 ms, in a cluster of several. */
@@ -85,14 +94,17 @@ export class Fitness {
   }
 
   private readGauges(): void {
-    const { journal, superblock } = this.state;
-    const { time, storage } = this.options;
-    // Compaction and the scrubber may queue up without harm, until an op or a read waits for the grid.
-    const gridInFlight = this.parts.execution.idle ? 0 : storage.grid.inFlight;
+    const { journal, superblock, commitMin } = this.state;
+    const { time } = this.options;
+    const isIdle = this.parts.execution.idle && this.parts.primary.isIdle;
+    this.stuckMs = isIdle || commitMin !== this.executedThen ? 0 : this.stuckMs + tickMs;
+    this.executedThen = commitMin;
+    const ageMs = this.options.ioAgeMs();
     const waitMs = Math.max(
       this.journalWait.tick(journal.prepareWrites, journal.writesInFlight),
       this.superblockWait.tick(superblock.steps, Number(superblock.busy)),
-      this.gridWait.tick(storage.grid.begun, gridInFlight),
+      Math.min(ageMs, this.stuckMs),
+      ageMs - backgroundMsMax,
     );
     this.disk.tick(waitMs, journal.prepareWrites !== this.writesThen);
     this.writesThen = journal.prepareWrites;
@@ -135,7 +147,11 @@ export class Fitness {
       (votes && open && this.parts.follower.hasCaughtUp ? FitnessFlag.mayLead : 0) |
       (this.lacksRoom ? FitnessFlag.lacksRoom : 0) |
       (resting ? FitnessFlag.resting : 0);
-    fields.diskMs = this.disk.peakMs;
+    // No journal write renews the peak during an election.
+    fields.diskMs =
+      state.status === Status.viewChange
+        ? Math.max(this.parts.viewChange.patience.stepMs, this.disk.waitMs)
+        : this.disk.peakMs;
     fields.lostMs = this.processor.peakMs;
     fields.lag = state.commitMax - state.commitMin;
     fields.opAcknowledgedMax = this.parts.follower.opAcknowledgedMax;

@@ -38,14 +38,14 @@ export class Followers {
     this.reset();
   }
 
-  /** A view begins. Its election was contact enough. */
+  /** A log is chosen, or its view begins. The election was contact enough. */
   reset(): void {
     this.answeredAt.fill(this.ticks);
     this.dissenters = 0;
     this.reportedAt.fill(Number.NEGATIVE_INFINITY);
   }
 
-  /** Every 10 ms while this replica is the primary. */
+  /** Every 10 ms while this replica is the primary and has chosen its log. */
   tick(): void {
     this.ticks += 1;
   }
@@ -101,6 +101,21 @@ export class Followers {
     return bits;
   }
 
+  /** The flag of a follower that counts. Until the view begins, none is in normal operation. */
+  get takesPart(): number {
+    return this.state.isNormalPrimary ? FitnessFlag.votes : FitnessFlag.open;
+  }
+
+  /** A bit for each follower that reports reaching so many of these replicas, itself included. */
+  reaching(replicas: number, count: number): number {
+    let bits = 0;
+    for (let replica = 0; replica < this.state.replicaCount; replica += 1) {
+      const reached = replicas & (this.reports[replica]!.reaches | (1 << replica));
+      if (this.isFresh(replica) && bitCount(reached) >= count) bits |= 1 << replica;
+    }
+    return bits;
+  }
+
   /** A bit for each follower whose last report is less than so many ticks old. */
   reportedWithin(ticks: number): number {
     let bits = 0;
@@ -134,15 +149,15 @@ export class Followers {
    * @param electors - The replicas from which it must gather a quorum.
    */
   successor(candidates: number, electors: number): number {
-    const { replica: own, replicaCount, quorums } = this.state;
-    const able = candidates & this.reporting(FitnessFlag.mayLead);
+    const { replica: own, replicaCount, quorums, isNormalPrimary } = this.state;
+    const mayLead = this.reporting(isNormalPrimary ? FitnessFlag.mayLead : FitnessFlag.open);
+    const able = candidates & mayLead & this.reaching(electors, quorums.viewChange);
     let best = -1;
     let bestFaults = Infinity;
     for (let step = 1; step < replicaCount; step += 1) {
       const replica = (own + step) % replicaCount;
-      const { flags, lag, reaches } = this.reports[replica]!;
-      if ((able & (1 << replica)) === 0 || lag > this.lagMax) continue;
-      if (bitCount(electors & (reaches | (1 << replica))) < quorums.viewChange) continue;
+      const { flags, lag } = this.reports[replica]!;
+      if ((able & (1 << replica)) === 0 || (isNormalPrimary && lag > this.lagMax)) continue;
       const faults =
         ((flags & FitnessFlag.lacksRoom) === 0 ? 0 : 4) +
         ((flags & FitnessFlag.resting) === 0 ? 0 : 2) +

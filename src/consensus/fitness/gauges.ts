@@ -49,7 +49,7 @@ export class QueueWait {
 }
 
 /** What an idle disk keeps of its peak. A longer wait was a hang, which has ended. */
-const idlePeakMsMax = 2000;
+const idlePeakMsMax = 1000;
 
 export class DiskGauge {
   /** The present wait. */

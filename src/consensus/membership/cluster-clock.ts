@@ -79,6 +79,8 @@ export class ClusterClock {
   private readonly delays = new Float64Array(replicasMax);
   /** Per replica, the offset in the last sample that was its window's best so far; NaN before any. For the metrics. */
   readonly lastOffsetsNs = new Float64Array(replicasMax).fill(Number.NaN);
+  /** Per replica, how long its last answer took. */
+  readonly roundTripsMs = new Float64Array(replicasMax);
 
   private readonly epoch = new Opening();
   private epochLower = 0;
@@ -120,6 +122,7 @@ export class ClusterClock {
     this.time.monotonicNs(now, 0);
     const roundTrip = difference(now[0]!, now[1]!, m0Low, m0High);
     const elapsed = difference(now[0]!, now[1]!, window.monotonic[0]!, window.monotonic[1]!);
+    this.roundTripsMs[replica] = Math.max(0, roundTrip) / nsPerMs;
     // From the future, or an answer to a ping that was sent before the window.
     if (roundTrip < 0 || roundTrip > elapsed) return;
     const delay = roundTrip / 2;

@@ -24,7 +24,7 @@ import { Command, frame } from "../../wire/header.ts";
 import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
-import { pingTicks, pingTicksUnsynchronized, thereTicks } from "../timeouts.ts";
+import { pingTicks, pingTicksUnsynchronized, thereTicks, unheardTicks } from "../timeouts.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
@@ -401,6 +401,36 @@ export class PeerWatch {
     assert(replica < this.state.replicaCount, "standbys do not count towards a quorum");
     if (replica === this.state.replica || this.isVoteless(replica)) return false;
     return this.ticks - this.pongTicks[replica]! <= thereTicks;
+  }
+
+  /** Whether that peer has had time to answer a ping, and has not, or has no vote. */
+  isAbsent(replica: number): boolean {
+    return this.ticks > thereTicks && replica !== this.state.replica && !this.isThere(replica);
+  }
+
+  /** A bit for each peer that has been silent for so long that, if it were down, no other would still report it. */
+  get unheard(): number {
+    let bits = 0;
+    for (let peer = 0; peer < this.state.replicaCount; peer += 1) {
+      const silentTicks = this.ticks - Math.max(0, this.answerTicks[peer]!);
+      if (peer !== this.state.replica && silentTicks > unheardTicks) bits |= 1 << peer;
+    }
+    return bits;
+  }
+
+  /** The latest round trip to the farthest of the nearest peers that a view change needs. 0 if too few answer. */
+  get quorumRoundTripMs(): number {
+    const { replicaCount, quorums } = this.state;
+    const { roundTripsMs } = this.options.clock;
+    let shortest = Infinity;
+    for (let peer = 0; peer < replicaCount; peer += 1) {
+      let within = 1;
+      for (let other = 0; other < replicaCount; other += 1) {
+        if (this.isThere(other) && roundTripsMs[other]! <= roundTripsMs[peer]!) within += 1;
+      }
+      if (within >= quorums.viewChange) shortest = Math.min(shortest, roundTripsMs[peer]!);
+    }
+    return shortest === Infinity ? 0 : shortest;
   }
 
   /** Whether messages have recently passed to that replica and back. */

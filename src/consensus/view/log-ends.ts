@@ -38,6 +38,16 @@ export class LogEnds {
     return known;
   }
 
+  /** A bit for each replica that has executed more than this op. */
+  aheadOf(op: number): number {
+    let bits = 0;
+    for (let replica = 0; replica < this.list.length; replica += 1) {
+      const { known, commitMin } = this.list[replica]!;
+      if (known && commitMin > op) bits |= 1 << replica;
+    }
+    return bits;
+  }
+
   clear(): void {
     for (const end of this.list) end.known = false;
   }

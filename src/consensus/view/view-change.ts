@@ -22,7 +22,6 @@ import { headerWords } from "../../core/limits.ts";
 import { replicasText } from "../../core/log.ts";
 import { u64ReadNumber, u128IsZero } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
-import { FitnessFlag, fitnessHeader } from "../../wire/fitness-message.ts";
 import { frame } from "../../wire/header.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
@@ -36,14 +35,13 @@ import {
   exitPeriod,
   forgetTicks,
   joinPeriod,
-  outrunTicksMax,
   progressTicks,
   statusPeriod,
 } from "../timeouts.ts";
 import { Timer } from "../timers.ts";
 import { LogEnds } from "./log-ends.ts";
 import { LogDecision, NewLog } from "./new-log.ts";
-import { UpdatePace } from "./update-pace.ts";
+import { Patience } from "./patience.ts";
 import { stallRemedy } from "./view-questions.ts";
 
 type Parts = Pick<
@@ -51,6 +49,8 @@ type Parts = Pick<
   | "answers"
   | "fitness"
   | "follower"
+  | "followers"
+  | "leadership"
   | "chain"
   | "openingReads"
   | "peers"
@@ -65,9 +65,6 @@ type Parts = Pick<
 >;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onFatal" | "warn">;
 
-/** The most timeouts that a replica lets pass before it votes against a view that has not begun. */
-const patienceMax = 7;
-
 export class ViewChange {
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
@@ -77,7 +74,7 @@ export class ViewChange {
   private logChosen = false;
   private readonly ownLog: OwnLog;
   private persisting = false;
-  private readonly pace = new UpdatePace();
+  readonly patience: Patience;
   private readonly exitTimer: Timer;
   private readonly joinTimer: Timer;
   private readonly statusTimer: Timer;
@@ -85,10 +82,6 @@ export class ViewChange {
   /** Asks all peers for the log: the primary's heartbeats may arrive although requests do not reach it. */
   private readonly askTimer: Timer;
   private doneThen = -1;
-  /** Ticks since a peer first reported that its state is open, while this new primary's is not. −1: none has. */
-  private ticksOutrun = -1;
-  /** Views in a row that this replica has left before they began here. */
-  private viewsFailed = 0;
   /** Expires the votes of peers. A peer repeats its vote for as long as it stands. */
   private readonly forgetTimer: Timer;
   /** The highest op that the lost file can have acknowledged; −1 until a primary sends its head. */
@@ -100,6 +93,7 @@ export class ViewChange {
   ) {
     this.state = parts.state;
     this.ownLog = new OwnLog(parts.state);
+    this.patience = new Patience(parts);
     this.ends = new LogEnds(parts.state.replicaCount, parts.state.replica);
     const { prng } = parts;
     this.exitTimer = new Timer(exitPeriod, prng);
@@ -198,7 +192,11 @@ export class ViewChange {
   /** A primary enters a view and asks the others to follow. They need not wait for its disk, nor for a vote. */
   summon(view: number, why: string): void {
     const { state } = this;
-    assert(state.isNormalPrimary, "only a view that has begun is a base for skipping views");
+    assert(this.leads, "a quorum has reached the view that it leaves");
+    assert(
+      state.isNormalPrimary || view === state.view + 1,
+      "only a view that has begun is a base for skipping views",
+    );
     assert(view < state.view + state.replicaCount, "a replacement file can tell how far views go");
     this.enter(view, why);
     this.parts.questions.askVoters();
@@ -229,10 +227,8 @@ export class ViewChange {
     this.parts.repair.forget();
     this.parts.follower.stop();
     this.parts.takingOver.stop();
-    this.viewsFailed = state.status === Status.viewChange ? this.viewsFailed + 1 : 0;
     state.enterView(view);
-    this.pace.reset();
-    this.ticksOutrun = -1;
+    this.patience.reset();
     this.exitVotes = 0;
     this.exitTimer.stop();
     this.joinTimer.stop();
@@ -285,17 +281,21 @@ export class ViewChange {
     this.parts.peers.heartbeat();
   }
 
-  /** A peer answers the heartbeat of a new primary whose view has not begun. */
-  onFitness({ words }: Message): void {
-    if (!this.logChosen || words[frame.word.view] !== this.state.view) return;
-    const isOpen = (words[fitnessHeader.word.flags]! & FitnessFlag.open) !== 0;
-    if (isOpen && this.ticksOutrun === -1) this.ticksOutrun = 0;
+  /** This replica is the primary, and has chosen the log of its view. */
+  get leads(): boolean {
+    return this.logChosen && this.state.status !== Status.stopped;
+  }
+
+  /** For a new primary: a bit for each peer that has executed more. */
+  get peersAhead(): number {
+    return this.ends.aheadOf(this.state.commitMin);
   }
 
   /** The new primary is making progress towards beginning its view. */
   hearProgress(): void {
     this.withdraw();
     this.statusTimer.reset();
+    this.patience.hearProgress();
   }
 
   /** The new primary has repaired and executed its log: tells the others. */
@@ -398,8 +398,7 @@ export class ViewChange {
     const { op } = this.newLog;
     const { journal, commitMin, stateOpen } = this.state;
     const isHindered = !stateOpen || this.parts.fitness.lacksRoom;
-    if (isHindered && this.ends.list.some((end) => end.known && end.commitMin > commitMin))
-      return true;
+    if (isHindered && this.peersAhead !== 0) return true;
     return op > journal.opMax || op - journal.slotCount >= commitMin;
   }
 
@@ -410,6 +409,7 @@ export class ViewChange {
     assert(this.ends.known >= this.parts.watch.viewChangeQuorum, "a quorum has offered its logs");
     assert(newLog.commitMax <= newLog.op, "the new log holds every committed op");
     this.logChosen = true;
+    this.parts.leadership.reset();
     this.adoptLog(newLog.op, newLog.headers, 0, newLog.headerCount);
     state.learnCommit(newLog.commitMax);
     this.joinTimer.stop();
@@ -494,6 +494,7 @@ export class ViewChange {
     else if (state.status === Status.recoveringHead) state.resumeViewChange();
     this.adoptLog(op, words, viewBodyHeaderAt(0), count);
     state.learnCommit(commitMax);
+    this.patience.hearProgress();
     this.statusTimer.start();
     this.persist();
   }
@@ -561,24 +562,16 @@ export class ViewChange {
     if (this.forgetTimer.tick()) this.exitVotes &= 1 << state.replica;
     this.ends.tick();
     if (state.status !== Status.viewChange) return;
-    this.pace.tick(state.superblock.busy ? state.superblock.steps : -1);
-    if (this.ticksOutrun !== -1 && !state.stateOpen) this.ticksOutrun += 1;
-    if (this.ticksOutrun >= outrunTicksMax) {
-      this.enter(state.view + 1, "another replica has opened its data file sooner");
-      return;
-    }
+    if (this.logChosen) this.parts.followers.tick();
     if (this.logChosen && this.progressTimer.tick()) this.tellProgress();
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
-    if (!this.statusTimer.tick()) return;
+    if (this.patience.tick() && !this.exitTimer.running) this.vote();
+    if (state.status !== Status.viewChange || !this.statusTimer.tick()) return;
     if (this.statusTimer.attempts === 1) {
       const text = `view ${state.view} has not begun here in time: ${this.obstacle()}`;
       this.options.warn(text, "election_stalled");
     }
-    // If every replica has failed to lead, links or processors may be slower than the timeout.
-    const forRounds = Math.min(Math.floor(this.viewsFailed / state.replicaCount), patienceMax);
-    const forDisk = Math.floor(this.pace.electionTicks / statusPeriod.ticks);
-    if (this.statusTimer.attempts > forRounds + forDisk) this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();
   }

@@ -108,7 +108,6 @@ export class Grid {
   private onSynced: (() => void) | null = null;
   /** Reads and tasks in flight. They use memory that belongs to the grid's users. */
   private readsInFlight = 0;
-  private tasksInFlight = 0;
   private failed = false;
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
@@ -155,11 +154,6 @@ export class Grid {
   /** No further write can start until one ends. */
   get saturated(): boolean {
     return this.idleCount === 0;
-  }
-
-  /** Those of `begun` that have not ended. */
-  get inFlight(): number {
-    return this.readsInFlight - this.tasksInFlight + gridTransfersMax - this.idleCount;
   }
 
   /** Bytes of the file that the grid may write to, from its start. */
@@ -328,19 +322,12 @@ export class Grid {
     this.io.read(completion, this.file, buffer, bufferAt, length, fileAt);
   }
 
-  /** Runs a task in another thread. Its completion must call `endTask` first. */
+  /** Runs a task in another thread. Its completion must call `endRead` first. */
   compute(completion: Completion, task: BuildTask): void {
     assert(!this.halted, "nothing is computed after the end");
     assert(this.computeIo !== null, "there is somebody to compute");
     this.readsInFlight += 1;
-    this.tasksInFlight += 1;
     this.computeIo.compute(completion, task);
-  }
-
-  /** As `endRead`. */
-  endTask(): boolean {
-    this.tasksInFlight -= 1;
-    return this.endRead();
   }
 
   /** Records the end of a read. Returns false if the grid has halted; the reader must then do nothing more. */

@@ -28,6 +28,6 @@ export class SideTask {
   }
 
   private ended(): void {
-    if (this.grid.endTask() && this.completion.result !== Errno.canceled) this.onDone();
+    if (this.grid.endRead() && this.completion.result !== Errno.canceled) this.onDone();
   }
 }

@@ -76,6 +76,16 @@ test.each([
   await expect(run(to, reply, viewAfter).result).rejects.toThrow(text);
 });
 
+test("names the disk of a follower that is refused because it is full", async () => {
+  const ask = async (_some: unknown, request: HandoverRequest | null) =>
+    request === null
+      ? [answerOf(0, 4), answerOf(1, 4), answerOf(2, 4, { condition: "disk_full" })]
+      : [answerOf(1, 4, { handoverBegun: false })];
+  await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow(
+    "disk of replica 2 is full",
+  );
+});
+
 test("a primary of an earlier version is not asked", async () => {
   const ask = async () => [0, 1, 2].map((replica) => answerOf(replica, 4, { version: "0.3.0" }));
   await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow("a version before 0.4.0");

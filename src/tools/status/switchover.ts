@@ -65,6 +65,12 @@ export async function switchOver(
     return hasBegun(reply!, old) || null;
   });
   if (begun === null) {
+    const { replicas } = judge(await ask(addresses, null));
+    if (replicas.some(({ replica, health }) => replica === wanted && health === "disk_full")) {
+      throw new UserError(
+        `the disk of replica ${wanted} is full, so it would hand the role back; free some space there, or name another replica.`,
+      );
+    }
     const who = wanted === undefined ? "no follower is" : `replica ${wanted} is not`;
     throw new UserError(
       `${who} ready to take over: it must be up to date, reach a quorum, and run version 0.4.0 or later; ${look}.`,
