@@ -60,6 +60,7 @@ class DiskOperation extends SimulatedEvent {
   durable = false;
   /** The process that began it is gone. */
   dead = false;
+  submittedUs = 0;
   /** The file had failed before it began: nothing is done. */
   refused = false;
   /** The content of a write: sectors of the pool. */
@@ -117,6 +118,7 @@ export class SimulatedDisk {
   private readonly free: DiskOperation[] = [];
   /** While the disk hangs: the operations whose time has come. */
   private overdue: DiskOperation[] | null = null;
+  private hangs = { count: 0, spared: 0 };
 
   constructor(
     private readonly queue: EventQueue,
@@ -171,6 +173,7 @@ export class SimulatedDisk {
     operation.fileAt = fileAt;
     operation.durable = durable;
     operation.dead = false;
+    operation.submittedUs = this.queue.nowUs;
     operation.refused = this.failed && kind !== FileOperation.read;
     operation.completedBefore = this.completedWrites;
     if (kind === FileOperation.write && !operation.refused) this.takeContent(operation);
@@ -195,14 +198,20 @@ export class SimulatedDisk {
     return Math.floor(time * this.slowness) + this.lagUs;
   }
 
-  /** No operation ends until the returned function is called. */
-  hang(): () => void {
+  /** No operation ends until the returned function is called. With a `count`, only so many hang, after `spared` more. */
+  hang(count = Number.POSITIVE_INFINITY, spared = 0): () => void {
     const overdue: DiskOperation[] = [];
     this.overdue = overdue;
+    this.hangs = { count, spared };
     return () => {
       this.overdue = null;
       for (const operation of overdue) this.queue.schedule(operation, 0);
     };
+  }
+
+  /** When the oldest operation in flight was submitted. Infinity if there is none. Microseconds. */
+  get busySinceUs(): number {
+    return Math.min(...this.inFlight.map(({ submittedUs }) => submittedUs));
   }
 
   private takeContent(operation: DiskOperation): void {
@@ -224,7 +233,11 @@ export class SimulatedDisk {
       this.free.push(operation);
       return;
     }
-    if (this.overdue !== null) {
+    if (
+      this.overdue !== null &&
+      this.overdue.length < this.hangs.count &&
+      this.hangs.spared-- <= 0
+    ) {
       this.overdue.push(operation);
       return;
     }

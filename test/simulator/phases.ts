@@ -2,8 +2,8 @@
  * The course of a seed: when faults strike, when a core of replicas is healed, and when all is done.
  *
  *   safety    faults of the seed's mix, until the log is long enough or the time is over
- *   liveness  a core of replicas, large enough to decide, is healed; the rest is left as it is or
- *             taken away; everything that is asked must be answered in bounded time. Many seeds have a
+ *   liveness  a core of replicas, large enough to decide, is healed; the rest is left as it is,
+ *             sick or taken away; the cluster must serve at once (service.ts), and answer everything. Many seeds have a
  *             night first, in which nobody asks for anything. The rest returns if the core must wait for it
  *             (stuck-quorum.ts)
  *   end       the core is at rest and is compared
@@ -14,6 +14,8 @@ import type { Fillings } from "./fillings.ts";
 import type { Outages } from "./outages.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { exitUs, type Replicas } from "./replicas.ts";
+import { Service } from "./service.ts";
+import { afflict, ailments, drawSickness, sicknessText } from "./sickness.ts";
 import type { Simulation } from "./simulation.ts";
 import { holdLog } from "./state-query.ts";
 import { waitsForOthers } from "./stuck-quorum.ts";
@@ -54,6 +56,9 @@ export class Phases {
   private answeredThen = 0;
   private committedThen = 0;
   private allowanceUs = 0;
+  private readonly service: Service;
+  /** For the replicas outside of the core that stay sick. */
+  private readonly cures: (() => void)[] = [];
 
   constructor(
     private readonly simulation: Simulation,
@@ -64,6 +69,7 @@ export class Phases {
     private readonly random: Prng,
   ) {
     this.opsWanted = simulation.swarm.opsMin;
+    this.service = new Service(simulation);
   }
 
   get done(): boolean {
@@ -119,6 +125,7 @@ export class Phases {
       return;
     }
     this.growCore();
+    this.service.check(this.core, watchUs);
     if (long && nowUs >= this.nightUntilUs) this.enough = true;
     const moved = load.answered !== this.answeredThen || committedMax !== this.committedThen;
     // If no client is waiting, no progress is due: clients may think for a long time.
@@ -171,6 +178,7 @@ export class Phases {
     this.phase = Phase.liveness;
     this.progressAtUs = simulation.nowUs;
     faults.heal();
+    this.service.onHealed();
     simulation.rollout.heal();
     this.core = moments.part("choice of the core", () => this.chooseCore());
     // Standbys catch up with them, if they can reach them.
@@ -183,7 +191,7 @@ export class Phases {
     for (const place of places) {
       moments.part(`fate of ${place.name}`, () => {
         if (this.core.includes(place.index)) this.healPlace(place);
-        else this.forsake(place, random.below(4));
+        else this.forsake(place, random.below(this.maySicken ? 7 : 4));
       });
     }
     this.core = faults.fullDisks.leaveOneFull(this.core);
@@ -214,7 +222,9 @@ export class Phases {
     const { places, network, trace } = this.simulation;
     const missing = places.filter(({ index, standby }) => !standby && !this.core.includes(index));
     if (missing.length === 0 || !waitsForOthers(this.core.map((index) => places[index]!))) return;
+    for (const cure of this.cures.splice(0)) cure();
     network.restoreLinks();
+    this.service.onHealed();
     for (const place of missing) {
       this.core.push(place.index);
       this.simulation.faults.moments.part(`recall of ${place.name}`, () => this.healPlace(place));
@@ -235,9 +245,22 @@ export class Phases {
     }
   }
 
-  /** A replica outside of the core: gone, cut off in one way or another, or there by chance. */
+  /** A sick primary of an old release may keep its role, and one that the operator restarts must come back. */
+  private get maySicken(): boolean {
+    return this.script === null && this.simulation.swarm.rollout.beginShare === 0;
+  }
+
+  /** A replica outside of the core: gone, cut off in one way or another, there by chance, or sick. */
   private forsake(place: Place, fate: number): void {
-    const { network } = this.simulation;
+    const { simulation, random } = this;
+    const { network } = simulation;
+    if (fate > 3) {
+      const sickness = drawSickness(random, ailments[random.below(ailments.length)]!);
+      simulation.note(place, "stays sick", sicknessText(sickness));
+      this.cures.push(afflict(simulation, [place], sickness, random));
+      if (place.state === PlaceState.down) this.replicas.start(place);
+      return;
+    }
     if (fate === 0) {
       if (place.state !== PlaceState.down) place.crash(true);
       return;

@@ -1,8 +1,10 @@
 /**
- * The faults `sickness` and `handover`. A sick machine keeps running, but badly, for up to a minute:
+ * The faults `sickness` and `handover`. A sick machine keeps running, but badly, for up to five minutes:
  *
  *   slow disk        every I/O takes 50 ms to 3 s longer
+ *   stalled disk     every I/O takes 3 to 20 s longer
  *   hung disk        no I/O ends
+ *   hung I/O         one read, write or sync does not end, while the others do
  *   starved          the process runs for one tick in every 50 to 400 ms
  *   half-open links  each link to a peer passes messages in one direction at most
  *   deaf             nothing arrives from peers, and often nothing from clients
@@ -25,7 +27,15 @@ const second = 1_000_000;
 const promptedWrites = 8;
 const promptUs = 250_000;
 
-export const ailments = ["slow disk", "hung disk", "starved", "half-open links", "deaf"] as const;
+export const ailments = [
+  "slow disk",
+  "stalled disk",
+  "hung disk",
+  "hung I/O",
+  "starved",
+  "half-open links",
+  "deaf",
+] as const;
 export type Ailment = (typeof ailments)[number];
 
 export interface Sickness {
@@ -37,6 +47,9 @@ export interface Sickness {
 export function drawSickness(random: Prng, ailment: Ailment): Sickness {
   if (ailment === "slow disk") {
     return { ailment, delayUs: logarithmicRange(random, 50_000, 3 * second) };
+  }
+  if (ailment === "stalled disk") {
+    return { ailment, delayUs: logarithmicRange(random, 3 * second, 20 * second) };
   }
   const delayUs = ailment === "starved" ? logarithmicRange(random, 50_000, 400_000) : 0;
   return { ailment, delayUs };
@@ -70,12 +83,15 @@ function afflictOne(
   const peers = world.places.filter((other) => other !== place).map((other) => other.index);
   switch (ailment) {
     case "slow disk":
+    case "stalled disk":
       disk.lagUs = delayUs;
       return () => {
         disk.lagUs = 0;
       };
     case "hung disk":
       return disk.hang();
+    case "hung I/O":
+      return disk.hang(1, random.below(12));
     case "starved":
       return starve(world, place, delayUs, random.below(delayUs));
     case "half-open links":
@@ -143,7 +159,7 @@ export class Sicknesses {
       const any = world.places[random.below(world.places.length)]!;
       const one = random.chance(0.6) ? (faults.primary() ?? any) : any;
       const all = random.chance(0.25);
-      const lastsUs = logarithmicRange(random, second, 60 * second);
+      const lastsUs = logarithmicRange(random, second, 300 * second);
       const name = all ? "sicknesses of all machines" : "sick machines";
       faults.happened(name, all ? null : one, () => `${sicknessText(sickness)} for ${lastsUs} µs`);
       this.cure = afflict(world, all ? world.places : [one], sickness, random);

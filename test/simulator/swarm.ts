@@ -10,7 +10,7 @@ import { portableRunKernels, runKernels } from "../../src/native/sorted-runs/ker
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
-import { type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
+import { defaultPreset, type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
 import { drawAmnesia } from "./amnesia.ts";
 import { drawStopUs } from "./clean-stops.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
@@ -111,7 +111,7 @@ export interface Swarm {
   /** Part of the format, as the preset is. */
   readonly runs: Omit<RunConstants, "barOps"> & { readonly crowdedFilters: boolean };
   readonly load: LoadOptions;
-  /** Ops that the log must reach before the seed is content: twice around the journal. */
+  /** Ops that the log must reach before the seed is content: twice around a short journal. */
   readonly opsMin: number;
   /** Faults end when the log has this many ops. */
   readonly opsMax: number;
@@ -138,6 +138,8 @@ export interface SwarmOverrides {
   readonly resize?: boolean;
   readonly replicas?: number;
   readonly standbys?: number;
+  /** Default: a few seeds have the journal of a production file. */
+  readonly longJournal?: boolean;
   /** No faults at all. */
   readonly calm?: boolean;
   readonly streams?: boolean;
@@ -210,6 +212,8 @@ export const faultNames = {
   corruption: "corruption",
   /** No fault, but long. */
   night: "nightUs",
+  /** Nor is this: the journal of a production file. */
+  "long-journal": "longJournal",
   /** No fault either: without it, all members run this release from the start. */
   rollout: "rollout",
   /** Nor is this: batches whose transfers have something in common. */
@@ -238,6 +242,14 @@ const journals = [
   { slotCount: 64, checkpointInterval: 20, barOps: 4 },
 ] as const;
 
+/** The share of the seeds that have a server's journal instead, in which a follower can lag by hundreds of ops. */
+const longJournalShare = { ordinary: 0.04, combined: 0.6 };
+const { slotCount, checkpointInterval, barOps } = defaultPreset;
+const longJournal = { slotCount, checkpointInterval, barOps };
+
+/** Clients of such a seed ask little and often, so that it gets past a checkpoint or two in the usual time. */
+const longJournalLoad = { eventsMax: 2, thinkUs: 400_000 };
+
 /** Few, so that formatted disks are used again. */
 const clientsMaxes = [2, 3, 5, 8] as const;
 
@@ -258,6 +270,9 @@ const programsStream = 130;
 
 /** How many entries of the expiry index a pulse examines. */
 const pulseStream = 131;
+
+/** Whether the journal is long. */
+const journalStream = 132;
 
 /** Whether there are books. */
 const booksStream = 140;
@@ -343,27 +358,36 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const drawnReplicas = random.range(1, replicasMax);
   const replicaCount = overrides.replicas ?? drawnReplicas;
   const trials = drawTrials(seed, overrides);
+  const combines = trials.some(([kind]) => kind === "combined");
+  const isPlain = trials.length === 0 && overrides.outages === undefined && !overrides.calm;
+  const share = combines ? longJournalShare.combined : isPlain ? longJournalShare.ordinary : 0;
+  const isLong =
+    overrides.longJournal ??
+    (stream(seed, Stream.swarm, journalStream).chance(share) &&
+      !overrides.without?.includes("long-journal"));
   if (trials.length > 0) {
     const without = ["themes", "books", "copies"];
     const calm = { ...overrides, replicas: Math.max(3, replicaCount), calm: true, without };
-    return withTrials(drawSwarm(seed, { ...calm, trials: [] }), trials);
+    return withTrials(drawSwarm(seed, { ...calm, longJournal: isLong, trials: [] }), trials);
   }
   if (drawFillings(seed, overrides)) {
     const calm = { ...overrides, replicas: Math.max(3, replicaCount), calm: true, streams: false };
     return withFillings(drawSwarm(seed, { ...calm, fillings: false }));
   }
   const standbys = overrides.standbys ?? drawStandbys(seed, replicaCount);
-  const journal = journals[random.below(journals.length)]!;
+  const short = journals[random.below(journals.length)]!;
+  const journal = isLong ? longJournal : short;
   const clientsDrawn = clientsMaxes[random.below(clientsMaxes.length)]!;
   const busy = overrides.outages !== undefined;
   const clientsMax = busy ? Math.max(...clientsMaxes) : clientsDrawn;
-  const opsMin = 2 * journal.slotCount + random.below(2 * journal.slotCount);
+  const extraOps = random.below(2 * short.slotCount);
+  const opsMin = isLong ? checkpointInterval + 5 * (extraOps + 10) : 2 * short.slotCount + extraOps;
 
   const calm = busy || overrides.calm === true;
   const without = overrides.without ?? [];
   const streamsDrawn = stream(seed, Stream.socket).chance(0.2);
   const drawnLoad = drawLoad(random, clientsMax);
-  const fewAccounts = busy ? { ...drawnLoad, ...busyLoad } : drawnLoad;
+  const fewAccounts = { ...drawnLoad, ...(busy ? busyLoad : isLong ? longJournalLoad : {}) };
   // With few of them all lie in the page that is always in memory.
   const many = stream(seed, Stream.swarm, accountsStream).chance(0.2);
   const drawnPrograms = drawPrograms(

@@ -6,7 +6,8 @@ import type { Swarm, SwarmOverrides } from "./swarm.ts";
 export type Trial =
   | readonly ["primary" | "follower", Ailment]
   | readonly ["all", "slow disk" | "starved"]
-  | readonly ["planned", "handover" | "stop"];
+  | readonly ["planned", "handover" | "stop"]
+  | readonly ["combined"];
 
 export const allTrials: readonly Trial[] = [
   ...ailments.map((ailment): Trial => ["primary", ailment]),
@@ -17,10 +18,12 @@ export const allTrials: readonly Trial[] = [
   ["planned", "stop"],
 ];
 
+export const combined: Trial = ["combined"];
+
 /** In a fourth trial, a replica that has given way twice could still be resting. */
 const trialsPerSeed = 3;
 
-/** One seed in ten has them, unless it is asked to be of another kind. */
+/** One seed in ten has single faults, and as many combine them, unless they are asked to be of another kind. */
 export function drawTrials(seed: bigint, overrides: SwarmOverrides): readonly Trial[] {
   const { trials, replicas, streams, outages, calm, mixed, books, copies, without } = overrides;
   if (trials !== undefined) return trials;
@@ -28,12 +31,14 @@ export function drawTrials(seed: bigint, overrides: SwarmOverrides): readonly Tr
   if (overrides.fillings) return [];
   if (calm || mixed || books || copies || without?.includes("trials")) return [];
   const random = stream(seed, Stream.trials);
-  if (!random.chance(0.1)) return [];
+  if (!random.chance(0.1)) return random.chance(0.1) ? [combined] : [];
   return Array.from({ length: trialsPerSeed }, () => allTrials[random.below(allTrials.length)]!);
 }
 
 /** Turns a swarm without faults into one with fast machines, and with two steady clients of our own. */
 export function withTrials(calm: Swarm, trials: readonly Trial[]): Swarm {
+  // Only a busy cluster leaves a slow follower far behind.
+  const thinkUs = trials.some(([kind]) => kind === "combined") ? 40_000 : 300_000;
   const timing = { readUs: 100, writeUs: 200, syncUs: 400 };
   return {
     ...calm,
@@ -47,7 +52,7 @@ export function withTrials(calm: Swarm, trials: readonly Trial[]): Swarm {
       clients: 2,
       programs: 2,
       patient: true,
-      thinkUs: 300_000,
+      thinkUs,
       burst: 0,
       retryUs: 250_000,
     },

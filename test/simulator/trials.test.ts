@@ -2,9 +2,9 @@
 import { expect, test } from "vitest";
 import { firstInCi, sweep } from "../support/sweeps.ts";
 import { runSeed } from "./seed-run.ts";
-import { allTrials } from "./trial-plans.ts";
+import { allTrials, combined } from "./trial-plans.ts";
 
-const named = allTrials.map((trial) => [trial.join(": "), trial] as const);
+const named = [...allTrials, combined].map((trial) => [trial.join(": "), trial] as const);
 
 test.each(firstInCi(1, named))("%s", sweep, (_name, trial) => {
   const overrides = { replicas: 3, trials: [trial] };

@@ -11,6 +11,7 @@
  *   a sick follower or standby        `sickPauseUs`                  0
  *   all equally slow or starved       that, plus `delaysMax` delays  0, and 1 once the primary has crashed
  *   a handover, or a stopped primary  `plannedPauseUs`               1
+ *   several faults combined           `servesWithinUs`, counted only while a quorum is healthy
  *
  * A stopped primary starts again within its trial. A client that reads from followers may choose it before it has caught
  * up, and by design waits a second before it asks the primary. Only such a read may take `sickPauseUs`.
@@ -19,14 +20,23 @@
  */
 
 import { slowDiskMs } from "../../src/consensus/fitness/gauges.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { restTicks } from "../../src/consensus/timeouts.ts";
 import { tickMs } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { Place } from "./place.ts";
-import { type Ailment, afflict, drawSickness, handOver, sicknessText } from "./sickness.ts";
+import { type Place, PlaceState } from "./place.ts";
+import { servesWithinUs } from "./service.ts";
+import {
+  type Ailment,
+  afflict,
+  ailments,
+  drawSickness,
+  handOver,
+  sicknessText,
+} from "./sickness.ts";
 import type { Simulation } from "./simulation.ts";
-import { Stream, stream } from "./streams.ts";
+import { logarithmicRange, Stream, stream } from "./streams.ts";
 import type { Trial } from "./trial-plans.ts";
 
 const second = 1_000_000;
@@ -73,6 +83,8 @@ export class Trials {
   /** What the cluster is going through, and what is expected of it. */
   private what = "no fault";
   private pauseUsMax = sickPauseUs;
+  /** Earlier waiting does not count. */
+  private sinceUs = 0;
   private changesMax = Number.POSITIVE_INFINITY;
   /** The replica that has started again since the trial began. */
   private restarted: number | null = null;
@@ -110,7 +122,7 @@ export class Trials {
   private checkPause(): void {
     for (const { durationUs, reader } of this.world.load.pauses ?? []) {
       const limitUs = Math.max(this.pauseUsMax, reader === this.restarted ? sickPauseUs : 0);
-      if (durationUs <= limitUs) continue;
+      if (Math.min(durationUs, this.world.nowUs - this.sinceUs) <= limitUs) continue;
       this.world.fail(`a client has had no answer for over ${limitUs / 1000} ms with ${this.what}`);
     }
   }
@@ -168,6 +180,8 @@ export class Trials {
         return yield* this.sickAll(primary, trial[1], random);
       case "planned":
         return yield* this.planned(primary, trial[1] === "stop", random);
+      case "combined":
+        return yield* this.combined(random);
     }
   }
 
@@ -213,6 +227,57 @@ export class Trials {
     const successor = this.checkReplaced(primary);
     if (to !== -1 && successor.index !== to)
       world.fail(`${successor.name} leads instead of r${to}`);
+  }
+
+  /**
+   * As many replicas as the cluster can spare get a fault that stays. One more then gets a fault that passes, and is
+   * needed for a quorum as soon as it has.
+   */
+  private *combined(random: Prng): Steps {
+    const { world } = this;
+    const healthy = world.places.filter(({ standby }) => !standby);
+    const take = (primaryShare: number): Place => {
+      const at = healthy.indexOf(world.faults.primary()!);
+      const isPrimary = random.chance(primaryShare) && at !== -1;
+      return healthy.splice(isPrimary ? at : random.below(healthy.length), 1)[0]!;
+    };
+    const spare = world.replicaCount - quorumsFor(world.replicaCount).viewChange;
+    const lasting = Array.from({ length: spare }, () => this.harm(take(0), random));
+    const what = lasting.map(({ text }) => text).join(" and ");
+    const anyChanges = Number.POSITIVE_INFINITY;
+    this.expect(what, servesWithinUs, anyChanges);
+    yield* this.wait(random.range(1, 12) * second);
+
+    const passing = this.harm(take(0.7), random);
+    this.expect(`${what}, and ${passing.text}`, never, anyChanges);
+    yield* this.wait(logarithmicRange(random, second / 10, 300 * second));
+    yield* passing.cure();
+    this.expect(`${what}, after ${passing.text}`, servesWithinUs, anyChanges);
+    this.sinceUs = world.nowUs;
+    yield* this.awaitAnswers();
+    yield* this.wait(2 * second);
+    yield* this.awaitAnswers();
+    for (const { cure } of lasting) yield* cure();
+  }
+
+  /** The cure is over when the machine is healthy: its last slow I/O has ended. */
+  private harm(place: Place, random: Prng): { text: string; cure: () => Steps } {
+    const { world } = this;
+    const kills = random.chance(0.35);
+    // Slow disks differ most in their effects, so they come more often.
+    const ailment = random.chance(0.3) ? "slow disk" : ailments[random.below(ailments.length)]!;
+    const sickness = drawSickness(random, ailment);
+    if (kills) world.crash(place, random.chance(0.5), never);
+    const end = kills ? null : afflict(world, [place], sickness, random);
+    return {
+      text: `${place.name} ${kills ? "down" : `sick (${sicknessText(sickness)})`}`,
+      *cure() {
+        const curedUs = world.nowUs;
+        end?.();
+        if (place.state === PlaceState.down) world.startPlace(place);
+        while (place.disk.busySinceUs < curedUs) yield;
+      },
+    };
   }
 
   private checkReplaced(old: Place): Place {

@@ -118,6 +118,9 @@ test.each(
     "never-gives-way",
     "gives-way-to-equals",
     "fixed-election-timeout",
+    "stall-never-forgotten",
+    "laggard-keeps-view",
+    "hung-io-unseen",
   ]),
 )("%s is found by a trial", sweep, isFound);
 

@@ -1,4 +1,5 @@
 /** Mistakes about sick machines. They lose nothing, so only the trials find them (trials.ts). */
+import { combined } from "../trial-plans.ts";
 import type { Canary } from "./canary.ts";
 
 export const fitnessCanaries: readonly Canary[] = [
@@ -9,7 +10,7 @@ export const fitnessCanaries: readonly Canary[] = [
     replicasMin: 3,
     overrides: { trials: [["primary", "slow disk"]] },
     install({ replica }) {
-      replica.handover["giveWay"] = () => false;
+      replica.leadership["giveWay"] = () => {};
     },
   },
   {
@@ -30,12 +31,41 @@ export const fitnessCanaries: readonly Canary[] = [
     replicasMin: 3,
     overrides: { trials: [["all", "slow disk"]] },
     install({ replica: { viewChange } }) {
-      viewChange["pace"].tick = () => {};
-      const leave = viewChange["leave"].bind(viewChange);
-      viewChange["leave"] = (view, why) => {
-        leave(view, why);
-        viewChange["viewsFailed"] = 0;
-      };
+      viewChange.patience["timeSteps"] = () => {};
+    },
+  },
+  {
+    name: "stall-never-forgotten",
+    what: "a replica allows for its slowest steps until the election ends, even for a primary that is down",
+    objection: /no answer for over 5000 ms|have not served/,
+    replicasMin: 3,
+    overrides: { trials: [combined] },
+    install({ replica: { viewChange, watch } }) {
+      viewChange.patience["probe"] = () => {};
+      watch.isAbsent = () => false;
+    },
+  },
+  {
+    name: "laggard-keeps-view",
+    what: "a new primary with an open state keeps its view however slowly it catches up",
+    objection: /no answer for over 5000 ms|have not served/,
+    replicasMin: 3,
+    overrides: { trials: [combined] },
+    install({ replica }) {
+      const { leadership } = replica;
+      const fitter = leadership["fitter"].bind(leadership);
+      leadership["fitter"] = (handicap) =>
+        replica.isNormalPrimary || !replica.stateOpen ? fitter(handicap) : 0;
+    },
+  },
+  {
+    name: "hung-io-unseen",
+    what: "a replica notices a disk that waits only if no operation ends",
+    objection: /with a sick primary/,
+    replicasMin: 3,
+    overrides: { trials: [["primary", "hung I/O"]] },
+    install({ replica: { fitness } }) {
+      Object.assign(fitness["options"], { ioAgeMs: () => 0 });
     },
   },
   {
