@@ -67,6 +67,8 @@ const sickUs = 5 * second;
 /** Followers measure their disks over two seconds of writes. */
 const loadUs = 2.5 * second;
 
+const loadOpsMax = 60;
+
 const restUs = 1000 * restTicks * tickMs + 2 * second;
 
 /** With all machines slow, a trial lasts for so many answers before the crash, and as many after it. */
@@ -134,7 +136,7 @@ export class Trials {
         world.phases.nightUntilUs = world.nowUs + restUs;
         yield* this.wait(restUs);
       }
-      yield* this.wait(loadUs + (index === 0 ? second : 0));
+      yield* this.wait(loadUs + (index === 0 ? second : 0), loadOpsMax);
       const random = stream(world.seed, Stream.trials, 1 + index);
       let kept = false;
       world.faults.moments.strike("trial", () => {
@@ -147,9 +149,11 @@ export class Trials {
     yield* this.wait(second);
   }
 
-  private *wait(durationUs: number): Steps {
-    const untilUs = this.world.nowUs + durationUs;
-    while (this.world.nowUs < untilUs) yield;
+  /** @param opsMax - Ends the wait early, because ops cost far more processor time than an outage. */
+  private *wait(durationUs: number, opsMax = Number.POSITIVE_INFINITY): Steps {
+    const { world } = this;
+    const [untilUs, untilOp] = [world.nowUs + durationUs, world.committedOps + opsMax];
+    while (world.nowUs < untilUs && world.committedOps < untilOp) yield;
   }
 
   /** The limit on pauses ends this wait. */
@@ -246,16 +250,17 @@ export class Trials {
     const what = lasting.map(({ text }) => text).join(" and ");
     const anyChanges = Number.POSITIVE_INFINITY;
     this.expect(what, servesWithinUs, anyChanges);
-    yield* this.wait(random.range(1, 12) * second);
+    yield* this.wait(random.range(1, 20) * second, 300);
 
     const passing = this.harm(take(0.7), random);
     this.expect(`${what}, and ${passing.text}`, never, anyChanges);
-    yield* this.wait(logarithmicRange(random, second / 10, 300 * second));
+    const shortestUs = random.chance(0.3) ? second / 10 : 15 * second;
+    yield* this.wait(logarithmicRange(random, shortestUs, 20 * shortestUs), 100);
     yield* passing.cure();
     this.expect(`${what}, after ${passing.text}`, servesWithinUs, anyChanges);
     this.sinceUs = world.nowUs;
     yield* this.awaitAnswers();
-    yield* this.wait(2 * second);
+    yield* this.wait(3 * second, 40);
     yield* this.awaitAnswers();
     for (const { cure } of lasting) yield* cure();
   }

@@ -39,7 +39,7 @@ export const fitnessCanaries: readonly Canary[] = [
     what: "a replica allows for its slowest steps until the election ends, even for a primary that is down",
     objection: /no answer for over 5000 ms|have not served/,
     replicasMin: 3,
-    overrides: { trials: [combined] },
+    overrides: { trials: [combined], replicas: 3 },
     install({ replica: { viewChange, watch } }) {
       viewChange.patience["probe"] = () => {};
       watch.isAbsent = () => false;
@@ -50,7 +50,7 @@ export const fitnessCanaries: readonly Canary[] = [
     what: "a new primary with an open state keeps its view however slowly it catches up",
     objection: /no answer for over 5000 ms|have not served/,
     replicasMin: 3,
-    overrides: { trials: [combined] },
+    overrides: { trials: [combined], replicas: 3 },
     install({ replica }) {
       const { leadership } = replica;
       const fitter = leadership["fitter"].bind(leadership);
