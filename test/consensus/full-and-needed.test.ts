@@ -79,3 +79,10 @@ test("a write and a pulse that lose their quorum to a full follower hold up no r
   expect([replica.view, replica.op]).toEqual([view, replica.commitMax + 2]);
   cluster.lookUp();
 });
+
+test("a full primary that reaches only one follower lets the two with room take writes", () => {
+  const cluster = withSmallDisk(1);
+  cluster.cutBetween(1, 0);
+  grow(cluster, 20);
+  expect(cluster.primary!.index).toBe(2);
+});

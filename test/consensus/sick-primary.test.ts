@@ -77,8 +77,18 @@ test("a primary whose execution hangs on the grid tries the followers' disks, an
   hangOne(primary, 0);
   storage.grid.io.sync(new Completion(() => {}), 0);
   Object.defineProperty(replica.execution, "idle", { value: false });
+  replica.execution.drain = () => {};
   reach(cluster, () => next.replica.isNormalPrimary, 1.5);
   expect(next.replica.op).toBe(op + 1);
+});
+
+test("an I/O that no work waits for moves the primary only if it hangs for seconds", () => {
+  const [cluster, primary, next] = begin();
+  hangOne(primary, 0);
+  primary.parts!.io.sync(new Completion(() => {}), 0);
+  writeFor(cluster, 2);
+  expect(cluster.primary).toBe(primary);
+  reach(cluster, () => cluster.primary === next, 1);
 });
 
 test("hiccups of the primary's disk or process move nothing", () => {
