@@ -6,8 +6,8 @@
  * - A prepare extends the log only in the view it was sent in: as the head's successor by checksum, or beyond a gap
  *   that repair will fill.
  * - An acknowledged prepare is durable here and belongs to the log of the current view.
- * - No op more than two checkpoint intervals above the durable checkpoint is acknowledged. A commit thus proves that a
- *   quorum has a complete checkpoint at most that far behind, and journals are sized for that distance.
+ * - Only ops less than two checkpoint intervals above the durable checkpoint are acknowledged. The next op frees that
+ *   checkpoint's blocks, so its commit proves that a quorum has a newer one. Journals are sized for that distance.
  * - A message from a newer view only triggers a request for that view's log.
  * - Only a heartbeat or a new prepare proves that the primary is alive. Any peer may relay older prepares.
  */
@@ -286,17 +286,17 @@ export class Follower {
 
   /**
    * A syncing replica has no complete checkpoint to vouch for. It acknowledges only as far as earlier commits prove the
-   * checkpoints of others: to the end of the interval in which the last commit lies. Otherwise the cluster could move on
-   * with its state on a single disk.
+   * checkpoints of others: to the last but one op of the interval in which the last commit lies. Otherwise the cluster
+   * could move on with its state on a single disk.
    */
   get opAcknowledgedMax(): number {
     const { superblock, commitMax } = this.state;
     const interval = this.options.checkpointInterval;
-    const own = superblock.checkpointOp + 2 * interval;
+    const own = superblock.checkpointOp + 2 * interval - 1;
     if (!superblock.syncing) return own;
     // A checkpoint becomes durable only after a later op has committed.
     const committed = Math.max(commitMax, superblock.checkpointOp + 1);
-    return Math.min(own, Math.ceil(committed / interval) * interval);
+    return Math.min(own, Math.ceil(committed / interval) * interval - 1);
   }
 
   /** Acknowledgements from an earlier view do not count, so a new primary needs them again. */

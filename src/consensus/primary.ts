@@ -5,7 +5,7 @@
  * Invariants:
  * - An op is committed only with a replication quorum of acknowledgements given in this view, and
  *   after all ops before it.
- * - In a cluster, no op more than two checkpoint intervals above the durable checkpoint is committed. Followers keep to
+ * - In a cluster, only ops less than two checkpoint intervals above the durable checkpoint commit. Followers keep to
  *   that distance too, so a commit proves the checkpoints of a whole quorum (follower.ts).
  * - Timestamps of prepares rise strictly, whatever the clock does.
  * - A prepare names a checkpoint (checkpointer.ts); until that is durable here, no op is numbered.
@@ -478,7 +478,7 @@ export class Primary {
   private advanceCommit(): void {
     const { state } = this;
     const { journal } = state;
-    const proven = state.superblock.checkpointOp + 2 * this.options.checkpointInterval;
+    const proven = state.superblock.checkpointOp + 2 * this.options.checkpointInterval - 1;
     const last = state.replicaCount === 1 ? state.op : Math.min(state.op, proven);
     let advanced = false;
     while (state.commitMax < last) {

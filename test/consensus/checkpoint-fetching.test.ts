@@ -2,10 +2,9 @@
 import { describe, expect, test } from "vitest";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
-import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyFormat, tinyRuns } from "../replica/harness.ts";
 import { Cluster, type Node } from "./cluster.ts";
-import { begin, isPrepare, reach, wait } from "./schedules.ts";
+import { begin, damageBlocks, isPrepare, reach, wait, writeUntil } from "./schedules.ts";
 
 const { checkpointInterval: interval, slotCount, blockSize } = tinyFormat;
 
@@ -99,25 +98,6 @@ test.each([
 describe("a stuck follower of an idle cluster has executed the op of its peers' checkpoint", () => {
   const checkpointOf = (node: Node) => node.parts!.superblock.checkpointOp;
 
-  function writeUntil(cluster: Cluster, op: number, accountsPerOp: number): void {
-    const { client } = cluster;
-    while (cluster.primary!.replica.commitMin < op) {
-      const words = new Uint32Array(accountsPerOp * 32);
-      for (let at = 0; at < words.length; at += 32) {
-        // Id, ledger and code.
-        [words[at], words[at + 28], words[at + 29]] = [(client.number + 1) * 100 + at / 32, 1, 1];
-      }
-      const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
-      cluster.answer(client.request(Operation.createAccounts, body));
-    }
-    wait(cluster, 0.2);
-  }
-
-  function damageBlocks({ io }: Node, address: number, count = 1): void {
-    const at = new DataFileLayout(tinyFormat).gridAt + (address - 1) * blockSize;
-    io.poke(at, new Uint8Array(count * blockSize).fill(0xa5));
-  }
-
   /** Later prepares name the follower's checkpoints, so it would stop if its state differed. */
   function expectSound(cluster: Cluster): void {
     const all = cluster.nodes.map(({ index }) => index);
@@ -152,23 +132,39 @@ describe("a stuck follower of an idle cluster has executed the op of its peers' 
   });
 
   test.each(["follower", "primary"])(
-    "a cluster of two goes on if the %s waits for such a block after the last committed op",
+    "a cluster of two does not reuse such a block while the %s waits for it",
     (role) => {
       const [cluster, primary, follower] = begin(2);
       const node = role === "primary" ? primary : follower;
       writeUntil(cluster, 119, 6);
       damageBlocks(node, 1);
       cluster.lost.add(Command.getBlocks);
-      writeUntil(cluster, 126, 6);
-      const { commitMin, commitMax } = node.replica;
-      expect([commitMin, commitMax, checkpointOf(node)]).toEqual([126, 126, 114]);
+      writeUntil(cluster, 125, 6);
+      expect(() => cluster.ask()).toThrow("the client is answered");
+      expect(checkpointOf(node)).toBe(114);
       cluster.lost.clear();
-      // It cannot acknowledge this op before it has a newer checkpoint.
-      cluster.ask();
+      cluster.askAgain();
       expectSound(cluster);
-      expect(moves(node.notes)).toBe(1);
+      expect(moves(node.notes)).toBe(0);
     },
   );
+
+  test("it moves there if it waits for such a block after the last committed op, with the third replica silent", () => {
+    const [cluster, , follower, third] = begin();
+    writeUntil(cluster, 119, 6);
+    damageBlocks(follower, 1);
+    cluster.lost.add(Command.getBlocks);
+    writeUntil(cluster, 126, 6);
+    const { commitMin, commitMax } = follower.replica;
+    expect([commitMin, commitMax, checkpointOf(follower)]).toEqual([126, 126, 114]);
+    cluster.loses = (from, to) => from === third.index || to === third.index;
+    cluster.lost.clear();
+    // It cannot acknowledge this op before it has a newer checkpoint.
+    cluster.ask();
+    expect(moves(follower.notes)).toBe(1);
+    cluster.loses = () => false;
+    expectSound(cluster);
+  });
 
   test("it keeps its own checkpoint if it waits only for its disk", () => {
     const [cluster, primary, follower] = begin();

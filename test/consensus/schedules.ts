@@ -102,6 +102,26 @@ export function damage(node: Node, op: number, ...parts: Part[]): void {
   }
 }
 
+export function damageBlocks({ io, format }: Node, address: number, count = 1): void {
+  const at = new DataFileLayout(format).blockAt(address);
+  io.poke(at, new Uint8Array(count * format.blockSize).fill(0xa5));
+}
+
+/** The client creates accounts until the primary has executed this op. */
+export function writeUntil(cluster: Cluster, op: number, accountsPerOp: number): void {
+  const { client } = cluster;
+  while (cluster.primary!.replica.commitMin < op) {
+    const words = new Uint32Array(accountsPerOp * 32);
+    for (let at = 0; at < words.length; at += 32) {
+      // Id, ledger and code.
+      [words[at], words[at + 28], words[at + 29]] = [(client.number + 1) * 100 + at / 32, 1, 1];
+    }
+    const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
+    cluster.answer(client.request(Operation.createAccounts, body));
+  }
+  wait(cluster, 0.2);
+}
+
 /** It runs, and its file is not waiting to be rebuilt. */
 export const votes = (node: Node): boolean => node.opened && !node.parts!.superblock.recovering;
 

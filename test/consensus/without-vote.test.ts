@@ -156,7 +156,7 @@ test("a syncing replica does not let the ledger move on with its state on one di
   const interval = primary.format.checkpointInterval;
   primary.stop();
   do cluster.ask();
-  while (other.replica.op % interval !== 0);
+  while ((other.replica.op + 1) % interval !== 0);
   send(other);
   wait(cluster, 5);
   expect([client.inFlight === null, isSyncing(syncing)]).toEqual([false, true]);
@@ -176,7 +176,7 @@ test("a primary with a slow checkpoint does not leave the state on one disk", ()
   slow.io.write = (...call) => {
     if (call[5] !== 0) write.apply(slow.io, call);
   };
-  const limit = slow.parts!.superblock.checkpointOp + 2 * format.checkpointInterval;
+  const limit = slow.parts!.superblock.checkpointOp + 2 * format.checkpointInterval - 1;
   while (slow.replica.op < limit) cluster.ask();
   // The second prepare tells the follower whether the first has committed.
   for (const { send } of early) send(slow);

@@ -26,6 +26,9 @@ import { breakRule } from "./switches.ts";
 
 const accountSize = 128;
 
+/** The shortest with which the limits on acknowledgements spare the model's three ops. */
+const checkpointInterval = 4;
+
 const statusNames: Readonly<Record<number, string>> = {
   [Status.normal]: "normal",
   [Status.viewChange]: "changing",
@@ -54,10 +57,12 @@ export class Replay {
       this.lateStates.onStart(parts);
       // Until it has heard its primary, a replica puts off executing for half a second. The model has no time.
       parts.replica.follower["heard"] = true;
+      // The model's checkpoint is durable after one more op.
+      parts.checkpointer["isDue"] = () => true;
       return parts;
     };
     const cluster = new Cluster(3, {
-      format: { checkpointInterval: 2, clientsMax: 16 },
+      format: { checkpointInterval, clientsMax: 16 },
       setUp: (node) => {
         node.release = { ...thisRelease, composeReplica };
         node.mayEnd = true;
@@ -70,7 +75,7 @@ export class Replay {
     for (const { name } of run.steps)
       if (name.startsWith("prepare")) this.idle.push(this.register());
     cluster.until(() => cluster.primary!.replica.readsSkipLog);
-    if (cluster.primary!.replica.op % 2 === 0) cluster.ask();
+    while ((cluster.primary!.replica.op + 1) % checkpointInterval !== 0) cluster.ask();
     cluster.until(() => cluster.level([0, 1, 2]));
     // No restart forgets that the set-up is committed.
     for (const { replica } of cluster.nodes) replica.viewChange["persist"]();
@@ -204,7 +209,12 @@ export class Replay {
     },
     fetch: (node, peer) =>
       this.network.passing(
-        [{ command: Command.getBlocks, from: node.index, to: peer }, { command: Command.block }],
+        [
+          { command: Command.getBlocks, from: node.index, to: peer },
+          { command: Command.getReply, from: node.index, to: peer },
+          { command: Command.block },
+          { command: Command.reply },
+        ],
         () => this.cluster.until(() => node.opened, 5),
       ),
     // Changes nothing in the model. `verdict` heals the real cluster.
