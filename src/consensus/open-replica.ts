@@ -8,8 +8,8 @@
  * ops that only its journal holds. The state takes far longer, and may lack a block that no peer has yet. The halves
  * do not overlap: each read of the journal would wait for a slice of the state's work. A standby opens its state first.
  *
- * After a state sync, the checkpoint's missing blocks come before both. The replica joins during that fetch only if the
- * cluster needs it, because it can then no longer follow newer checkpoints without reopening.
+ * After a state sync, the checkpoint's missing blocks and replies come before both. The replica joins during that fetch
+ * only if the cluster needs it, because it can then no longer follow newer checkpoints without reopening.
  *
  * A cluster of one goes on after state and journal:
  *
@@ -40,6 +40,7 @@ import { lostReplyText, ReplyLoss, replyLoss, takeStoredReply } from "./clients/
 import { highestLevel, layViewOver } from "./log/recovered-log.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
 import { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
+import { ReplyFetching } from "./repair/reply-fetching.ts";
 import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import { type Replica, Status } from "./replica.ts";
 
@@ -157,14 +158,20 @@ class Opening {
     const from = `(written since op ${syncOpMin})`;
     log(`fetching blocks of the checkpoint at op ${syncOpMax} ${from} from other replicas`);
     blocks.beginFetch();
+    const isStopped = (): boolean => this.stopped;
     const fetching = new CheckpointFetching(
       {
         superblock,
         storage,
         blocks,
+        fetchReplies: (fetch, onDone) => {
+          const { replyBuffer: buffer } = this;
+          const options = { ...this.parts, repair: blocks.replies, buffer, isStopped };
+          new ReplyFetching(options, onDone).start(fetch.trailer(TrailerIndex.sessions));
+        },
         ask: () => replica.questions.askCheckpoint(),
         reopenAt: (view) => replica.stateSync.beginOpening(view),
-        isStopped: () => this.stopped,
+        isStopped,
       },
       (error) => {
         replica.fetching = null;

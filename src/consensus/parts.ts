@@ -99,6 +99,8 @@ export interface ConsensusParts {
   readonly stateSync: StateSync;
   /** A damaged block has not come from a peer yet. */
   readonly lacksBlocks: boolean;
+  /** It waits in vain for a block, and a peer has said that it lacks one. Silence does not count. */
+  readonly lacksRefusedBlock: boolean;
   /** It waits in vain for a block that its last freeze has released, and that peers may have freed. */
   readonly lacksReleasedBlock: boolean;
   /** Whether the checkpoint of this executed op waits here for a block that peers may have freed. */

@@ -203,6 +203,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     blocks.onServed = (peer) => {
       if (peer < this.replicaCount) this.primary.syncPace.fetched(peer);
     };
+    blocks.replies.executedOp = () => (isRunning(this) && this.stateOpen ? this.commitMin : 0);
   }
 
   // ── Start and stop ───────────────────────────────────────────────────────────────────────────
@@ -339,6 +340,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
         if (this.fetching === null || this.watch.isForeign(from)) return;
         if (message.words[frame.word.view]! >= this.superblock.view) this.joinEarly();
         return;
+      case Command.getPrepare:
+        // The asker may need this journal to execute up to the checkpoint, and so to make a block that nobody has.
+        if (this.blocksStopped && !this.watch.isForeign(from)) this.joinEarly();
+        else this.counters.replica.dropped += 1;
+        return;
       default:
         this.counters.replica.dropped += 1;
     }
@@ -359,7 +365,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (!this.questions.isAnswer(message.words)) return;
     if (this.fetching !== null) this.fetching.onCheckpoint(message);
     else if (isRunning(this) && this.stateOpen) this.stateSync.peerCheckpoints.learn(message);
-    else if (this.blocksStuck) this.stateSync.beginOpening(message);
+    else if (this.blocksStuck) this.stateSync.onCheckpointWhileOpening(message);
   }
 
   /** See `Fitness.lacksRoom`. */
@@ -381,8 +387,15 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
   private get blocksStuck(): boolean {
-    const { blocks } = this;
-    return blocks !== null && (blocks.isDenied || blocks.stuckTicks >= blocksStuckTicks);
+    return this.blocks?.isDenied === true || this.blocksStopped;
+  }
+
+  private get blocksStopped(): boolean {
+    return this.blocks !== null && this.blocks.stuckTicks >= blocksStuckTicks;
+  }
+
+  get lacksRefusedBlock(): boolean {
+    return this.blocksStuck && this.blocks?.isRefused === true;
   }
 
   get lacksReleasedBlock(): boolean {

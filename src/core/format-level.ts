@@ -59,6 +59,8 @@ export interface FormatLevel {
   readonly statesSides: boolean;
   /** Guards and `upTo` count every hold that moves towards their bound. */
   readonly countsAllHolds: boolean;
+  /** No replica acknowledges the op that frees the blocks of its checkpoint, and each denies a reply that it lacks. */
+  readonly keepsLastCopies: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -89,6 +91,7 @@ const level1: FormatLevel = Object.freeze({
   takesBundles: false,
   statesSides: false,
   countsAllHolds: false,
+  keepsLastCopies: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -119,6 +122,7 @@ const level2: FormatLevel = Object.freeze({
   takesBundles: false,
   statesSides: false,
   countsAllHolds: false,
+  keepsLastCopies: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -165,6 +169,7 @@ const level7: FormatLevel = Object.freeze({
   fileVersion: 7,
   statesSides: true,
   countsAllHolds: true,
+  keepsLastCopies: true,
 });
 
 /** The levels that this release can run, lowest first. */

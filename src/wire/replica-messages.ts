@@ -14,9 +14,9 @@ import {
   headerWords,
   viewHeadersMax,
 } from "../core/limits.ts";
-import { u64WriteNumber, u128Copy } from "../core/u128.ts";
+import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
 import { beginHeader, sealHeader } from "./build.ts";
-import { Command, frame, prepareHeader } from "./header.ts";
+import { Command, frame, prepareHeader, replyHeader } from "./header.ts";
 import {
   blockHeader,
   blockRequest,
@@ -342,6 +342,34 @@ export function writeGetReply(
   u128Copy(words, getReplyHeader.word.client, client, clientAt);
   u64WriteNumber(words, getReplyHeader.word.op, op);
   sealHeader(bytes, words, 0);
+}
+
+/**
+ * Denies the `get_reply` in `request`: a `reply` without an operation. The constants only satisfy the rules of a reply's
+ * header, so that earlier releases drop the message like any reply that they have not asked for.
+ */
+export function writeNoReply(
+  bytes: Uint8Array,
+  words: Uint32Array,
+  cluster: Uint32Array,
+  replica: number,
+  request: Uint32Array,
+): void {
+  const op = u64ReadNumber(request, getReplyHeader.word.op);
+  begin(bytes, words, Command.reply, cluster, 0, replica, 0);
+  u128Copy(words, replyHeader.word.requestChecksum, request, getReplyHeader.word.replyChecksum);
+  u128Copy(words, replyHeader.word.client, request, getReplyHeader.word.client);
+  u64WriteNumber(words, replyHeader.word.op, op);
+  u64WriteNumber(words, replyHeader.word.commit, op);
+  words[frame.word.release] = 1;
+  words[replyHeader.word.timestamp] = 1;
+  words[replyHeader.word.request] = 1;
+  sealHeader(bytes, words, 0);
+}
+
+/** Whether this `reply` is one of `writeNoReply`. */
+export function isNoReply(bytes: Uint8Array): boolean {
+  return bytes[replyHeader.at.operation] === 0;
 }
 
 /** First word of the request at `index` of the body of a get_blocks. */

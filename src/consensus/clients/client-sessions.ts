@@ -147,6 +147,13 @@ export class ClientSessions {
     this.missing[slot] = 0;
   }
 
+  /** For the table of a checkpoint that is being fetched: the state sync goes on without this reply. */
+  forgoReply(slot: number): void {
+    assert(this.missing[slot] === 1, "the reply was missing");
+    this.kept[slot] = 0;
+    this.clearMissing(slot);
+  }
+
   /** A missing reply has come: the caller has compared its header, and checked its body. */
   takeReply(slot: number, bytes: Uint8Array): void {
     assert(this.missing[slot] === 1, "the reply was missing");

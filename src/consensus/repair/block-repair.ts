@@ -10,7 +10,7 @@
  *
  * A block is *denied* once every reachable peer has reported that it lacks it. The cluster may have moved to a newer
  * checkpoint and reused the address. Requests for it continue, as after a timeout: a peer may have lagged or lied, and
- * other peers may come back.
+ * other peers may come back. A silent peer counts as reachable, so a block is *refused* once any peer has reported that.
  *
  * Peers are not trusted: an unrequested block is dropped, and the storage accepts only the block that the reference
  * names.
@@ -101,6 +101,8 @@ class Wanted {
   deniedBy = 0;
   /** Every reachable peer has denied the block. */
   denied = false;
+  /** Some peer has, in any round. */
+  refused = false;
   /** It should have been in the file: no checkpoint fetch asked for it. */
   damaged = false;
   wantedTick = 0;
@@ -171,6 +173,11 @@ export class BlockRepair implements BlockRepairer {
     return this.deniedCount > 0;
   }
 
+  /** Some peer has reported that it lacks some wanted block. */
+  get isRefused(): boolean {
+    return this.wanted.some(({ state, refused }) => state !== State.free && refused);
+  }
+
   /** The replica has moved to a checkpoint, of which its file may have nothing: until `endFetch`. */
   beginFetch(): void {
     assert(!this.fetching, "one checkpoint fetch runs at a time");
@@ -197,6 +204,7 @@ export class BlockRepair implements BlockRepairer {
     wanted.peer = -1;
     wanted.deniedBy = 0;
     wanted.denied = false;
+    wanted.refused = false;
     wanted.name = block.name;
     wanted.damaged = !this.fetching;
     if (wanted.damaged) this.reportDamage(block);
@@ -385,6 +393,7 @@ export class BlockRepair implements BlockRepairer {
   private onNoBlock(wanted: Wanted, from: number): void {
     if (wanted.state !== State.asked || wanted.peer !== from) return;
     this.counters.denied += 1;
+    wanted.refused = true;
     wanted.deniedBy |= 1 << from;
     this.putBack(wanted);
     this.ask(true);

@@ -65,6 +65,8 @@ interface CheckpointFetchingOptions {
   /** Not open yet. */
   readonly storage: StorageEngine;
   readonly blocks: BlockRepair;
+  /** Gets the checkpoint's stored replies, once all its blocks are here (reply-fetching.ts). */
+  readonly fetchReplies: (fetch: CheckpointFetch, onDone: () => void) => void;
   /** Asks all others for their checkpoint. */
   readonly ask: () => void;
   /** Stops the replica and moves it to the checkpoint of this `view`. */
@@ -115,10 +117,12 @@ export class CheckpointFetching {
         this.onDone(error);
         return;
       }
-      this.ticksWhole = 0;
-      this.head = 0;
-      this.askSoon();
-      this.tick();
+      this.options.fetchReplies(this.fetch, () => {
+        this.ticksWhole = 0;
+        this.head = 0;
+        this.askSoon();
+        this.tick();
+      });
     });
   }
 
@@ -133,7 +137,7 @@ export class CheckpointFetching {
     return this.pinned;
   }
 
-  /** Every block of the current checkpoint is in the file. */
+  /** Every block and stored reply of the current checkpoint is in the file. */
   get whole(): boolean {
     return this.ticksWhole >= 0;
   }

@@ -2,7 +2,8 @@
  * Decides whether a stuck replica may give up its checkpoint for a state sync. Until the sync ends, it has no state at
  * all. If only one other replica had a checkpoint as recent, the loss of that disk would lose acknowledged ops.
  *
- * Only a replica whose state is open answers a request for its checkpoint, so each answer shows a complete one.
+ * Only a replica whose state is open answers a request for its checkpoint, so each answer shows a complete one. Its
+ * blocks are reused nowhere until a quorum has a newer one, so peers can still repair it after their own syncs.
  *
  * Invariant: a replica relies only on peers that are ahead of it, in the order of checkpoint and index. No file ever
  * goes back in that order, so two never rely on each other. The last executed op cannot serve, because a restart lowers

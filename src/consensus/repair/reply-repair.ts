@@ -1,10 +1,13 @@
 /**
- * Fetches from peers the stored replies that this replica's file has lost, or never had because of a state sync. The
- * replica keeps serving meanwhile. Until a reply arrives, its client's retries get no answer from this replica, and the
- * client retries again.
+ * Fetches from peers the stored replies that this replica's file has lost. The replica keeps serving meanwhile. Until a
+ * reply arrives, its client's retries get no answer from this replica, and the client retries again. A state sync waits
+ * for its replies instead (reply-fetching.ts).
  *
  * A reply is accepted only if its whole header matches the one in the session table, which also fixes its body. A reply
  * that a newer one has replaced is no longer missing.
+ *
+ * Invariant: a replica denies a reply only if it has executed that op. Then the session has moved on, or the reply was
+ * damaged. A replica that is behind may still produce it, and says nothing.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -17,7 +20,7 @@ import { checkReply } from "../../wal/client-replies.ts";
 import { Fault } from "../../wal/headers.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { getReplyHeader } from "../../wire/replica-headers.ts";
-import { writeGetReply } from "../../wire/replica-messages.ts";
+import { isNoReply, writeGetReply, writeNoReply } from "../../wire/replica-messages.ts";
 import type { ClientSessions } from "../clients/client-sessions.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 import { choosePeer } from "./choose-peer.ts";
@@ -56,6 +59,10 @@ export class ReplyRepair {
   private ticks = 0;
   /** Where the search for the next missing reply continues. */
   private nextSlot = 0;
+  /** Set while a state sync waits for the missing replies. */
+  private onFetched: (() => void) | null = null;
+  /** The last op that the session table reflects; 0 while the state is not open. */
+  executedOp = (): number => 0;
 
   constructor(options: ReplyRepairOptions) {
     this.options = options;
@@ -75,10 +82,22 @@ export class ReplyRepair {
     this.fill();
   }
 
+  /** For a state sync: calls `onFetched`, possibly synchronously, once every missing reply has arrived or was denied. */
+  fetchAll(onFetched: () => void): void {
+    assert(this.onFetched === null, "one state sync waits at a time");
+    this.onFetched = onFetched;
+    this.fill();
+  }
+
   /** Requests missing replies that have no request in flight. */
   private fill(): void {
     const { sessions } = this.options;
-    if (sessions.missingReplies === 0) return;
+    if (sessions.missingReplies === 0) {
+      const { onFetched } = this;
+      this.onFetched = null;
+      onFetched?.();
+      return;
+    }
     for (let index = 0; index < asksMax; index += 1) {
       const ask = this.asks[index]!;
       if (ask.slot !== -1) continue;
@@ -110,7 +129,7 @@ export class ReplyRepair {
   }
 
   private send(ask: Ask): void {
-    const { cluster, replica, sessions, pool, bus } = this.options;
+    const { cluster, replica, replicaCount, sessions, pool, bus } = this.options;
     assert(sessions.replyMissing(ask.slot), "only a missing reply is requested");
     assert(sessions.replyStored(ask.slot), "only a stored reply can be missing");
     ask.peer = choosePeer(this.options, ask.peer);
@@ -131,8 +150,14 @@ export class ReplyRepair {
       at + replyHeader.word.client,
       sessions.replyOp(ask.slot),
     );
+    let sent = false;
+    for (let peer = 0; peer < replicaCount; peer += 1) {
+      // A state sync asks all, because its checkpoint would be outdated after a few timeouts.
+      const isAsked = this.onFetched === null ? peer === ask.peer : peer !== replica;
+      if (isAsked && bus.sendToReplica(peer, message)) sent = true;
+    }
     // If that peer is unreachable, try another on the next tick.
-    if (!bus.sendToReplica(ask.peer, message)) ask.untilTick = this.ticks + 1;
+    if (!sent) ask.untilTick = this.ticks + 1;
     else this.counters.asked += 1;
     pool.unref(message);
   }
@@ -141,9 +166,13 @@ export class ReplyRepair {
   onReply(message: Message): void {
     const { sessions, cluster } = this.options;
     const slot = sessions.find(message.words, replyHeader.word.client);
+    const isMissing = slot !== -1 && sessions.replyMissing(slot);
+    if (isNoReply(message.bytes)) {
+      if (isMissing) this.onDenied(slot, message.words);
+      return;
+    }
     const wanted =
-      slot !== -1 &&
-      sessions.replyMissing(slot) &&
+      isMissing &&
       sessions.headerMatches(slot, message.words) &&
       checkReply(message, 0, cluster) === Fault.none;
     if (!wanted) {
@@ -152,24 +181,59 @@ export class ReplyRepair {
     }
     sessions.takeReply(slot, message.bytes);
     this.counters.received += 1;
+    this.settle(slot);
+  }
+
+  /** Only a state sync gives up. An open replica keeps asking, because another peer may have the reply. */
+  private onDenied(slot: number, words: Uint32Array): void {
+    const { sessions } = this.options;
+    if (this.onFetched === null) return;
+    const at = sessions.headerAt(slot) + frame.word.checksum;
+    if (!u128Equal(sessions.headerWordsOf, at, words, replyHeader.word.requestChecksum)) return;
+    sessions.forgoReply(slot);
+    this.settle(slot);
+  }
+
+  private settle(slot: number): void {
     const ask = this.asks.find((candidate) => candidate.slot === slot);
     if (ask !== undefined) this.end(ask);
     this.fill();
   }
 
   onGetReply(message: Message): void {
-    const { cluster, sessions, pool, bus, replica, memberCount } = this.options;
+    const { sessions, replica, memberCount } = this.options;
     const { words } = message;
     const to = message.bytes[frame.at.replica]!;
     if (to >= memberCount || to === replica) return;
     const slot = sessions.find(words, getReplyHeader.word.client);
-    if (slot === -1 || !sessions.replyStored(slot) || sessions.replyMissing(slot)) return;
-    const headers = sessions.headerWordsOf;
-    const at = sessions.headerAt(slot);
-    const asked =
-      sessions.replyOp(slot) === u64ReadNumber(words, getReplyHeader.word.op) &&
-      u128Equal(headers, at + frame.word.checksum, words, getReplyHeader.word.replyChecksum);
-    if (!asked) return;
+    const op = u64ReadNumber(words, getReplyHeader.word.op);
+    const isHere =
+      slot !== -1 &&
+      sessions.replyStored(slot) &&
+      !sessions.replyMissing(slot) &&
+      sessions.replyOp(slot) === op &&
+      u128Equal(
+        sessions.headerWordsOf,
+        sessions.headerAt(slot) + frame.word.checksum,
+        words,
+        getReplyHeader.word.replyChecksum,
+      );
+    if (isHere) this.serve(to, slot);
+    else if (op <= this.executedOp()) this.deny(to, words);
+  }
+
+  /** If no message is free, the peer's request times out instead. */
+  private deny(to: number, request: Uint32Array): void {
+    const { cluster, replica, pool, bus } = this.options;
+    const denial = pool.get(headerSize);
+    if (denial === null) return;
+    writeNoReply(denial.bytes, denial.words, cluster, replica, request);
+    bus.sendToReplica(to, denial);
+    pool.unref(denial);
+  }
+
+  private serve(to: number, slot: number): void {
+    const { cluster, sessions, pool, bus } = this.options;
     const size = sessions.replySize(slot);
     const reply = pool.get(size);
     if (reply === null) return;

@@ -8,13 +8,15 @@
  * - A replica only moves forward, to a checkpoint above its own durable one. If it had executed beyond that checkpoint,
  *   it executes those ops again, as after a crash.
  * - The log that it adopts with the checkpoint fits its journal under that checkpoint.
- * - The fetched blocks overwrite the replica's own checkpoint. It gives that up only if the cluster can do without it,
- *   or if it waits for a damaged block, which may be part of that checkpoint.
+ * - The fetched blocks overwrite the replica's own checkpoint. It gives that up only once a replication quorum of others
+ *   is ahead, which their answers or the log prove. A damaged checkpoint is no exception: a peer that is down may have
+ *   the block, and need the rest.
  * - From the decision until it reopens, the replica does not acknowledge, vote or execute.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { formatLevel } from "../../core/format-level.ts";
 import { checkpointStateSize, headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { rootIsSound, rootLevel } from "../../storage/checkpoint/root.ts";
@@ -45,7 +47,13 @@ const warningTicks = 6000;
 
 type Parts = Pick<
   ConsensusParts,
-  "cannotComplete" | "execution" | "lacksBlocks" | "lacksReleasedBlock" | "questions" | "state"
+  | "cannotComplete"
+  | "execution"
+  | "lacksBlocks"
+  | "lacksRefusedBlock"
+  | "lacksReleasedBlock"
+  | "questions"
+  | "state"
 >;
 type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce" | "warn">;
 
@@ -53,10 +61,12 @@ export class StateSync {
   private readonly state: ReplicaState;
   /** Ticks in which this follower has executed nothing, while it has work left. */
   ticksStuck = 0;
+  /** Ticks in which its state has not opened for lack of a block. */
+  private ticksClosed = 0;
   private executedThen = 0;
   /** What peers have answered since this replica got stuck. */
   readonly peerCheckpoints: PeerCheckpoints;
-  private warnAtTicks = 0;
+  private warnAtTicks = 2 * stuckTicks;
   /** Copied out of the `view`, whose message is gone when the replica is quiet. */
   private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
   private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
@@ -72,6 +82,11 @@ export class StateSync {
   /** Every 10 ms: detects that log repair makes no progress. */
   tick(): void {
     const { state } = this;
+    if (!state.stateOpen && this.parts.lacksBlocks) {
+      this.ticksClosed += 1;
+      return;
+    }
+    this.ticksClosed = 0;
     // A replica without its state executes nothing, even if repair works.
     const waiting = state.isNormalFollower && state.stateOpen && this.hasWorkLeft;
     if (!waiting || state.commitMin !== this.executedThen) {
@@ -111,27 +126,52 @@ export class StateSync {
     );
     const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
     const op = u64ReadNumber(words, viewHeader.word.op);
-    // The local journal has no room for that head, so the replica cannot adopt the log yet.
+    // A log that outruns this journal got that far without this replica's acknowledgements, so a quorum of others has
+    // newer checkpoints. Here the journal has no room for that head, so the replica cannot adopt the log yet.
     if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
     if (checkpointOp <= state.commitMin && !this.parts.cannotComplete(checkpointOp)) return false;
-    // The log got that far without this replica's acknowledgements, so a quorum of others has newer checkpoints.
     const overwritten = op - state.journal.slotCount >= state.commitMin;
-    if (!overwritten && (this.ticksStuck < stuckTicks || this.mustKeepCheckpoint())) return false;
+    if (!overwritten && (this.ticksStuck < stuckTicks || this.mustKeepCheckpoint(view)))
+      return false;
     return this.move(view, checkpointOp);
   }
 
-  /** For a stuck replica. If its checkpoint is intact, it may be the only one besides that of the peer that it asks. */
-  private mustKeepCheckpoint(): boolean {
-    const { state } = this;
-    if (state.isStandby || this.parts.lacksBlocks || this.peerCheckpoints.suffice) return false;
-    if (this.ticksStuck < this.warnAtTicks) return true;
-    this.warnAtTicks = this.ticksStuck + warningTicks;
+  /** For a replica that cannot go on. Its checkpoint may be the only one besides that of the sender of `view`. */
+  private mustKeepCheckpoint(view: Message): boolean {
+    const { state, parts } = this;
+    if (state.isStandby || this.peersAreAhead) return false;
+    const commitMax = u64ReadNumber(view.words, viewHeader.word.commitMax);
+    if (parts.lacksRefusedBlock && commitMax >= this.opProvingFreed) return false;
+    const ticks = this.ticksStuck + this.ticksClosed;
+    if (ticks < this.warnAtTicks) return true;
+    this.warnAtTicks = ticks + warningTicks;
+    const missing = parts.lacksBlocks
+      ? "a block that is damaged here"
+      : `op ${state.commitMin + 1}`;
     this.options.warn(
-      `no replica has sent op ${state.commitMin + 1}, and too few have a checkpoint for this one to give up ` +
+      `no replica has sent ${missing}, and too few have a checkpoint for this one to give up ` +
         "its own; start all replicas, or replace a lost file with 'pacioli recover'",
       "recovery_waiting",
     );
     return true;
+  }
+
+  /** One of two replicas has no quorum of others. It waits for a block until its peer says that it lacks it too. */
+  private get peersAreAhead(): boolean {
+    const { lacksBlocks, lacksRefusedBlock, state } = this.parts;
+    if (state.replicaCount === 2 && lacksBlocks && !lacksRefusedBlock) return false;
+    return this.peerCheckpoints.suffice;
+  }
+
+  /**
+   * Peers reuse the blocks that this replica needs once they execute the op two intervals above its checkpoint. Only
+   * replicas with a newer checkpoint acknowledge that op (follower.ts). Its commit thus proves that a quorum is ahead,
+   * even if some of them are down now. Releases up to 0.4.0 acknowledge one op more.
+   */
+  private get opProvingFreed(): number {
+    const { superblock } = this.state;
+    const freeingOp = superblock.checkpointOp + 2 * superblock.formatOptions.checkpointInterval;
+    return keepsLastCopies(superblock) ? freeingOp : freeingOp + 1;
   }
 
   /**
@@ -150,9 +190,17 @@ export class StateSync {
     return true;
   }
 
+  /** A peer has sent its checkpoint, while this replica's own does not open for lack of a block. */
+  onCheckpointWhileOpening(view: Message): void {
+    if (view.words[viewHeader.word.checkpointOnly] !== 1) return;
+    this.peerCheckpoints.learn(view);
+    if (!acceptsCheckpoint(this.state.superblock, view) || this.mustKeepCheckpoint(view)) return;
+    this.beginOpening(view);
+  }
+
   /**
-   * For an opening replica whose checkpoint lacks blocks that peers may no longer have. Any peer may supply a newer
-   * checkpoint, because it covers only committed ops. The log and the view still come from this replica's own
+   * For an opening replica whose checkpoint is incomplete, or one that the others can do without. Any peer may supply a
+   * newer checkpoint, because it covers only committed ops. The log and the view still come from this replica's own
    * superblock. This replica acknowledged no op above its head, and ops above the checkpoint stay in the journal.
    * @returns true if the move to the checkpoint of this `view` has begun.
    */
@@ -234,6 +282,11 @@ export class StateSync {
     if (this.ticksStuck === 0) return;
     assert(state.stateOpen, "only a replica with its state counts as stuck");
   }
+}
+
+/** Whether every member has had these rules since the superblock's checkpoint: see `FormatLevel.keepsLastCopies`. */
+export function keepsLastCopies({ checkpointHeader }: Superblock): boolean {
+  return formatLevel(prepareLevel(checkpointHeader, 0))!.keepsLastCopies;
 }
 
 /** Whether a superblock may move to the checkpoint of this `view`: a newer one, which can be read. */

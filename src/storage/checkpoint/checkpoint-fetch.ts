@@ -17,6 +17,7 @@
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
 import { BlockReader } from "../grid/block-reader.ts";
+import type { Chain } from "../grid/chain.ts";
 import { FreeSet } from "../grid/free-set.ts";
 import type { Grid } from "../grid/grid.ts";
 import { KnownBlocks } from "../grid/known-blocks.ts";
@@ -67,6 +68,12 @@ export class CheckpointFetch {
         grid.repairs!.whenIdle(() => grid.sync(() => onDone(null)));
       });
     });
+  }
+
+  /** A trailer of the checkpoint, once that is whole. */
+  trailer(index: number): Chain {
+    assert(this.state !== null && !this.reading, "a checkpoint has been fetched");
+    return this.state.trailers[index]!;
   }
 
   /** Abandons the checkpoint. Calls `onIdle`, possibly synchronously, when another fetch may start. */

@@ -1,0 +1,139 @@
+/** A replica gives up no checkpoint that the cluster may need, and ends no state sync without the stored replies. */
+import { expect, test } from "vitest";
+import { Command } from "../../src/wire/header.ts";
+import { tinyRuns } from "../replica/harness.ts";
+import { type Cluster, fromClient, type Node } from "./cluster.ts";
+import {
+  askUntilCheckpoint,
+  begin,
+  commandOf,
+  damage,
+  damageBlocks,
+  expectKept,
+  headOf,
+  isPrepare,
+  otherClient,
+  reach,
+  replaceFile,
+  said,
+  votes,
+  wait,
+  writeUntil,
+} from "./schedules.ts";
+
+const checkpointOf = (node: Node): number => node.parts!.superblock.checkpointOp;
+const isSyncing = (node: Node): boolean => node.parts!.superblock.syncing;
+const hasMoved = (node: Node): boolean => said(node, "moving to");
+
+/** Loses the primary's file, and lets the other two repair each other. */
+function expectSurvival(cluster: Cluster, primary: Node, damaged: Node, away: Node): void {
+  const op = headOf(primary);
+  expect(checkpointOf(primary)).toBeGreaterThan(checkpointOf(damaged));
+  wait(cluster, 12);
+  expect([hasMoved(damaged), said(damaged, "a block that is damaged here")]).toEqual([false, true]);
+  replaceFile(primary);
+  cluster.lost.clear();
+  away.start();
+  expectKept(cluster, op, [damaged, away]);
+  reach(cluster, () => votes(primary));
+}
+
+test.each(["is silent", "has it damaged too"])(
+  "a replica that cannot open keeps its checkpoint for a block of a peer that is down: the primary %s",
+  (how) => {
+    const [cluster, primary, damaged, away] = begin();
+    writeUntil(cluster, 20, 6);
+    away.stop();
+    writeUntil(cluster, 59, 6);
+    damageBlocks(damaged, 1);
+    if (how === "is silent") cluster.lost.add(Command.block);
+    else damageBlocks(primary, 1);
+    damaged.restart();
+    writeUntil(cluster, 65, 6);
+    expectSurvival(cluster, primary, damaged, away);
+  },
+);
+
+test("so does a replica whose merge waits for such a block", () => {
+  const [cluster, primary, damaged, away] = begin(3, { runs: tinyRuns });
+  writeUntil(cluster, 40, 40);
+  away.stop();
+  damageBlocks(damaged, 1, 200);
+  cluster.lost.add(Command.block);
+  writeUntil(cluster, 46, 40);
+  expectSurvival(cluster, primary, damaged, away);
+});
+
+test("one of two keeps its checkpoint until its peer says that it lacks the block", () => {
+  const [cluster, primary, damaged] = begin(2);
+  writeUntil(cluster, 59, 6);
+  damageBlocks(damaged, 1);
+  cluster.lost.add(Command.block);
+  damaged.restart();
+  writeUntil(cluster, 65, 6);
+  wait(cluster, 3);
+  expect(hasMoved(damaged)).toBe(false);
+  damageBlocks(primary, 1);
+  cluster.lost.clear();
+  reach(cluster, () => hasMoved(damaged));
+});
+
+test("a replica whose block was reused syncs at its start, although the third is silent by then", () => {
+  const [cluster, primary, damaged, third] = begin();
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.2);
+  damaged.stop();
+  cluster.askTimes(3 * primary.format.checkpointInterval);
+  damageBlocks(damaged, 1, 200);
+  cluster.loses = (from, to) => from === third.index || to === third.index;
+  damaged.start();
+  reach(cluster, () => cluster.level([damaged.index]), 5);
+  expect(hasMoved(damaged)).toBe(true);
+});
+
+test("a syncing replica that gets no blocks serves the op from which a peer can make them", () => {
+  const [cluster, primary, syncing, stuck] = begin();
+  askUntilCheckpoint(cluster, 0);
+  wait(cluster, 0.5);
+  // Each follower acknowledges the op that the other lacks. The one with the higher index syncs.
+  const [first, second] = [syncing, stuck].sort((a, b) => b.index - a.index) as [Node, Node];
+  const missed = primary.replica.op + 1;
+  cluster.loses = (_, to, bytes) => isPrepare(bytes, missed + (to === first.index ? 0 : 1));
+  cluster.lost.add(Command.block);
+  askUntilCheckpoint(cluster, missed);
+  reach(cluster, () => isSyncing(first));
+  damage(primary, missed + 1, "prepare");
+  damageBlocks(primary, 1, 200);
+  // The primary's memory has the op still.
+  cluster.loses = (from, _, bytes) => from === primary.index && isPrepare(bytes, missed + 1);
+  cluster.lost.clear();
+  reach(cluster, () => cluster.level([first.index, second.index]));
+});
+
+test("a retry is answered after both followers were away for long, and the primary's file was lost", () => {
+  const [cluster, primary, one, two] = begin();
+  const { client, send } = otherClient(cluster);
+  one.stop();
+  // The request executes, but its reply is lost.
+  cluster.others.pop();
+  send(primary);
+  cluster.others.push(client);
+  cluster.askTimes(primary.format.slotCount + 8);
+  cluster.loses = (_, __, bytes) => commandOf(bytes) === Command.reply;
+  one.start();
+  wait(cluster, 3);
+  // If this sync ended, the other replica could be left behind too, and the primary alone would have the reply.
+  expect(isSyncing(one)).toBe(true);
+  cluster.loses = () => false;
+  reach(cluster, () => !isSyncing(one));
+  cluster.lost.add(Command.reply);
+  one.crash(1);
+  one.start();
+  two.stop();
+  cluster.askTimes(primary.format.slotCount + 8);
+  replaceFile(primary);
+  two.start();
+  reach(cluster, () => cluster.primary === one);
+  one.receive(client.inFlight!, fromClient);
+  expect(client.inFlight).toBe(null);
+});
