@@ -37,8 +37,12 @@ export class Atlas {
   private readonly misplaced: readonly Uint8Array[];
   /** Damaged places per replica. */
   private readonly counts: number[];
+  /** Of those: blocks and replies. */
+  private readonly countsOutsideJournal: number[];
   /** Successful writes to superblock copies, per replica. Readers use the count to detect changes. */
   readonly superblockWrites: number[];
+  /** Reply slots that have been damaged on some replica. */
+  readonly scarredReplies = new Set<number>();
   private readonly area: Area = { zone: 0, index: 0 };
 
   constructor(
@@ -61,6 +65,7 @@ export class Atlas {
     ];
     this.misplaced = this.damage.map(({ length }) => new Uint8Array(length));
     this.counts = new Array<number>(replicaTotal).fill(0);
+    this.countsOutsideJournal = [...this.counts];
     this.superblockWrites = new Array<number>(replicaTotal).fill(0);
   }
 
@@ -150,6 +155,8 @@ export class Atlas {
     if ((places[index]! & bit) !== 0) return;
     places[index]! |= bit;
     this.counts[replica]! += 1;
+    if (zone >= Zone.replies) this.countsOutsideJournal[replica]! += 1;
+    if (zone === Zone.replies) this.scarredReplies.add(index);
   }
 
   /** The last write to this damaged place went elsewhere. */
@@ -173,12 +180,17 @@ export class Atlas {
     if ((places[index]! & bit) === 0) return;
     places[index]! &= ~bit;
     this.counts[replica]! -= 1;
+    if (zone >= Zone.replies) this.countsOutsideJournal[replica]! -= 1;
     this.misplaced[zone]![index]! &= ~bit;
   }
 
   /** Damaged places of a replica. */
   damaged(replica: number): number {
     return this.counts[replica]!;
+  }
+
+  damagedOutsideJournal(replica: number): number {
+    return this.countsOutsideJournal[replica]!;
   }
 
   hasDamageIn(replica: number, zone: number): boolean {
@@ -195,6 +207,7 @@ export class Atlas {
       for (let index = 0; index < places.length; index += 1) places[index]! &= ~(1 << replica);
     }
     this.counts[replica] = 0;
+    this.countsOutsideJournal[replica] = 0;
     this.lost |= 1 << replica;
   }
 

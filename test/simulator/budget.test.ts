@@ -16,7 +16,12 @@ interface Scene {
 }
 
 function scene(wide: boolean): Scene {
-  const overrides = { replicas: 3, standbys: 0, calm: true, without: ["night", "books"] };
+  const overrides = {
+    replicas: 3,
+    standbys: 0,
+    calm: true,
+    without: ["night", "books", "rollout"],
+  };
   const simulation = new Simulation({ seed: 9n, overrides, createLoad, canary: null, onLog: null });
   const voters = simulation.places as [Place, Place, Place];
   const atRest = ({ parts }: Place): boolean =>
@@ -54,6 +59,19 @@ test("two of three replicas never lose their heads, not even by a torn write", (
   expect(budget.mayDamage(voters[1], Zone.prepares, other)).toBe(false);
   expect(tears()).toBe(false);
   expect(budget.mayLose(voters[2])).toBe(false);
+});
+
+test("a file may be lost beside damage, unless it is the last to have had what was damaged", () => {
+  const { simulation, voters, slot } = scene(true);
+  const { budget } = simulation.faults;
+  const mayLose = () => voters.map((voter) => budget.mayLose(voter));
+  budget.spend(voters[0], Zone.prepares, slot);
+  // What a replica overwrites itself is no reason to spare another.
+  voters[1].syncing = true;
+  simulation.faults["damage"].ruin(voters[1], simulation.layout.prepareAt(slot), 256, "zeroed");
+  expect(mayLose()).toEqual([true, true, true]);
+  budget.spend(voters[1], Zone.prepares, slot);
+  expect(mayLose()).toEqual([true, true, false]);
 });
 
 test("the header of a misplaced prepare stays intact", () => {

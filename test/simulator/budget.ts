@@ -13,6 +13,8 @@
  * - While one of an op's two journal writes is misplaced, its other copy on that disk stays intact. Otherwise the disk
  *   looks exactly as after a power cut before the acknowledgement.
  * - With three or more replicas, the wide budget has no other limit for the only disk that has damage.
+ * - If they all run the current code, it spares no disk because a replica syncs or has overwritten a copy
+ *   (had-copies.ts). Release 0.4.0 gives up a damaged checkpoint too early for that.
  */
 import { type Quorums, quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { Status } from "../../src/consensus/replica-state.ts";
@@ -28,6 +30,7 @@ import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { Zone } from "./atlas.ts";
 import { checksumNumber, DiskFacts } from "./checkers/disk-facts.ts";
 import type { FaultsOwner } from "./faults.ts";
+import { HadCopies } from "./had-copies.ts";
 import { type Holding, hasLastCheckpoint, isLastCopy } from "./last-copy.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { SlotCopies, sectorOf, slotsOf } from "./slot-copies.ts";
@@ -37,6 +40,7 @@ const other = scratchMemory(sectorSize);
 
 export class Budget {
   readonly copies: SlotCopies;
+  readonly had: HadCopies;
   private readonly voters: readonly Place[];
   private readonly quorums: Quorums;
   private readonly facts: DiskFacts;
@@ -53,6 +57,7 @@ export class Budget {
   ) {
     const { layout, places, atlas, replicaCount } = world;
     this.copies = new SlotCopies(layout);
+    this.had = new HadCopies(atlas);
     this.voters = places.slice(0, replicaCount);
     this.quorums = quorumsFor(replicaCount);
     this.facts = new DiskFacts(layout, places, atlas);
@@ -87,7 +92,15 @@ export class Budget {
     // By the count, the absent replicas may have had the other copies. So look for one that is left.
     if (!this.hasSpare) return false;
     if (zone === Zone.headers) return slots.every((slot) => this.hasSoundPrepare(place, slot));
+    if (zone === Zone.grid && this.hasHadBlock(place, index)) return true;
     return this.voters.some((voter) => voter !== place && this.hasCopy(voter, place, zone, index));
+  }
+
+  /** Whether a voter that is not absent has had this block of `place`. */
+  private hasHadBlock(place: Place, index: number): boolean {
+    const holders = this.voters.filter((voter) => voter !== place && !this.isAbsent(voter));
+    const fileAt = this.world.atlas.startOf(Zone.grid, index);
+    return this.keepsLastCopies && this.had.hasCopy(place, fileAt, holders);
   }
 
   private hasSoundPrepare(place: Place, slot: number): boolean {
@@ -145,8 +158,23 @@ export class Budget {
   mayLose(place: Place): boolean {
     const { atlas, places } = this.world;
     if (this.wide && !place.standby && this.isOnlyBadDisk(place)) return true;
-    if (!atlas.mayLose(place.index) || this.absent !== 0) return false;
-    return !places.some(({ syncing }) => syncing);
+    if (place.standby || this.absent !== 0) return false;
+    if (!this.keepsLastCopies)
+      return atlas.mayLose(place.index) && !places.some(({ syncing }) => syncing);
+    const others = this.voters.filter((voter) => voter !== place);
+    return (
+      this.had.coverEachOther(others) && others.every((voter) => this.mayRewriteHeaders(voter))
+    );
+  }
+
+  /** Whether its own prepares can replace its damaged headers. */
+  private mayRewriteHeaders(place: Place): boolean {
+    const { atlas, layout } = this.world;
+    return Array.from({ length: layout.slotCount }).every(
+      (_, slot) =>
+        !atlas.isDamaged(place.index, Zone.headers, sectorOf(slot)) ||
+        !this.isOtherBad(place, Zone.headers, slot),
+    );
   }
 
   /** Whether both copies of one of the replica's slots may be bad. */
@@ -157,7 +185,9 @@ export class Budget {
     if (!this.wide) return this.isBlind(place) || this.mayLose(place);
     if (this.isAbsent(place) || this.isOnlyBadDisk(place)) return true;
     const absent = this.absent | (1 << place.index);
-    const impaired = this.maskOf((voter) => voter.syncing || atlas.damaged(voter.index) > 0);
+    const impaired = this.maskOf(
+      ({ syncing, index }) => (syncing && !this.keepsLastCopies) || atlas.damaged(index) > 0,
+    );
     return (
       bitCount(absent) <= replicaCount - this.quorums.viewChange &&
       bitCount(absent | impaired) < this.quorums.replication
@@ -199,6 +229,7 @@ export class Budget {
     const { atlas, committedOps } = this.world;
     place.disk.spoil(atlas.startOf(zone, index), atlas.sizeOf(zone));
     atlas.add(place.index, zone, index);
+    this.had.onDamaged(place, atlas.startOf(zone, index));
     if (zone === Zone.headers) this.suspects.add(place);
     this.scars.set(place, committedOps + pipelinePrepareMax);
   }
@@ -210,6 +241,7 @@ export class Budget {
   /** The place at this offset was written again, whole and durably. */
   onRewritten(place: Place, fileAt: number): void {
     const { atlas } = this.world;
+    this.had.onDurable(place, fileAt);
     if (atlas.damaged(place.index) > 0) {
       const { zone, index } = atlas.areaAt(fileAt);
       // Recovery writes bad headers back, as evidence.
@@ -225,6 +257,7 @@ export class Budget {
   onDiskLost(place: Place): void {
     this.doomed.delete(place);
     this.scars.delete(place);
+    this.had.onLost(place);
   }
 
   /** Call often. Gives back what the replicas have repaired. */
@@ -247,6 +280,11 @@ export class Budget {
   /** The cluster can elect a primary without one of its voters. */
   private get hasSpare(): boolean {
     return this.world.replicaCount > this.quorums.viewChange;
+  }
+
+  /** The replicas promise to give up no last copy. One of two cannot, because it syncs without a third. */
+  private get keepsLastCopies(): boolean {
+    return this.wide && this.hasSpare && !this.world.rollout.hasOldRelease;
   }
 
   private isOnlyBadDisk(place: Place): boolean {
@@ -313,6 +351,7 @@ export class Budget {
     const { replication } = this.quorums;
     if (place.standby) return false;
     if (zone === Zone.grid) {
+      if (this.hasHadBlock(place, index)) return false;
       const voters = this.holdings((voter) => !atlas.hasDamageIn(voter, Zone.grid));
       return hasLastCheckpoint(voters, place.index, replication);
     }
@@ -324,7 +363,13 @@ export class Budget {
     const voters = this.holdings(
       (voter) => !atlas.isDamaged(voter, zone, index) && this.facts.holds(voter, op, checksum),
     );
-    return isLastCopy(op, voters, place.index, replication);
+    const serves = (voter: number): boolean =>
+      !voters[voter]!.syncing || (this.keepsLastCopies && !this.doomed.has(this.voters[voter]!));
+    const serving = voters.map((each, voter) => ({
+      ...each,
+      intact: each.intact && serves(voter),
+    }));
+    return isLastCopy(op, serving, place.index, replication);
   }
 
   /** A doomed file holds nothing that will last. */

@@ -9,7 +9,11 @@ const fetching = { ...checkpoint, syncing: true };
 test.each([
   ["only one checkpoint covers the op", true, [checkpoint, nothing]],
   ["a second checkpoint is incomplete", true, [checkpoint, fetching]],
-  ["the other journal cannot be read yet", true, [checkpoint, { ...fetching, intact: true }]],
+  [
+    "the journal of a syncing replica has the op",
+    false,
+    [checkpoint, { ...fetching, intact: true }],
+  ],
   ["two different checkpoints cover the op", true, [checkpoint, { ...nothing, checkpointOp: 12 }]],
   ["a quorum has the checkpoint", false, [checkpoint, checkpoint]],
   ["another journal has the op", false, [checkpoint, prepare]],

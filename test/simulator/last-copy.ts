@@ -11,7 +11,7 @@
 export interface Holding {
   /** The checkpoint that its superblock names. */
   readonly checkpointOp: number;
-  /** It is moving to that checkpoint, and may lack its blocks. Until then it serves no prepares. */
+  /** It is moving to that checkpoint, and may lack its blocks. */
   readonly syncing: boolean;
   /** It has the prepare, or all blocks, undamaged. */
   readonly intact: boolean;
@@ -31,7 +31,7 @@ export function isLastCopy(
     .map(({ checkpointOp }) => checkpointOp);
   const copiesOf = (wanted: number): number => complete.filter((each) => each === wanted).length;
   if (complete.some((checkpointOp) => copiesOf(checkpointOp) >= replicationQuorum)) return false;
-  return !voters.some(({ intact, syncing }, voter) => intact && !syncing && voter !== victim);
+  return !voters.some(({ intact }, voter) => intact && voter !== victim);
 }
 
 /**

@@ -206,6 +206,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       onSubmitted: (...write) => {
         this.replicas.raise.onWrite(this.places[index]!, ...write);
         this.replicas.states.onWrite(this.places[index]!, write[0]);
+        this.faults.budget.had.onSubmitted(this.places[index]!, ...write);
       },
       fail: (reason) => this.fail(`${this.places[index]!.name}: ${reason}`),
     };

@@ -167,10 +167,37 @@ export const stormCanaries: readonly StormCanary[] = [
   canary(
     "checkpoints",
     "commit-past-checkpoint",
-    "a primary commits more than two intervals above its own checkpoint",
+    "a primary commits two intervals or more above its own checkpoint",
     "a checkpoint within two intervals",
     ({ primary }) =>
       Object.assign(primary, { options: { ...primary["options"], checkpointInterval: 1000 } }),
+  ),
+  canary(
+    "absences",
+    "damaged-gives-up",
+    "a replica that waits for a block gives up its checkpoint for any newer one",
+    "gives up its checkpoint",
+    (replica) => {
+      const { stateSync } = replica;
+      const mustKeep = stateSync["mustKeepCheckpoint"].bind(stateSync);
+      stateSync["mustKeepCheckpoint"] = (view) => !replica.lacksBlocks && mustKeep(view);
+    },
+  ),
+  canary(
+    "absences",
+    "sync-without-replies",
+    "a state sync ends before the stored replies have arrived",
+    "without the reply of op",
+    (replica) => {
+      const { replies } = replica["blocks"]!;
+      const { sessions } = replica;
+      replies.fetchAll = (onFetched) => {
+        for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
+          if (sessions.replyMissing(slot)) sessions.forgoReply(slot);
+        }
+        onFetched();
+      };
+    },
   ),
   canary(
     "checkpoints",

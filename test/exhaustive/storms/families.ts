@@ -180,6 +180,37 @@ const checkpoints: Family = (dice) => {
   return { replicas: 3, checkpointInterval: interval, moves };
 };
 
+/** Replicas stay away for long, while the others go on with none to spare, restart and miss one kind of message. */
+const absences: Family = (dice) => {
+  const replicas = dice.pick(3, 3, 3, 5);
+  const interval = 6;
+  const who = (): Who => dice.pick("primary", "follower", "other follower");
+  const writeSome = (): Move =>
+    write(dice.pick(2, interval, 2 * interval, 6 * interval), dice.chance(0.5));
+  const trouble = (): Move[] => [
+    ...dice.maybe(
+      0.7,
+      drop({ only: dice.pick<Kind[]>(["block"], ["getBlocks"], ["reply"], ["view"], ["headers"]) }),
+    ),
+    ...dice.maybe(0.8, dice.crash(who())),
+    ...dice.maybe(0.2, { do: "lose a reply" }),
+    writeSome(),
+    wait(dice.pick(0.5, 3, 7)),
+  ];
+  const episode = (): Move[] => [
+    ...upTo((replicas - 1) / 2).map(
+      (): Move => ({ do: "kill", who: dice.below(replicas), restart: false }),
+    ),
+    writeSome(),
+    ...dice.several(1, 2, trouble),
+    ...dice.maybe(0.4, loseFile(who())),
+    { do: "heal", all: dice.chance(0.7) },
+    wait(dice.pick(0.05, 3)),
+  ];
+  const moves = [write(dice.range(4, 3 * interval)), ...dice.several(1, 3, episode)];
+  return { replicas, checkpointInterval: interval, moves };
+};
+
 /** The primary loses some of its links but not its clients, who read while the others may elect and write. */
 const deposed: Family = (dice) => {
   const cut = (way: Traffic): Move[] => [
@@ -241,12 +272,28 @@ const handovers: Family = (dice) => {
   return { replicas, checkpointInterval: 6, moves };
 };
 
-const families = { mixed, pairs, replacements, checkpoints, deposed, handovers };
+const families = { mixed, pairs, replacements, checkpoints, absences, deposed, handovers };
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
+
+/** In half of the storms of every family, sectors go bad: anywhere, and often before a start reads them. */
+function withRot(moves: readonly Move[], replicas: number, dice: Dice): readonly Move[] {
+  if (dice.chance(0.5)) return moves;
+  const rot = (who: Who): Move => {
+    const apart = dice.pick(1, 3, 10);
+    const zone = dice.pick("blocks", "blocks", "blocks", "replies");
+    return { do: "rot", who, zone, first: dice.below(apart), apart };
+  };
+  return moves.flatMap((move) =>
+    move.do === "kill" || move.do === "cut power"
+      ? [...dice.maybe(0.6, rot(move.who)), move]
+      : [...dice.maybe(0.05, rot(dice.below(replicas))), move],
+  );
+}
 
 export function drawStorm(family: FamilyName, seed: number): Storm {
   const dice = new Dice(seed);
   const storm = families[family](dice);
-  return { ...storm, eager: upTo(storm.replicas).filter(() => dice.chance(0.5)) };
+  const eager = upTo(storm.replicas).filter(() => dice.chance(0.5));
+  return { ...storm, eager, moves: withRot(storm.moves, storm.replicas, dice) };
 }

@@ -20,6 +20,8 @@ export type Move =
   | { do: "read" | "lose a reply" | "free disks" }
   | { do: "kill" | "cut power"; who: Who; restart: boolean }
   | { do: "lose file"; who: Who; clockBehind: boolean }
+  /** One of every `apart` places goes bad, from the `first` on, as far as the budget allows (rot.ts). */
+  | { do: "rot"; who: Who; zone: "blocks" | "replies"; first: number; apart: number }
   | { do: "hang"; who: Who; zone: Zone }
   /** From its next start until the disks are freed, the replica's state does not open. */
   | { do: "open late"; who: Who }

@@ -13,7 +13,9 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
 test.each([
   ["recover-runs-ahead", 11],
   ["rely-on-executed", 276],
-  ["fetched-reply-unsaved", 14],
+  ["damaged-gives-up", 24],
+  ["sync-without-replies", 1],
+  ["fetched-reply-unsaved", 6],
   ["read-without-quorum", 1],
 ])("a storm finds %s", (name, seed) => {
   const canary = stormCanaries.find((each) => each.name === name)!;

@@ -5,6 +5,7 @@
  * Invariants:
  * - A run is determined by its storm.
  * - One file at a time is lost. The same replica may lose its replacement too.
+ * - Every damaged block or reply has had an intact copy on a file that is left (rot.ts).
  */
 import { sectorSize } from "../../../src/core/limits.ts";
 import { Command } from "../../../src/wire/header.ts";
@@ -12,6 +13,7 @@ import { blankFile, Cluster, type Node } from "../../consensus/cluster.ts";
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import { type Restarted, restartNow } from "../../simulator/checkers/after-power-cut.ts";
 import { OwnMessages } from "../../simulator/checkers/own-messages.ts";
+import { LatestReplies } from "../../simulator/checkers/synced-replies.ts";
 import { hang, LateStates } from "../delays.ts";
 import { follow } from "../follow.ts";
 import { type Fact, fail, Judge } from "../judge.ts";
@@ -21,6 +23,7 @@ import { Clients } from "./clients.ts";
 import type { Kind, Move, Storm, Traffic, Who } from "./moves.ts";
 import { type Filter, Network } from "./network.ts";
 import { checkReliance } from "./reliance.ts";
+import { Rot } from "./rot.ts";
 
 const ticksPerSecond = 100;
 /** Elections that fail again and again wait up to 16 s for the next. */
@@ -42,6 +45,8 @@ class Run {
   private readonly judge: Judge;
   private readonly viewBound = new ViewBound();
   private readonly lateStates = new LateStates();
+  private readonly replies = new LatestReplies((slot) => this.rot.scarredReplies.has(slot), fail);
+  private readonly rot: Rot;
   private readonly network: Network;
   private readonly clients: Clients;
   private readonly messages: readonly OwnMessages[];
@@ -62,6 +67,7 @@ class Run {
     const format = { checkpointInterval, slotCount: checkpointInterval > 6 ? 64 : 32 };
     this.cluster = new Cluster(replicas, { format, stopped: true });
     this.nodes = this.cluster.nodes;
+    this.rot = new Rot(this.nodes);
     this.judge = new Judge(this.nodes[0]!.format, canary);
     this.network = new Network(this.cluster, (to, bytes) => this.viewBound.sent(to, bytes));
     this.clients = new Clients(this.cluster);
@@ -93,15 +99,21 @@ class Run {
   /** A cluster at rest has every stored reply on every disk, so a restart needs none from a peer. */
   private checkReplies(): void {
     const { nodes } = this;
+    // Only a start reads them all.
+    if (this.rot.scarredReplies.size > 0) this.restartAll();
     const lacking = () => nodes.find(({ parts }) => parts!.sessions.missingReplies > 0);
     if (!this.wait(recoverySecondsMax, () => lacking() === undefined)) {
       fail(`r${lacking()!.index} finds no peer that has a stored reply`);
     }
     this.wait(0.05);
     this.make({ do: "drop", traffic: { only: ["reply"] } });
-    for (const node of nodes) this.end(node, false);
-    this.recover(nodes);
+    this.restartAll();
     if (lacking() !== undefined) fail(`r${lacking()!.index} had a stored reply only in memory`);
+  }
+
+  private restartAll(): void {
+    for (const node of this.nodes) this.end(node, false);
+    this.recover(this.nodes);
   }
 
   private recover(nodes: readonly Node[]): void {
@@ -149,6 +161,9 @@ class Run {
       }
       case "lose file":
         this.loseFile(this.nodeOf(move.who), move.clockBehind);
+        return;
+      case "rot":
+        this.rot.strike(this.nodeOf(move.who), move.zone, move.first, move.apart);
         return;
       case "hang": {
         const node = this.nodeOf(move.who);
@@ -219,7 +234,7 @@ class Run {
     if (this.nodes.some((other) => other !== node && this.diskOf(other).replacing)) return;
     const { view, replacing } = this.diskOf(node);
     // Until the cluster has begun, the manual says to format a lost file again.
-    if (this.judge.committed.length === 0) return;
+    if (this.judge.committed.length === 0 || !this.rot.loseFile(node)) return;
     if (!replacing) this.messages[index]!.diskLost(view);
     this.judge.learn({ kind: "lost file", replica: index });
     this.end(node, false);
@@ -300,23 +315,20 @@ class Run {
     shrink(node, this.canary, (parts) => {
       const { superblock } = parts;
       this.lateStates.onStart(parts);
+      this.replies.follow(parts);
       if (this.storm.eager.includes(index)) {
         Object.assign(parts.checkpointer["options"], { earlyFinishOps: 1 });
       }
       let { syncing, recovering, checkpointOp } = superblock;
       const onSuperblock = (): void => {
         if (!superblock.syncing) judge.syncs.hasComplete(index, superblock.checkpointOp);
-        else if (!syncing && !this.isReplacing) judge.syncs.givesUp(index, checkpointOp);
+        else if (!syncing && !recovering) judge.syncs.givesUp(index, checkpointOp);
         this.hasTurned ||= syncing !== superblock.syncing || recovering !== superblock.recovering;
         ({ syncing, recovering, checkpointOp } = superblock);
       };
       onSuperblock();
       follow(parts, { judge, messages: this.messages[index]!, note, onSuperblock });
     });
-  }
-
-  private get isReplacing(): boolean {
-    return this.nodes.some((node) => this.diskOf(node).replacing);
   }
 
   private diskOf({ index, io }: Node): Restarted {

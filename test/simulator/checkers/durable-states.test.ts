@@ -138,8 +138,8 @@ test("a state sync leaves the cluster enough complete checkpoints", () => {
   expect(() => syncs.givesUp(1, 8)).toThrow("only 1 others have got as far");
   syncs.hasComplete(2, 8);
   syncs.givesUp(1, 8);
-  syncs.acknowledges(1, 16, 13);
-  expect(() => syncs.acknowledges(1, 17, 16)).toThrow("beyond the interval of committed op 16");
+  syncs.acknowledges(1, 15, 13);
+  expect(() => syncs.acknowledges(1, 16, 13)).toThrow("beyond the interval of committed op 13");
 });
 
 test("a header follows its prepare, and precedes the acknowledgement", () => {
@@ -206,8 +206,8 @@ nightlyTest(
 test("a commit needs a quorum of checkpoints within two intervals", () => {
   const syncs = new StateSyncs(3, 2, 10, fail);
   syncs.hasComplete(0, 10);
-  syncs.commits(0, 20);
-  expect(() => syncs.commits(0, 21)).toThrow("only 1 have a checkpoint");
+  syncs.commits(0, 19);
+  expect(() => syncs.commits(0, 20)).toThrow("only 1 have a checkpoint");
   syncs.hasComplete(2, 10);
-  syncs.commits(0, 21);
+  syncs.commits(0, 20);
 });

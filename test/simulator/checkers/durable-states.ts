@@ -8,6 +8,7 @@
  *   journal write, acknowledgement ─▶ journal-order.ts
  *   pong, regained vote            ─▶ own-messages.ts
  *   election                       ─▶ voteless-journals.ts
+ *   a checkpoint is opened         ─▶ synced-replies.ts
  *
  * A recovery is too slow to follow every write. One is imagined after every crash, damage and superblock update of a
  * disk. All disks are judged together on the same occasions, except after a mere checkpoint, and after every
@@ -49,6 +50,7 @@ import { LogTree } from "./log-tree.ts";
 import { OwnMessages } from "./own-messages.ts";
 import { ProvenNacks } from "./proven-nacks.ts";
 import { checkSpareCopies, StateSyncs } from "./spare-copies.ts";
+import { LatestReplies } from "./synced-replies.ts";
 import { watchSyncingVoter, watchWaitingPrimary } from "./voteless-journals.ts";
 import { VotesNow } from "./votes-now.ts";
 import type { Witness } from "./witness.ts";
@@ -88,6 +90,7 @@ export class DurableStates {
   private readonly nacks: ProvenNacks;
   private readonly votes: VotesNow;
   private readonly syncs: StateSyncs;
+  private readonly replies: LatestReplies;
   private readonly patch: RecoveryPatch;
   private readonly fail: Fail;
   /** Changed sectors since the last round. */
@@ -98,7 +101,7 @@ export class DurableStates {
   private hadOld = false;
   /** What this event has given cause to imagine or to check. */
   private readonly due: (() => void)[] = [];
-  /** Damage or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
+  /** Damage to a journal or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
   private harmedOp = -1;
 
   /** @param isDoomed - Whether the faults may have damaged this superblock beyond what opens. */
@@ -113,6 +116,8 @@ export class DurableStates {
     this.nacks = new ProvenNacks(witness.acks, this.tree, fail);
     this.votes = new VotesNow(quorums, this.tree, fail);
     this.syncs = new StateSyncs(replicaCount, quorums.replication, checkpointInterval, fail);
+    const { scarredReplies } = witness.options.atlas;
+    this.replies = new LatestReplies((slot) => scarredReplies.has(slot), fail);
     this.patch = canary?.recovery ?? {};
     canary?.installChoice?.(this.votes.newLog);
     witness.acks.onAdded = (replica, op, checksum) => {
@@ -173,7 +178,9 @@ export class DurableStates {
     if (voter?.old === false) voter.order.writes(fileAt);
   }
 
-  follow({ index }: Place, { replica, journal }: ReplicaParts): void {
+  follow({ index, launch }: Place, parts: ReplicaParts): void {
+    const { replica, journal } = parts;
+    if (launch.release === thisRelease) this.replies.follow(parts);
     const voter = this.voters[index];
     if (voter === undefined) return;
     const { tree } = this;
@@ -295,11 +302,16 @@ export class DurableStates {
         this.roundDue = true;
       }
       voter.damaged = damaged;
-      if (damaged > 0 || atlas.isLost(index)) this.harmedOp = witness.acks.opMax;
+      if (damaged > this.harmless(index) || atlas.isLost(index)) this.harmedOp = witness.acks.opMax;
     }
     for (const voter of voters) if (voter.superblockChanged) this.afterSuperblockWrite(voter);
     while (this.due.length > 0) this.due.pop()!();
     if (this.roundDue || this.changes > changesPerRound * voters.length) this.round();
+  }
+
+  /** Damaged blocks and replies take no op. Beside release 0.4.0 they do, because it gives up such a checkpoint. */
+  private harmless(voter: number): number {
+    return this.hadOld ? 0 : this.witness.options.atlas.damagedOutsideJournal(voter);
   }
 
   private afterSuperblockWrite(voter: Voter): void {
@@ -309,7 +321,8 @@ export class DurableStates {
     if (stored.sequence === voter.sequence) return;
     voter.sequence = stored.sequence;
     if (!stored.syncing) this.syncs.hasComplete(index, stored.checkpointOp);
-    else if (!voter.old && !voter.scarred) this.syncs.givesUp(index, voter.completeOp);
+    else if (!voter.old && !(voter.scarred && this.hadOld))
+      this.syncs.givesUp(index, voter.completeOp);
     voter.completeOp = stored.syncing ? -1 : stored.checkpointOp;
     if (voter.old) return;
     const before = voter.restarted;
@@ -356,7 +369,7 @@ export class DurableStates {
     this.imagineDamage(voters[this.rounds % voters.length]!);
   }
 
-  /** No disk was ever damaged or lost, or all have complete checkpoints beyond the ops that this concerned. */
+  /** No journal was ever damaged or lost, or all have complete checkpoints beyond the ops that this concerned. */
   private isUnharmed(disks: readonly (Restarted | null)[]): disks is Restarted[] {
     const { harmedOp } = this;
     if (disks.includes(null)) return false;

@@ -1,6 +1,7 @@
 /**
- * Without damage, every committed op survives the loss of any one disk, at every moment: one of the other replicas has
- * a complete checkpoint, and the journals of the others reach from there to the last committed op.
+ * While no journal has damage, every committed op survives the loss of any one disk, at every moment: one of the other
+ * replicas has a complete checkpoint, and the journals of the others reach from there to the last committed op. A
+ * checkpoint with damaged blocks counts as complete, because a peer may have them. So it excuses nothing either.
  *
  * A syncing replica has given up its own checkpoint and lacks blocks of the new one, so only its journal counts. Few
  * seeds come near that edge, so the rules that keep a cluster away from it are checked as well (`StateSyncs`).
@@ -53,7 +54,7 @@ export class StateSyncs {
     this.complete[replica] = Math.max(this.complete[replica]!, checkpointOp);
   }
 
-  /** A replica gives up an undamaged checkpoint only if a quorum of others has got as far. Of two, the other must do. */
+  /** A replica gives up a checkpoint, even a damaged one, only if a quorum of others has got as far. Of two, the other must do. */
   givesUp(replica: number, checkpointOp: number): void {
     const others = this.complete.filter((_, other) => other !== replica);
     const count = others.filter((op) => op >= checkpointOp).length;
@@ -63,18 +64,18 @@ export class StateSyncs {
     );
   }
 
-  /** A commit proves that a quorum has had a complete checkpoint at most two intervals below it. */
+  /** A quorum has had a checkpoint less than two intervals below a commit. So no op frees a block that it may need. */
   commits(replica: number, op: number): void {
-    const count = this.complete.filter((each) => each + 2 * this.interval >= op).length;
+    const count = this.complete.filter((each) => each + 2 * this.interval > op).length;
     if (count >= this.replicationQuorum) return;
     this.fail(
       `r${replica} commits op ${op}, but only ${count} have a checkpoint within two intervals of it`,
     );
   }
 
-  /** A syncing replica vouches for no checkpoint, so it acknowledges only within the interval of the last commit. */
+  /** A syncing replica vouches for no checkpoint, so it stops before the end of the interval of the last commit. */
   acknowledges(replica: number, op: number, committed: number): void {
-    if (op <= Math.ceil(committed / this.interval) * this.interval) return;
+    if (op < Math.ceil(committed / this.interval) * this.interval) return;
     this.fail(
       `r${replica} acknowledges op ${op} while it syncs, beyond the interval of committed op ${committed}`,
     );

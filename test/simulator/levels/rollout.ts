@@ -157,6 +157,10 @@ export class Rollout {
     return this.plan.beginShare === Number.POSITIVE_INFINITY;
   }
 
+  get hasOldRelease(): boolean {
+    return this.plan.oldRelease !== null;
+  }
+
   /** The level that the healed cluster must reach. */
   get finalLevel(): number {
     return this.staysInTrial ? trialLevel(this.plan) : levelLatest.number;

@@ -23,6 +23,7 @@ export const rare: Readonly<Record<string, string>> = {
   "StateSync.mustKeepCheckpoint": "test/consensus/without-vote.test.ts",
   "StateSync.mustKeepCheckpoint: no": "test/consensus/checkpoint-fetching.test.ts",
   "StateSync.mustKeepCheckpoint: yes": "test/consensus/without-vote.test.ts",
+  "StateSync.onCheckpointWhileOpening": "test/consensus/last-copies.test.ts",
   "StateSync.move: no": "test/consensus/view-change.test.ts",
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
   "a quorum lacks a prepare, and waits for the other replicas":
