@@ -98,8 +98,8 @@ export function fill(path, left = 0) {
 /** Runs `pacioli` to its end. */
 export function pacioli(env, ...args) {
   const options = { encoding: "utf8", env: { ...process.env, ...env }, timeout: limitMs };
-  const { status, stderr } = spawnSync(process.execPath, [main, ...args], options);
-  return { status, stderr: stderr.trim() };
+  const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], options);
+  return { status, stdout, stderr: stderr.trim() };
 }
 
 export class Server {
@@ -107,9 +107,15 @@ export class Server {
   port = 0;
 
   /** Resolves when the server listens or has ended. */
-  static async start(path, { env = {}, args = [] } = {}) {
+  static async start(path, options) {
+    const server = Server.spawn(path, options);
+    await Promise.race([server.listening, server.ended]);
+    return server;
+  }
+
+  static spawn(path, { env = {}, args = [], addresses = "127.0.0.1:0" } = {}) {
     const server = new Server();
-    const command = [main, "start", "--addresses=127.0.0.1:0", "--development", ...args, path];
+    const command = [main, "start", `--addresses=${addresses}`, "--development", ...args, path];
     const stdio = ["ignore", "pipe", "pipe"];
     const child = spawn(process.execPath, command, { stdio, env: { ...process.env, ...env } });
     children.add(child);
@@ -120,7 +126,7 @@ export class Server {
         resolve(code);
       });
     });
-    const listening = new Promise((resolve) => {
+    server.listening = new Promise((resolve) => {
       const hear = (data) => {
         server.log += data;
         const found = /listening on \S+:(\d+)/.exec(server.log);
@@ -131,7 +137,6 @@ export class Server {
       child.stdout.on("data", hear);
       child.stderr.on("data", hear);
     });
-    await Promise.race([listening, server.ended]);
     return server;
   }
 
