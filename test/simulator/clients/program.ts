@@ -26,6 +26,7 @@ import { readInteger } from "../../reference/codec.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { hex } from "../checkers/prepare.ts";
 import type { Pause, World } from "../interfaces.ts";
+import { hit, situation } from "../reach/hits.ts";
 import { hostOf, portOf } from "../sockets.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { operationName } from "../words.ts";
@@ -71,6 +72,8 @@ const hastyRoundsMax = 3;
 const digestSent = 3;
 const digestHeard = 4;
 const digestEnded = 5;
+
+const readPasses = situation("full disk: a program reads beside its waiting write");
 
 type Found<Event> = Event & { readonly timestamp: bigint };
 
@@ -148,6 +151,7 @@ export class Program {
             arrived: (link, memory, size) => {
               this.onMessage(index, memory.bytes.subarray(0, size));
               owner.arrived(link, memory, size);
+              this.readBesideWrite();
             },
           };
           return new Connection(index, address, cluster, listener, undefined, platform);
@@ -272,6 +276,17 @@ export class Program {
     } else {
       this.lookupTransfers();
     }
+  }
+
+  /** On full disks, a round would otherwise soon have nothing left but its writes. */
+  private readBesideWrite(): void {
+    const { queue, random } = this;
+    if (this.open === 0 || !queue?.session.letsReadPass || !random.chance(0.1)) return;
+    if (this.accounts.with(Fate.there).length === 0) return;
+    hit(readPasses);
+    this.open += 1;
+    if (this.transfers.with(Fate.there).length > 0) this.lookupTransfers();
+    else this.lookupAccounts();
   }
 
   private newId(): bigint {
