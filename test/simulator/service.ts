@@ -71,7 +71,7 @@ export class Service {
     if (place.state === PlaceState.down || place.disk.busySinceUs < this.healedUs) return true;
     const replica = place.parts?.replica;
     const work =
-      replica === undefined || !replica.stateOpen
+      replica === undefined || place.state !== PlaceState.up || !replica.stateOpen
         ? place.disk.reads + place.disk.writes
         : replica.commitMin + replica.journal.prepareWrites + replica.counters.blockRepair.received;
     const hasWorked = work !== this.workThen[place.index];
