@@ -8,8 +8,10 @@
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import type { Replica } from "../../src/consensus/replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { startReserve } from "../../src/server/grid-growth.ts";
+import { Command, frame } from "../../src/wire/header.ts";
 import type { Faults } from "./faults.ts";
 import { growthUs } from "./file-growth.ts";
 import { thisRelease } from "./levels/release.ts";
@@ -72,15 +74,39 @@ export class FullDisks {
     });
   }
 
-  onComposed(place: Place, { superblock }: ReplicaParts): void {
+  onComposed(place: Place, { superblock, replica }: ReplicaParts): void {
     const { faults } = this;
     if (!faults.active || !this.enabled || !(superblock.syncing || superblock.recovering)) return;
     const name = `full disk of ${place.name} after ${faults.deathOf(place)}`;
-    const random = stream(faults.world.seed, `${Stream.fullDisks} of ${place.name}`, place.starts);
+    const streamOf = (what: string): Prng =>
+      stream(faults.world.seed, `${Stream.fullDisks}: ${what} of ${place.name}`, place.starts);
+    const random = streamOf("start");
     faults.moments.strike(name, () => {
       if (!random.chance(0.5)) return;
       this.fillFor([place], logarithmicRange(random, 5 * second, 60 * second), random);
     });
+    if (!superblock.syncing || !place.volume.isFull) return;
+    faults.moments.strike(`long sync of ${place.name} after ${faults.deathOf(place)}`, () =>
+      this.prolongSync(place, replica, streamOf("sync")),
+    );
+  }
+
+  /** The sync of a ledger that fills a disk outlasts checkpoints. Here the blocks stop coming for a while instead. */
+  private prolongSync(place: Place, replica: Replica, random: Prng): void {
+    const { faults } = this;
+    const { queue } = faults.world;
+    const lastsUs = logarithmicRange(random, 2 * second, 30 * second);
+    const untilUs = queue.nowUs + lastsUs;
+    let blocksLeft = logarithmicRange(random, 1, 30);
+    faults.happened("long syncs on full disks", place, () => `${blocksLeft} blocks in ${lastsUs} µs`);
+    const { onMessage } = replica;
+    replica.onMessage = (message, sender) => {
+      if (message.bytes[frame.at.command] === Command.block) {
+        blocksLeft -= 1;
+        if (blocksLeft < 0 && faults.active && queue.nowUs < untilUs) return;
+      }
+      onMessage.call(replica, message, sender);
+    };
   }
 
   private fillFor(places: readonly Place[], lastsUs: number, random: Prng): void {

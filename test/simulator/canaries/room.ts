@@ -9,8 +9,7 @@ export const roomCanaries: readonly Canary[] = [
     install({ replica }) {
       const joinEarly = replica["joinEarly"].bind(replica);
       replica["joinEarly"] = () => {
-        // With room, those writes end within milliseconds, and the next vote finds the replica ready.
-        if (!(replica.fetching?.["abandoning"] && replica.lacksRoom)) joinEarly();
+        if (replica.fetching?.["abandoning"] !== true) joinEarly();
       };
     },
   },
