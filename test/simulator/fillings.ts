@@ -8,6 +8,7 @@
  *   visitor    begins one session after the other        as the writer
  *
  * The five seconds count from the request, or from the change that has given a quorum room. Replay takes milliseconds.
+ * The replacement of a lost file counts once it votes. With room, it must do so within ten seconds.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
@@ -22,6 +23,9 @@ import type { Swarm, SwarmOverrides } from "./swarm.ts";
 const second = 1_000_000;
 const pollUs = 50_000;
 const waitUsMax = 5 * second;
+
+/** A rebuild with a state sync takes two elections. */
+const rebuildUsMax = 2 * waitUsMax;
 
 /** A primary gives up after 10 s without progress, so some states last longer. */
 const lastsUsMin = 6 * second;
@@ -83,6 +87,8 @@ export class Fillings {
   /** Since when a quorum runs and has room, or null. */
   private roomSinceUs: number | null = 0;
   private readonly stopped = new Set<Place>();
+  /** Replacements without a vote, and since when each runs and has room. */
+  private readonly rebuilding = new Map<Place, number>();
   private readonly voters: readonly Place[];
 
   constructor(private readonly world: Simulation) {
@@ -91,12 +97,25 @@ export class Fillings {
 
   start(): void {
     const { world } = this;
-    this.check();
+    this.checkRebuilds();
+    if (this.hasRoomWithout(null)) this.roomSinceUs ??= world.nowUs;
+    else this.roomSinceUs = null;
+    this.checkClients();
     if (world.nowUs >= this.nextUs) this.advance();
     if (!this.done) world.after(pollUs, () => this.start());
   }
 
-  private check(): void {
+  private checkRebuilds(): void {
+    const { world, rebuilding } = this;
+    for (const [place, sinceUs] of rebuilding) {
+      if (place.parts?.superblock.recovering === false) rebuilding.delete(place);
+      else if (place.volume.isFull || this.stopped.has(place)) rebuilding.set(place, world.nowUs);
+      else if (world.nowUs - sinceUs > rebuildUsMax)
+        world.fail(`${place.name} is not rebuilt in ${rebuildUsMax / 1000} ms after ${this.what}`);
+    }
+  }
+
+  private checkClients(): void {
     const { world, roomSinceUs } = this;
     for (const [client, role] of roles.entries()) {
       const sinceUs = role === "reader" ? 0 : (roomSinceUs ?? world.nowUs);
@@ -123,12 +142,12 @@ export class Fillings {
       world.faults.happened("fillings", null, () => what);
       make();
     });
-    if (this.hasRoomWithout(null)) this.roomSinceUs ??= world.nowUs;
-    else this.roomSinceUs = null;
   }
 
   private hasRoomWithout(absent: Place | null): boolean {
-    const able = this.running.filter((place) => place !== absent && !place.volume.isFull);
+    const able = this.running.filter(
+      (place) => place !== absent && !place.volume.isFull && !this.rebuilding.has(place),
+    );
     return able.length >= quorumsFor(this.world.replicaCount).replication;
   }
 
@@ -159,7 +178,7 @@ export class Fillings {
       if (kind < 6) return this.stopping(place, random.chance(0.5));
       // A new file on a full disk would never be rebuilt.
       if (stopped.size === 0 && !place.volume.isFull && world.faults.budget.mayLose(place))
-        return { what: `the loss of ${place.name}`, make: () => world.loseDisk(place, second) };
+        return this.losing(place);
     }
   }
 
@@ -204,6 +223,14 @@ export class Fillings {
       this.world.crash(place, power, never);
     };
     return { what: `the end of ${place.name}`, make };
+  }
+
+  private losing(place: Place): Change {
+    const make = (): void => {
+      this.rebuilding.set(place, this.world.nowUs);
+      this.world.loseDisk(place, second);
+    };
+    return { what: `the loss of ${place.name}`, make };
   }
 
   private starting(place: Place): Change {

@@ -98,7 +98,11 @@ export class FullDisks {
     const lastsUs = logarithmicRange(random, 2 * second, 30 * second);
     const untilUs = queue.nowUs + lastsUs;
     let blocksLeft = logarithmicRange(random, 1, 30);
-    faults.happened("long syncs on full disks", place, () => `${blocksLeft} blocks in ${lastsUs} µs`);
+    faults.happened(
+      "long syncs on full disks",
+      place,
+      () => `${blocksLeft} blocks in ${lastsUs} µs`,
+    );
     const { onMessage } = replica;
     replica.onMessage = (message, sender) => {
       if (message.bytes[frame.at.command] === Command.block) {
