@@ -1,7 +1,7 @@
 // Three replicas, each on an ext4 file system of its own that really fills up. Each step checks a promise of
 // docs/operating/deploy.md, and that the balances show exactly what was acknowledged.
 // Usage, as root: node test/file-systems/full-cluster.mjs   (exit code 77: cannot run here)
-import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
+import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
@@ -150,9 +150,14 @@ class Scene {
 
   async expectEveryTransfer() {
     for (let first = 1; first <= this.acknowledged; first += 8000) {
-      const ids = transfers(first, Math.min(8000, this.acknowledged + 1 - first)).map(({ id }) => id);
+      const ids = transfers(first, Math.min(8000, this.acknowledged + 1 - first)).map(
+        ({ id }) => id,
+      );
       const found = await this.reader.lookupTransfers(ids, patient);
-      deepEqual(found.map(({ id }) => id), ids);
+      deepEqual(
+        found.map(({ id }) => id),
+        ids,
+      );
     }
     await this.expectRead();
   }
@@ -210,7 +215,9 @@ const steps = {
     await scene.expectEveryTransfer();
     // No quorum can log their sessions. They must not end the reads of the clients that have one.
     const visitors = Array.from({ length: 12 }, () => scene.connect());
-    await Promise.allSettled(visitors.map((each) => each.lookupAccounts([1n], { timeoutMs: 15_000 })));
+    await Promise.allSettled(
+      visitors.map((each) => each.lookupAccounts([1n], { timeoutMs: 15_000 })),
+    );
     await scene.expectRead();
     for (const visitor of visitors) visitor.destroy();
     await primary.start();
@@ -225,12 +232,15 @@ const steps = {
     await scene.expectRead();
   },
 
-  async "a primary fills up alone: it hands over, and writes go on"(scene) {
+  async "a primary fills up alone: it hands over, is refused the role, and writes go on"(scene) {
     const primary = await scene.primary();
     primary.fill();
     while (!primary.isFull) await scene.pay(2 * batch);
     await scene.pay();
     notEqual(await scene.primary(), primary);
+    const { status, stderr } = scene.command("switchover", `--to=${primary.index}`);
+    equal(status, 1);
+    match(stderr, /disk of replica \d is full/);
     await scene.expectRead();
     primary.free();
   },
@@ -256,7 +266,10 @@ await withMounts(async (folder) => {
   const scene = new Scene(replicas, addresses);
   try {
     for (const [name, step] of Object.entries(steps)) {
-      ok(replicas.every(({ runs }) => runs), "a replica has ended");
+      ok(
+        replicas.every(({ runs }) => runs),
+        "a replica has ended",
+      );
       console.log(name);
       await step(scene);
     }

@@ -4,6 +4,10 @@ import { test } from "vitest";
 import { needs } from "../support/systems.ts";
 import { expectProgramPasses } from "./run-program.ts";
 
-test("three replicas serve and lose nothing while their disks fill", needs("loopDevices"), (context) => {
-  expectProgramPasses(context, "full-cluster.mjs");
-});
+test(
+  "three replicas serve and lose nothing while their disks fill",
+  needs("loopDevices"),
+  (context) => {
+    expectProgramPasses(context, "full-cluster.mjs");
+  },
+);

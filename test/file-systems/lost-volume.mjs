@@ -78,12 +78,15 @@ function embedded({ path, fail, cause }, then, { env = {}, before = "" } = {}) {
   const { failures, refusal, reopening } = JSON.parse(stdout);
   if (then === write) equal(refusal, "ERR_CLIENT_CLOSED");
   if (then === write) equal(failures.length, 1);
+  if (then === read && cause === faults.gone.cause) match(failures[0], /is unreadable/);
   ok(failures.length <= 1);
   for (const text of [...failures, reopening]) expectCause(text, cause);
   return stdout.trim();
 }
 
 const write = `ledger.createTransfers(transfers(${batch + 1}, 1))`;
+
+const read = "ledger.lookupTransfers(transfers(100, 1600).map(({ id }) => 100n * id))";
 
 /**
  * Enough transfers between other accounts that the close writes a checkpoint. Reads then need the disk. The
@@ -104,8 +107,7 @@ const users = {
   "server-portable": (scene) => server(scene, "portable"),
   "embedded-uring": (scene) => embedded(scene, write),
   "embedded-portable": (scene) => embedded(scene, write, { env: { PACIOLI_NO_ADDON: "1" } }),
-  "embedded-read": (scene) =>
-    embedded(scene, "ledger.lookupTransfers([1n])", { before: emptyCaches }),
+  "embedded-read": (scene) => embedded(scene, read, { before: emptyCaches }),
   "embedded-close": (scene) => embedded(scene, "ledger.close()"),
   "embedded-backup": (scene) => embedded(scene, 'ledger.backup(path + ".backup")'),
 };
