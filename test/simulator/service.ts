@@ -41,12 +41,16 @@ export class Service {
   check(coreIndexes: readonly number[], elapsedUs: number): void {
     const { world } = this;
     const core = coreIndexes.map((index) => world.places[index]!).filter(({ standby }) => !standby);
-    const isExcused = core.filter((place) => this.worksOnItself(place)).length > 0;
     // Earlier releases made no such promise.
     const isMixed = world.places.some(
       ({ parts, launch }) => parts !== null && launch.release !== thisRelease,
     );
-    if (this.serves() || isMixed) this.outageUs = 0;
+    if (isMixed) {
+      this.outageUs = 0;
+      return;
+    }
+    const isExcused = core.filter((place) => this.worksOnItself(place)).length > 0;
+    if (this.serves()) this.outageUs = 0;
     else if (!isExcused) this.outageUs += elapsedUs;
     const limitUs = this.limitUs(core);
     if (this.outageUs <= limitUs) return;
