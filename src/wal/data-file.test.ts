@@ -78,6 +78,7 @@ describe("layout", () => {
     [{ replica: -1 }, "replica -1 is outside"],
     [{ blockSize: 4096 }, "block size 4096"],
     [{ pageSize: 8192 }, "page size 8192"],
+    [{ replicaCount: 3, checkpointInterval: 1, barOps: 1 }, "a checkpoint after every op"],
     [{ formatVersion: 2 }, "format version 2"],
     [{ cluster: new Uint32Array(3) }, "not 128 bits"],
   ] as const)("refuses %o", (change, text) => {

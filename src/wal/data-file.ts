@@ -119,6 +119,9 @@ export function checkFormatOptions(options: FormatOptions): string | null {
   if (!inRange(checkpointInterval, 1, slotCount) || checkpointInterval % barOps !== 0) {
     return `checkpoint interval of ${checkpointInterval} ops is not a multiple of the bar, ${barOps}`;
   }
+  // A checkpoint becomes durable after a later op, and a cluster commits less than two intervals ahead.
+  if (replicaCount > 1 && checkpointInterval === 1)
+    return "a checkpoint after every op in a cluster";
   const slotsNeeded = 2 * checkpointInterval + barOps + 2 * pipelinePrepareMax;
   if (slotCount < slotsNeeded) {
     return `${slotCount} journal slots are too few for this checkpoint interval: ${slotsNeeded} needed`;
