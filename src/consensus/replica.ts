@@ -203,7 +203,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
     blocks.onServed = (peer) => {
       if (peer < this.replicaCount) this.primary.syncPace.fetched(peer);
     };
-    blocks.replies.executedOp = () => (isRunning(this) && this.stateOpen ? this.commitMin : 0);
+    blocks.replies.executedOp = () => this.opOfReplies;
+  }
+
+  /**
+   * Up to this op, a reply that is not here is denied. A replica that cannot open denies those of its checkpoint,
+   * because the asker may have to end its state sync and execute the log to make the missing block.
+   */
+  private get opOfReplies(): number {
+    if (!isRunning(this) || this.superblock.syncing) return 0;
+    return this.stateOpen || this.blocksStopped ? this.commitMin : 0;
   }
 
   // ── Start and stop ───────────────────────────────────────────────────────────────────────────

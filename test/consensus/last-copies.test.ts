@@ -1,6 +1,7 @@
 /** A replica gives up no checkpoint that the cluster may need, and ends no state sync without the stored replies. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyRuns } from "../replica/harness.ts";
 import { type Cluster, fromClient, type Node } from "./cluster.ts";
 import {
@@ -11,6 +12,7 @@ import {
   damageBlocks,
   expectKept,
   headOf,
+  holds,
   isPrepare,
   otherClient,
   reach,
@@ -20,6 +22,8 @@ import {
   wait,
   writeUntil,
 } from "./schedules.ts";
+import { hangGridReads } from "./sick.ts";
+import { gridAt, Volume } from "./volume.ts";
 
 const checkpointOf = (node: Node): number => node.parts!.superblock.checkpointOp;
 const isSyncing = (node: Node): boolean => node.parts!.superblock.syncing;
@@ -76,6 +80,60 @@ test("one of two keeps its checkpoint until its peer says that it lacks the bloc
   damageBlocks(primary, 1);
   cluster.lost.clear();
   reach(cluster, () => hasMoved(damaged));
+});
+
+test("one of two syncs if its checkpoint needs a block that both lack, although it has executed every committed op", () => {
+  const [cluster, primary, damaged] = begin(2);
+  writeUntil(cluster, 119, 6);
+  damageBlocks(damaged, 1);
+  cluster.lost.add(Command.getBlocks);
+  writeUntil(cluster, 125, 6);
+  expect([checkpointOf(primary), checkpointOf(damaged)]).toEqual([120, 114]);
+  damageBlocks(primary, 1);
+  cluster.lost.clear();
+  cluster.ask();
+  expect(hasMoved(damaged)).toBe(true);
+});
+
+test("one of two keeps its checkpoint while an op waits for its own disk", () => {
+  const [cluster, primary, slow] = begin(2);
+  writeUntil(cluster, 6, 40);
+  writeUntil(cluster, 10, 1);
+  slow.restart();
+  reach(cluster, () => cluster.level([slow.index]));
+  const resume = hangGridReads(slow);
+  // Id, ledger and code of an account that exists. Its row must be read.
+  const words = new Uint32Array(32);
+  [words[0], words[28], words[29]] = [300, 1, 1];
+  const body = encodeRequest(Operation.createAccounts, [new Uint8Array(words.buffer)]);
+  cluster.answer(cluster.client.request(Operation.createAccounts, body));
+  writeUntil(cluster, 17, 1);
+  expect(slow.replica.commitMin).toBeLessThan(checkpointOf(primary));
+  wait(cluster, 7);
+  expect(hasMoved(slow)).toBe(false);
+  const op = headOf(primary);
+  replaceFile(primary);
+  resume();
+  expectKept(cluster, op);
+});
+
+test("a replacement votes only with a checkpoint as recent as the acknowledgements of its lost file promised", () => {
+  const [cluster, primary, replaced, behind] = begin();
+  behind.stop();
+  writeUntil(cluster, 31, 40);
+  cluster.loses = (_, to, bytes) => to === behind.index && commandOf(bytes) === Command.prepare;
+  behind.start();
+  // The whole log fits the new journal, but no checkpoint fits the disk.
+  const volume = new Volume(replaced);
+  volume.limitBytes = gridAt;
+  replaceFile(replaced);
+  wait(cluster, 3);
+  expect([holds(replaced, headOf(primary)), checkpointOf(replaced)]).toEqual([true, 0]);
+  // Only the primary has a checkpoint. The next ops would make this replica sync, and overwrite its log.
+  expect(votes(replaced)).toBe(false);
+  volume.limitBytes = Number.POSITIVE_INFINITY;
+  reach(cluster, () => votes(replaced), 5);
+  expect(checkpointOf(replaced)).toBe(24);
 });
 
 test("a replica whose block was reused syncs at its start, although the third is silent by then", () => {
@@ -136,4 +194,27 @@ test("a retry is answered after both followers were away for long, and the prima
   reach(cluster, () => cluster.primary === one);
   one.receive(client.inFlight!, fromClient);
   expect(client.inFlight).toBe(null);
+});
+
+test("a sync does not wait for the replies of a peer that needs it to make a block", () => {
+  const [cluster, primary, syncing, third] = begin();
+  syncing.stop();
+  writeUntil(cluster, 46, 6);
+  otherClient(cluster);
+  writeUntil(cluster, 53, 6);
+  cluster.lost.add(Command.reply);
+  syncing.start();
+  wait(cluster, 1);
+  writeUntil(cluster, 58, 6);
+  expect([isSyncing(syncing), checkpointOf(syncing), checkpointOf(primary)]).toEqual([
+    true,
+    48,
+    54,
+  ]);
+  third.stop();
+  damageBlocks(primary, 1, 200);
+  primary.restart();
+  cluster.lost.clear();
+  reach(cluster, () => cluster.level([primary.index, syncing.index]), 5);
+  reach(cluster, () => syncing.replica.sessions.missingReplies === 0, 2);
 });

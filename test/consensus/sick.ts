@@ -1,4 +1,6 @@
 /** Makes the machines of a cluster in memory (cluster.ts) slow, and times what its client sees. */
+import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { FileOperation } from "../support/submitted-file-io.ts";
 import type { Cluster, Node } from "./cluster.ts";
 
 /** From now on each operation takes this long. Operations run in parallel. */
@@ -28,6 +30,17 @@ export function hangOne({ io }: Node, spared: number): void {
       return queue.filter((operation) => operation !== seen[spared]);
     },
   });
+}
+
+/** No read of a block ends until the returned function is called. */
+export function hangGridReads({ io, format }: Node): () => void {
+  const { gridAt } = new DataFileLayout(format);
+  const { queue } = io as unknown as { queue: { kind: number; fileAt: number }[] };
+  Object.defineProperty(io, "moving", {
+    configurable: true,
+    get: () => queue.filter(({ kind, fileAt }) => kind !== FileOperation.read || fileAt < gridAt),
+  });
+  return () => Reflect.deleteProperty(io, "moving");
 }
 
 /** From now on the replica gets only one tick in so many. No process computes, unless the test says so. */

@@ -6,8 +6,8 @@
  * A reply is accepted only if its whole header matches the one in the session table, which also fixes its body. A reply
  * that a newer one has replaced is no longer missing.
  *
- * Invariant: a replica denies a reply only if it has executed that op. Then the session has moved on, or the reply was
- * damaged. A replica that is behind may still produce it, and says nothing.
+ * Invariant: a replica denies a reply only if it has executed that op. Then the session has moved on, or damage
+ * keeps the replica from loading the reply. A replica that is behind may still produce it, and says nothing.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -61,7 +61,7 @@ export class ReplyRepair {
   private nextSlot = 0;
   /** Set while a state sync waits for the missing replies. */
   private onFetched: (() => void) | null = null;
-  /** The last op that the session table reflects; 0 while the state is not open. */
+  /** The last op whose reply may be denied; 0 while the stored replies are still to be loaded. */
   executedOp = (): number => 0;
 
   constructor(options: ReplyRepairOptions) {

@@ -49,6 +49,7 @@ type Parts = Pick<
   ConsensusParts,
   | "cannotComplete"
   | "execution"
+  | "follower"
   | "lacksBlocks"
   | "lacksRefusedBlock"
   | "lacksReleasedBlock"
@@ -107,12 +108,14 @@ export class StateSync {
   }
 
   /**
-   * The last committed op counts while it waits for the write-out of a checkpoint. Until that ends, this replica may
-   * be unable to acknowledge the next op, so that no later commit would show that it is stuck.
+   * The write-out of a checkpoint counts if the last committed op, or the acknowledgement of the next one, waits for it.
+   * There may be no later commit to show that this replica is stuck.
    */
   private get hasWorkLeft(): boolean {
     const { state, parts } = this;
-    return state.commitMax > state.commitMin || (!parts.execution.idle && parts.lacksReleasedBlock);
+    if (state.commitMax > state.commitMin) return true;
+    if (!parts.lacksReleasedBlock) return false;
+    return !parts.execution.idle || state.op > parts.follower.opAcknowledgedMax;
   }
 
   /** @returns true when the move to the checkpoint of this `view` has begun. */
@@ -139,7 +142,10 @@ export class StateSync {
   /** For a replica that cannot go on. Its checkpoint may be the only one besides that of the sender of `view`. */
   private mustKeepCheckpoint(view: Message): boolean {
     const { state, parts } = this;
-    if (state.isStandby || this.peersAreAhead) return false;
+    if (state.isStandby) return false;
+    // One of two that waits only for its own disk has the second copy of everything.
+    if (state.replicaCount === 2 && !parts.lacksBlocks && !parts.execution.idle) return true;
+    if (this.peersAreAhead) return false;
     const commitMax = u64ReadNumber(view.words, viewHeader.word.commitMax);
     if (parts.lacksRefusedBlock && commitMax >= this.opProvingFreed) return false;
     const ticks = this.ticksStuck + this.ticksClosed;

@@ -506,7 +506,7 @@ export class ViewChange {
 
   /**
    * Restores the vote of a replacement file once it durably holds every op that the lost file can have
-   * acknowledged.
+   * acknowledged, and a checkpoint as recent as those acknowledgements promised (follower.ts).
    */
   private finishRecovery(): void {
     const { state } = this;
@@ -514,6 +514,8 @@ export class ViewChange {
     assert(superblock.recovering, "only a replacement file regains its vote");
     if (this.persisting || !state.isNormalFollower || this.recoverTo === -1) return;
     if (superblock.syncing) return;
+    // Only committed ops count, because the checkpoint cannot advance without them.
+    if (Math.min(this.recoverTo, state.commitMax) > this.parts.follower.opAcknowledgedMax) return;
     for (let op = journal.checkpointed + 1; op <= this.recoverTo; op += 1) {
       if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     }
