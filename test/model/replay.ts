@@ -359,6 +359,8 @@ export class Replay {
     const { cluster } = this;
     const wanted = this.answered();
     this.network.heal();
+    // The steps take time that the model does not have. A view that has begun is heard of before the votes against it.
+    cluster.primary?.replica.answers.sendView(-1, null);
     for (const { io, index } of cluster.nodes) {
       io.stalled.clear();
       this.lateStates.open(index);
