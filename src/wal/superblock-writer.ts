@@ -80,6 +80,11 @@ export class SuperblockWriter {
     return good;
   }
 
+  /** The first of the others, or −1. */
+  get badCopy(): number {
+    return this.faults.findIndex((fault) => fault !== null);
+  }
+
   /** Writes `next` to all copies. */
   write(onWritten: () => void): void {
     this.start(allCopies, onWritten);
@@ -179,7 +184,7 @@ export class SuperblockWriter {
       return;
     }
     this.nameHealed();
-    const bad = this.faults.findIndex((fault) => fault !== null);
+    const bad = this.badCopy;
     if (bad === -1 || this.named[bad]) {
       this.finish();
     } else if (this.targets === allCopies) {

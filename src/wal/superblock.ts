@@ -195,9 +195,9 @@ export class Superblock {
     this.writer.rewrite(copies, () => this.afterWrite());
   }
 
-  /** Times the disk: writes one copy again and reads all back. Does nothing while a copy is bad, or an update runs. */
+  /** Times the disk: writes one copy again and reads all back. A bad copy is the one at risk. Yields to an update. */
   probe(): void {
-    if (!this.busy && this.copiesGood === superblockCopies) this.rewriteCopies([0]);
+    if (!this.busy) this.rewriteCopies([Math.max(0, this.writer.badCopy)]);
   }
 
   /** What the file was formatted with. After `open`. */

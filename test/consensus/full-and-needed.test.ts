@@ -1,11 +1,12 @@
-/** One replica of three has a full disk, and then the cluster needs it. */
+/** A replica has a full disk, and then the cluster needs it. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { type Cluster, fromClient } from "./cluster.ts";
+import { Cluster, fromClient, type Node } from "./cluster.ts";
 import { commandOf, otherClient, reach, replaceFile, votes, wait } from "./schedules.ts";
-import { gridAt, grow, mebibyte, withSmallDisk } from "./volume.ts";
+import { writeFor } from "./sick.ts";
+import { gridAt, grow, mebibyte, Volume, withSmallDisk } from "./volume.ts";
 
 const { checkpointInterval, slotCount } = tinyFormat;
 
@@ -85,4 +86,34 @@ test("a full primary that reaches only one follower lets the two with room take 
   cluster.cutBetween(1, 0);
   grow(cluster, 20);
   expect(cluster.primary!.index).toBe(2);
+});
+
+/** Replica 1 leads. */
+function fiveWithFull(...full: number[]): Cluster {
+  const setUp = (node: Node): void => {
+    const volume = new Volume(node);
+    if (full.includes(node.index)) volume.limitBytes = gridAt + 2 * mebibyte;
+  };
+  const cluster = new Cluster(5, { setUp });
+  cluster.ask();
+  wait(cluster, 1.5);
+  return cluster;
+}
+
+test("a primary whose quorum needs a full disk gives way to a follower that reaches those with room", () => {
+  const cluster = fiveWithFull(3);
+  cluster.cutBetween(1, 0);
+  cluster.cutBetween(1, 4);
+  wait(cluster, 1);
+  expect(writeFor(cluster, 0.01)).toBeLessThanOrEqual(4000);
+  expect(cluster.primary!.index).toBe(2);
+});
+
+test("the role does not go back and forth if the replicas that a primary cannot hear are full too", () => {
+  const cluster = fiveWithFull(0, 3, 4);
+  cluster.cutBetween(1, 0);
+  cluster.cutBetween(2, 4);
+  wait(cluster, 15);
+  expect(cluster.primary!.replica.view).toBe(2);
+  cluster.lookUp();
 });

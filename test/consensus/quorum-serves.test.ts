@@ -3,7 +3,12 @@
  * are simulated.
  */
 import { expect, test } from "vitest";
+import { sectorSize } from "../../src/core/limits.ts";
+import { superblockCopies, superblockCopySpacing } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
+import { tinyFormat } from "../replica/harness.ts";
+import { FileOperation } from "../support/submitted-file-io.ts";
+import type { Operation } from "../wal/memory-file-io.ts";
 import { type Cluster, fromReplica, type Node } from "./cluster.ts";
 import { begin, reach, said, wait } from "./schedules.ts";
 import { hangOne, slowDisk, viewsOf, writeFor } from "./sick.ts";
@@ -25,6 +30,34 @@ test.each([
   primary.restart();
   // The stall outlasts the update, so the replica has seen no fast step.
   reach(cluster, () => last.replica.superblock.view > last.replica.logView, 60);
+  slowDisk(cluster, last, 0);
+  expectService(cluster);
+});
+
+test("a new primary that cannot begin votes as soon as its own stall is over", () => {
+  const [cluster, primary, next] = begin();
+  next.stop();
+  cluster.askTimes(2 * tinyFormat.slotCount);
+  cluster.lost.add(Command.block);
+  next.start();
+  reach(cluster, () => next.replica.fetching !== null);
+  wait(cluster, 1);
+  const { view } = primary.replica;
+  slowDisk(cluster, next, 1000);
+  primary.stop();
+  reach(cluster, () => next.replica.superblock.view > view);
+  slowDisk(cluster, next, 0);
+  reach(cluster, () => cluster.primary !== null, 5);
+});
+
+test("a replica with a bad copy of its superblock also notices that its stall is over", () => {
+  const [cluster, primary, next, last] = begin();
+  last.io.deaf.add(superblockCopySpacing / sectorSize);
+  slowDisk(cluster, next, hung);
+  slowDisk(cluster, last, 1000);
+  primary.restart();
+  reach(cluster, () => last.replica.superblock.view > last.replica.logView);
+  expect(last.replica.superblock.copiesGood).toBe(superblockCopies - 1);
   slowDisk(cluster, last, 0);
   expectService(cluster);
 });
@@ -104,12 +137,20 @@ test("it does so too if the fast replicas are even further behind", () => {
   expect(cluster.primary).toBe(last);
 });
 
-test("replicas that are all slow and behind let the first one finish its replay", () => {
+const reads = ({ kind }: Operation): boolean => kind === FileOperation.read;
+const sparesSuperblock = ({ fileAt }: Operation): boolean =>
+  fileAt >= superblockCopies * superblockCopySpacing;
+
+test.each([
+  ["always", undefined],
+  ["to read", reads],
+  ["only under load", sparesSuperblock],
+])("replicas that are all behind and slow %s let the first one replay", (_name, isSlow) => {
   const [cluster, primary, next] = begin(3, longJournal);
   const { view } = primary.replica;
   cluster.askTimes(48);
   for (const node of cluster.nodes) node.stop();
-  for (const node of cluster.nodes) slowDisk(cluster, node, 100);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 100, isSlow);
   for (const node of cluster.nodes) node.start();
   reach(cluster, () => cluster.primary !== null, 60);
   expect([cluster.primary, next.replica.view]).toEqual([next, view + 1]);

@@ -1,13 +1,19 @@
 /** Makes the machines of a cluster in memory (cluster.ts) slow, and times what its client sees. */
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { FileOperation } from "../support/submitted-file-io.ts";
+import type { Operation } from "../wal/memory-file-io.ts";
 import type { Cluster, Node } from "./cluster.ts";
 
-/** From now on each operation takes this long. Operations run in parallel. */
-export function slowDisk(cluster: Cluster, node: Node, ms: number): void {
+/** From now on each operation, or each that `isSlow` selects, takes this long. Operations run in parallel. */
+export function slowDisk(
+  cluster: Cluster,
+  node: Node,
+  ms: number,
+  isSlow: (operation: Operation) => boolean = () => true,
+): void {
   const { io } = node;
   const since = new WeakMap<object, number>();
-  const { queue } = io as unknown as { queue: object[] };
+  const { queue } = io as unknown as { queue: Operation[] };
   Object.defineProperty(io, "moving", {
     configurable: true,
     get: () =>
@@ -15,7 +21,7 @@ export function slowDisk(cluster: Cluster, node: Node, ms: number): void {
         const now = cluster.time.monotonicMs();
         if (!since.has(operation)) since.set(operation, now);
         // A start reads the superblock within one call.
-        return !node.up || now - since.get(operation)! >= ms;
+        return !node.up || !isSlow(operation) || now - since.get(operation)! >= ms;
       }),
   });
 }

@@ -150,7 +150,7 @@ export class Fitness {
     // No journal write renews the peak during an election.
     fields.diskMs =
       state.status === Status.viewChange
-        ? Math.max(this.parts.viewChange.patience.stepMs, this.disk.waitMs)
+        ? Math.max(this.parts.viewChange.patience.longestStepMs, this.disk.waitMs)
         : this.disk.peakMs;
     fields.lostMs = this.processor.peakMs;
     fields.lag = state.commitMax - state.commitMin;

@@ -6,7 +6,7 @@
  *   full        has no room for its file to grow             has room                           enough to commit
  *   slow_disk   has waited for its disk for about a second   waits a quarter as long            enough to elect
  *   starved     gets a third of its processor time           loses a quarter as much            enough to elect
- *   stranded    is stuck, and hears too few fit followers    is fit                             enough to elect
+ *   stranded    cannot write, and hears too few fit peers    is fit                             enough to elect
  *   behind      still opens or replays                       is ahead, or has a far faster disk one
  *
  * One of the fitter replicas must be able to lead, and must reach the rest of them. A replica that this primary cannot
@@ -63,6 +63,8 @@ export class Leadership {
   /** The ticks of this view in which it was behind and there was a successor. */
   private behindTicks = 0;
   private starvedTicks = 0;
+  /** For how long it has taken no writes because its followers lack room. */
+  private pausedTicks = 0;
 
   constructor(
     private readonly parts: Parts,
@@ -77,11 +79,13 @@ export class Leadership {
     this.fullTicks = 0;
     this.behindTicks = 0;
     this.starvedTicks = 0;
+    this.pausedTicks = 0;
   }
 
   /** Every 10 ms from then on, until it leaves the view. */
   tick(): void {
-    const { symptom } = this.parts.fitness;
+    const { symptom, lacksRoom } = this.parts.fitness;
+    this.pausedTicks = this.parts.pulses.paused && !lacksRoom ? this.pausedTicks + 1 : 0;
     this.starvedTicks = symptom === "starved" ? this.starvedTicks + 1 : 0;
     this.tryFollowersDisks();
     // Equal disks fill at the same op, and room may return at any moment.
@@ -115,7 +119,9 @@ export class Leadership {
     const successor = this.successor(handicap);
     if (successor === -1) return;
     const why = handicapText[handicap];
-    if (handicap === "slow_disk" || handicap === "starved") fitness.gaveWay();
+    // The replicas that it cannot hear may be full too, and the successor may miss others.
+    const mayReturn = handicap === "stranded" && this.pausedTicks > 0;
+    if (handicap === "slow_disk" || handicap === "starved" || mayReturn) fitness.gaveWay();
     if (this.state.isNormalPrimary) {
       const text = `this primary gives way to replica ${successor}: ${why}`;
       this.options.warn(text, "primary_gave_way");
@@ -167,9 +173,12 @@ export class Leadership {
         return followers.reporting(takesPart, unfit, Infinity, lostMsMax) & recent;
       }
       case "stranded": {
-        if (!isNormalPrimary || progress.ticksStuck < strandedTicks) return 0;
+        const isStuck = progress.ticksStuck >= strandedTicks;
+        if (!isNormalPrimary || (!isStuck && this.pausedTicks < strandedTicks)) return 0;
         const fit = followers.reporting(FitnessFlag.mayLead, FitnessFlag.lacksRoom, slowDiskMs);
-        return 1 + bitCount(fit) < quorums.replication ? fit : 0;
+        if (1 + bitCount(fit) >= quorums.replication) return 0;
+        // A paused primary still answers reads, so this is no emergency.
+        return isStuck ? fit : fit & followers.reporting(0, FitnessFlag.resting);
       }
       case "behind":
         return isNormalPrimary ? 0 : this.sooner();
@@ -194,8 +203,10 @@ export class Leadership {
     const asFastMs = Math.max(peakMs, comparableMs) / betterShare;
     const asFast = followers.reporting(FitnessFlag.open, shunned, asFastMs);
     if (!this.state.stateOpen) return asFast;
-    const isReplaying = waitMs > 0 && this.state.commitMin < this.state.commitMax;
-    const faster = followers.reporting(FitnessFlag.open, shunned, betterShare * waitMs);
+    // The followers are idle, and have timed only their superblocks. Replay would make their disks look slow too.
+    const ownMs = Math.min(waitMs, viewChange.patience.stepMs);
+    const isReplaying = ownMs > 0 && this.state.commitMin < this.state.commitMax;
+    const faster = followers.reporting(FitnessFlag.open, shunned, betterShare * ownMs);
     return (asFast & viewChange.peersAhead) | (isReplaying ? faster : 0);
   }
 }

@@ -61,6 +61,13 @@ export class Patience {
     return this.ticksQuiet >= electionTicks + allowedMs / tickMs;
   }
 
+  /** Of the last steps. Only one step of an update reads, so only this shows a disk that is slow to read. */
+  get longestStepMs(): number {
+    let longest = 0;
+    for (const ticks of this.steps) longest = Math.max(longest, ticks);
+    return longest * tickMs;
+  }
+
   /** The second longest of the last steps. */
   get stepMs(): number {
     let longest = 0;
@@ -81,10 +88,16 @@ export class Patience {
     this.ticksIdle = busy ? 0 : this.ticksIdle + 1;
   }
 
-  /** A probe can delay an update by two steps. So the new primary, which all others wait for, makes none. */
+  /**
+   * A probe can delay an update by two steps. So the new primary, which all others wait for, makes one only when it is
+   * stuck. The others may then need its vote.
+   */
   private probe(): void {
     const { superblock, isPrimary } = this.parts.state;
-    if (isPrimary || this.ticksInView < probeAfterTicks || this.ticksIdle < probePauseTicks) return;
-    if (this.stepMs >= slowStepTicks * tickMs) superblock.probe();
+    const isDue = isPrimary
+      ? this.ticksQuiet >= electionTicks
+      : this.ticksInView >= probeAfterTicks;
+    if (!isDue || this.ticksIdle < probePauseTicks) return;
+    if (this.longestStepMs >= slowStepTicks * tickMs) superblock.probe();
   }
 }
