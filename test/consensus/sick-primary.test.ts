@@ -16,7 +16,7 @@ function deafen(cluster: Cluster, { index }: Node): void {
 type Fault = (cluster: Cluster, primary: Node, next: Node, last: Node) => void;
 
 const faults: [name: string, code: string, strike: Fault][] = [
-  ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 200)],
+  ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 210)],
   ["a hung disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 1e9)],
   [
     "a tenth of a processor",
@@ -239,7 +239,7 @@ test("a follower's hiccup of long ago does not keep a hung primary in place", ()
 
 test("a hung primary gives way even to a replica that was slow a moment ago", () => {
   const [cluster, primary, next] = begin();
-  slowDisk(cluster, primary, 200);
+  slowDisk(cluster, primary, 210);
   writeFor(cluster, 2);
   slowDisk(cluster, primary, 0);
   writeFor(cluster, 3);
