@@ -175,6 +175,11 @@ export function leaderOf(
   const following = new Set(
     answers.filter((answer) => answer.view === view).map(({ replica }) => replica),
   );
+  // A follower whose state is not open answers no client, but acknowledges.
+  for (const { answer, report } of replies) {
+    if (answer === null && report?.role === "follower" && report.view === view)
+      following.add(report.replica);
+  }
   if (size > replicasMax) return null; // No replica would say so.
   if (following.size < quorumsFor(size).replication) return null;
   const replica = view % size;

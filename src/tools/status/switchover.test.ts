@@ -86,6 +86,13 @@ test("names the disk of a follower that is refused because it is full", async ()
   );
 });
 
+test("a follower that is still opening counts towards the primary's quorum", async () => {
+  const opening = { ...answerOf(0, 4, { condition: "opening" }), answer: null };
+  const down = { address: "replica:2", answer: null, trouble: "down" };
+  const ask = async () => [opening, answerOf(1, 4), down];
+  expect(await switchOver(addresses, ask, 1, patience)).toEqual({ from: 1, to: 1, view: 4 });
+});
+
 test("a primary of an earlier version is not asked", async () => {
   const ask = async () => [0, 1, 2].map((replica) => answerOf(replica, 4, { version: "0.3.0" }));
   await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow("a version before 0.4.0");

@@ -68,7 +68,7 @@ export async function switchOver(
     const { replicas } = judge(await ask(addresses, null));
     if (replicas.some(({ replica, health }) => replica === wanted && health === "disk_full")) {
       throw new UserError(
-        `the disk of replica ${wanted} is full, so it would hand the role back; free some space there, or name another replica.`,
+        `the disk of replica ${wanted} is full, so it cannot take over; free some space there first.`,
       );
     }
     const who = wanted === undefined ? "no follower is" : `replica ${wanted} is not`;
