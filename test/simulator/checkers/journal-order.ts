@@ -4,7 +4,8 @@
  *
  * - An op is acknowledged, or counted by its primary, only when its prepare and its redundant header are durable.
  * - A header sector is never written at the same time as a prepare of one of its slots.
- * - Nor is it written while a torn prepare lies in one of its slots.
+ * - Nor is it written while a torn prepare lies in one of its slots, unless damage has taken that slot's header already.
+ *   Such a slot stays as it is, because it may hide an op.
  *
  * Injected damage is not a replica's bug, so a damaged place counts as sound.
  */
@@ -14,6 +15,7 @@ import {
   headersPerSector,
   prepareSlotSize,
 } from "../../../src/wal/data-file.ts";
+import { headerIntact } from "../../../src/wal/headers.ts";
 import { type Atlas, Zone } from "../atlas.ts";
 import { checksumNumber, type DiskFacts } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
@@ -76,8 +78,14 @@ export class JournalOrder {
     }
     if (this.whole.has(first)) return;
     for (let slot = first; slot < first + headersPerSector; slot += 1) {
-      if (this.facts.isTorn(replica, slot)) this.fail(`${what} while slot ${slot} is torn`);
+      if (this.facts.isTorn(replica, slot) && this.hasHeader(slot))
+        this.fail(`${what} while slot ${slot} is torn`);
     }
     this.whole.add(first);
+  }
+
+  private hasHeader(slot: number): boolean {
+    this.disk.peekStable(this.layout.headerSectorAt(slot) / sectorSize, sector, 0);
+    return headerIntact(new Uint8Array(sector.buffer), (slot % headersPerSector) * headerSize);
   }
 }
