@@ -236,7 +236,7 @@ describe("three replicas", () => {
 });
 
 describe("two replicas", () => {
-  test("agree while their clocks are less than 20 s apart", () => {
+  test("agree while their clocks are less than 20 s apart, and soon after a wrong one is corrected", () => {
     const near = new World([0n, 19n * second]);
     near.run(1000);
     expect(near.clocks[0]!.synchronized).toBe(true);
@@ -246,7 +246,7 @@ describe("two replicas", () => {
     expect(far.clocks[0]!.describe()).toMatch(/^replica 1 is (20999|21000|21001) ms behind$/);
     expect(far.clocks[1]!.describe()).toMatch(/^replica 0 is (20999|21000|21001) ms ahead$/);
     far.times[1]!.error = 0n;
-    far.run(22_000);
+    far.run(4000);
     expect(far.clocks[0]!.synchronized).toBe(true);
   });
 });

@@ -31,7 +31,7 @@ const nsPerMs = 1_000_000;
 /** A window is tried from this age on; sooner while there is no cluster time. Nanoseconds. */
 const windowNsMin = 2000 * nsPerMs;
 const windowNsMinUnsynchronized = 500 * nsPerMs;
-/** A window without agreement is given up at this age. */
+/** A window without agreement is given up at this age; sooner while there is no cluster time. */
 const windowNsMax = 20_000 * nsPerMs;
 /** How long an epoch counts, from the opening of its window. */
 const epochNsMax = 60_000 * nsPerMs;
@@ -151,7 +151,21 @@ export class ClusterClock {
         return;
       }
     }
-    if (age >= windowNsMax) this.openWindow();
+    if (age >= windowNsMax || (!this.inEpoch && this.isDisputed(age))) this.openWindow();
+  }
+
+  /**
+   * Whether a window without agreement has heard a quorum, and has given all peers time to answer. A clock may have been
+   * corrected since its best sample, and only a new window shows that.
+   */
+  private isDisputed(ageNs: number): boolean {
+    let heard = 1;
+    let longestMs = 0;
+    for (let replica = 0; replica < this.replicaCount; replica += 1) {
+      if (this.delays[replica] !== noSample) heard += 1;
+      longestMs = Math.max(longestMs, this.roundTripsMs[replica]!);
+    }
+    return heard >= this.quorum && ageNs >= windowNsMin + longestMs * nsPerMs;
   }
 
   /**
