@@ -236,7 +236,7 @@ describe("three replicas", () => {
 });
 
 describe("two replicas", () => {
-  test("agree while their clocks are less than 20 s apart, and soon after a wrong one is corrected", () => {
+  test("agree while their clocks are less than 20 s apart", () => {
     const near = new World([0n, 19n * second]);
     near.run(1000);
     expect(near.clocks[0]!.synchronized).toBe(true);
@@ -246,7 +246,7 @@ describe("two replicas", () => {
     expect(far.clocks[0]!.describe()).toMatch(/^replica 1 is (20999|21000|21001) ms behind$/);
     expect(far.clocks[1]!.describe()).toMatch(/^replica 0 is (20999|21000|21001) ms ahead$/);
     far.times[1]!.error = 0n;
-    far.run(4000);
+    far.run(22_000);
     expect(far.clocks[0]!.synchronized).toBe(true);
   });
 });
@@ -280,6 +280,17 @@ describe("samples", () => {
       world.run(600);
       expect(clock.synchronized).toBe(synchronized);
     }
+  });
+
+  test("from before a clock was corrected are dropped soon, even if they had the least delay", () => {
+    const { world, clock, pong } = alone(2);
+    world.run(100);
+    pong(1, 60n * second, ms);
+    for (let count = 0; count < 30; count += 1) {
+      world.run(100);
+      pong(1, 0n, 5n * ms);
+    }
+    expect(clock.synchronized).toBe(true);
   });
 
   test("with less delay count, whenever they come", () => {
