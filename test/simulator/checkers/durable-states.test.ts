@@ -2,9 +2,10 @@
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import { LogEnd } from "../../../src/consensus/view/new-log.ts";
-import { headerWords, sectorSize } from "../../../src/core/limits.ts";
+import { headerSize, headerWords, sectorSize } from "../../../src/core/limits.ts";
 import { u64WriteNumber } from "../../../src/core/u128.ts";
 import { DataFileLayout } from "../../../src/wal/data-file.ts";
+import { sealMessage } from "../../../src/wal/headers.ts";
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { tinyFormat } from "../../replica/harness.ts";
 import { nightlyTest } from "../../support/sweeps.ts";
@@ -170,6 +171,10 @@ test("a header follows its prepare, and precedes the acknowledgement", () => {
   expect(() => order.writes(layout.prepareAt(15))).toThrow("at the same time");
   order.writes(layout.prepareAt(16));
   torn = 17;
+  order.started();
+  // Damage has taken that slot's header already.
+  order.writes(layout.headerSectorAt(16));
+  sealMessage(new Uint8Array(sector.buffer), headerSize, headerSize);
   order.started();
   expect(() => order.writes(layout.headerSectorAt(16))).toThrow("while slot 17 is torn");
 });

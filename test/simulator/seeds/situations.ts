@@ -2,8 +2,10 @@
  * Situations that tests need and that only some seeds reach. Their seeds are recorded like those of canaries. A seed
  * that fails without a planted bug has found a real one, so it ends the search.
  */
+
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { Simulation, SimulationOptions } from "../simulation.ts";
+import { drawSwarm } from "../swarm.ts";
 import type { Attempt, Goal } from "./search.ts";
 import { wrongCheckpoints } from "./wrong-checkpoints.ts";
 
@@ -69,6 +71,8 @@ const wrongRowFromPrimary: Goal = {
       isPrimary = places[0]!.parts?.replica.isNormalPrimary === true;
     };
     const options = { overrides: { replicas: 1 }, canary: "wall-clock-expiry", twice: false };
+    if (drawSwarm(seed, options.overrides).load.programs > 0)
+      return { found: false, text: "it has programs, whose replies are not logged" };
     const { failure, unfinished } = runSeed(seed, options, null, { onEnd });
     if (failure === null) return { found: false, text: "it passes with the canary" };
     return wrongRow.test(failure.message) &&
