@@ -122,7 +122,7 @@ export class Primary {
   private upgradeInFlight = false;
   /** Reads wait for this op although it may not be committed yet; see `readIndex`. */
   private readFloor = 0;
-  /** The same for the last pulse. */
+  /** The same for the last pulse, or upgrade that keeps the level. */
   private pulseFloor = 0;
   /** Items of the queue that are older than the last `upgrade` op, and so may hold reads. */
   private queuedBeforeUpgrade = 0;
@@ -624,9 +624,10 @@ export class Primary {
     if (message === null) return false;
     this.assignFields(upgrade === null ? pulseExpiryMax : 0, useClock);
     writeOwnPrepare(message, this.fields, upgrade);
+    const raises = upgrade !== null && upgrade.level.number > this.state.headLevel;
     this.noteOwn(message, true);
     this.replicate(message);
-    if (upgrade === null) {
+    if (!raises) {
       this.pulseFloor = this.state.op;
       return true;
     }

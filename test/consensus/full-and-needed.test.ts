@@ -81,6 +81,16 @@ test("a write and a pulse that lose their quorum to a full follower hold up no r
   cluster.lookUp();
 });
 
+test("neither does a new budget of changed pages", () => {
+  const cluster = withFullFollower();
+  const { replica, storage } = cluster.primary!.parts!;
+  while (replica.op % checkpointInterval !== 0) cluster.ask();
+  cluster.nodes[2]!.stop();
+  replica.primary["prepareOwn"]({ ...storage.settings, changedPagesMax: 7 });
+  cluster.lookUp();
+  expect(replica.op).toBe(replica.commitMax + 1);
+});
+
 test("a full primary that reaches only one follower lets the two with room take writes", () => {
   const cluster = withSmallDisk(1);
   cluster.cutBetween(1, 0);
