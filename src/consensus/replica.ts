@@ -207,7 +207,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   }
 
   /**
-   * Up to this op, a reply that is not here is denied. A replica that cannot open denies those of its checkpoint,
+   * Up to this op, a reply that is not here is denied. A replica that cannot open answers for its checkpoint,
    * because the asker may have to end its state sync and execute the log to make the missing block.
    */
   private get opOfReplies(): number {
@@ -576,6 +576,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
       if (this.watch.isMissed) this.joinEarly();
       return;
     }
+    if (this.lacksBlocks) this.blocks?.replies.unopened.load();
     if (this.blocksStuck) this.questions.tickOpening();
   }
 

@@ -316,6 +316,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
           counters,
           storage,
           sessions,
+          replies,
           pool: replyPool,
           allocate,
           prng: new Prng(seed),

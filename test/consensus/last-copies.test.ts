@@ -196,7 +196,8 @@ test("a retry is answered after both followers were away for long, and the prima
   expect(client.inFlight).toBe(null);
 });
 
-test("a sync does not wait for the replies of a peer that needs it to make a block", () => {
+/** The primary cannot open, and needs the syncing replica to make a block. Only its file has a quiet client's reply. */
+function syncBesideUnopened(): [Cluster, Node, Node] {
   const [cluster, primary, syncing, third] = begin();
   syncing.stop();
   writeUntil(cluster, 46, 6);
@@ -215,6 +216,24 @@ test("a sync does not wait for the replies of a peer that needs it to make a blo
   damageBlocks(primary, 1, 200);
   primary.restart();
   cluster.lost.clear();
+  return [cluster, primary, syncing];
+}
+
+test("a peer that cannot open hands over the replies in its file before a sync ends", () => {
+  const [cluster, primary, syncing] = syncBesideUnopened();
+  const { superblock, replica } = syncing.parts!;
+  const complete = superblock.updateSyncComplete.bind(superblock);
+  const seen: unknown[] = [];
+  superblock.updateSyncComplete = (...all) => {
+    seen.push(primary.replica.stateOpen, replica.counters.replyRepair.received);
+    complete(...all);
+  };
+  reach(cluster, () => !isSyncing(syncing), 5);
+  expect(seen).toEqual([false, 1]);
+});
+
+test("a sync does not wait for an outdated reply of a peer that needs it to make a block", () => {
+  const [cluster, primary, syncing] = syncBesideUnopened();
   reach(cluster, () => cluster.level([primary.index, syncing.index]), 5);
   reach(cluster, () => syncing.replica.sessions.missingReplies === 0, 2);
 });

@@ -70,6 +70,7 @@ export class Site {
       counters: new Counters(),
       storage: engine,
       sessions: this.sessions,
+      replies: { canRead: false, read: () => {} },
       pool: this.pool,
       allocate: memoryBuffer,
       prng: new Prng(this.index),

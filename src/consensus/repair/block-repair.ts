@@ -48,6 +48,7 @@ import type { ReplicaBus } from "../replica-bus.ts";
 import { BlockServing } from "./block-serving.ts";
 import { choosePeer } from "./choose-peer.ts";
 import { ReplyRepair } from "./reply-repair.ts";
+import type { UnopenedRepliesOptions } from "./unopened-replies.ts";
 
 /** Ticks until an unanswered block request is repeated: 500 ms. */
 const expiryTicks = 50;
@@ -77,6 +78,7 @@ interface BlockRepairOptions {
   readonly counters: Counters;
   readonly storage: StorageEngine;
   readonly sessions: ClientSessions;
+  readonly replies: UnopenedRepliesOptions["replies"];
   /** For small messages. */
   readonly pool: MessagePool;
   /** For the messages that blocks are sent in. */

@@ -6,8 +6,8 @@
  * A reply is accepted only if its whole header matches the one in the session table, which also fixes its body. A reply
  * that a newer one has replaced is no longer missing.
  *
- * Invariant: a replica denies a reply only if it has executed that op. Then the session has moved on, or damage
- * keeps the replica from loading the reply. A replica that is behind may still produce it, and says nothing.
+ * Invariant: a replica denies a reply only if it has executed that op, and has looked in its file. Then the session
+ * has moved on, or the reply is damaged. A replica that is behind may still produce it, and says nothing.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -21,9 +21,9 @@ import { Fault } from "../../wal/headers.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { getReplyHeader } from "../../wire/replica-headers.ts";
 import { isNoReply, writeGetReply, writeNoReply } from "../../wire/replica-messages.ts";
-import type { ClientSessions } from "../clients/client-sessions.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 import { choosePeer } from "./choose-peer.ts";
+import { UnopenedReplies, type UnopenedRepliesOptions } from "./unopened-replies.ts";
 
 /** Reply requests in flight. */
 const asksMax = 4;
@@ -31,7 +31,7 @@ const asksMax = 4;
 /** Ticks until an unanswered request is repeated: 500 ms. */
 const expiryTicks = 50;
 
-interface ReplyRepairOptions {
+interface ReplyRepairOptions extends UnopenedRepliesOptions {
   readonly cluster: Uint32Array;
   /** Own index. */
   readonly replica: number;
@@ -40,7 +40,6 @@ interface ReplyRepairOptions {
   readonly memberCount: number;
   readonly bus: ReplicaBus;
   readonly counters: Counters;
-  readonly sessions: ClientSessions;
   readonly pool: MessagePool;
   readonly prng: Prng;
 }
@@ -54,6 +53,7 @@ class Ask {
 
 export class ReplyRepair {
   readonly counters: Counters["replyRepair"];
+  readonly unopened: UnopenedReplies;
   private readonly options: ReplyRepairOptions;
   private readonly asks: Ask[] = [];
   private ticks = 0;
@@ -61,12 +61,13 @@ export class ReplyRepair {
   private nextSlot = 0;
   /** Set while a state sync waits for the missing replies. */
   private onFetched: (() => void) | null = null;
-  /** The last op whose reply may be denied; 0 while the stored replies are still to be loaded. */
+  /** The last op whose reply may be denied; 0 while the replica syncs, or is about to open. */
   executedOp = (): number => 0;
 
   constructor(options: ReplyRepairOptions) {
     this.options = options;
     this.counters = options.counters.replyRepair;
+    this.unopened = new UnopenedReplies(options);
     for (let count = 0; count < asksMax; count += 1) this.asks.push(new Ask());
   }
 
@@ -205,21 +206,23 @@ export class ReplyRepair {
     const { words } = message;
     const to = message.bytes[frame.at.replica]!;
     if (to >= memberCount || to === replica) return;
-    const slot = sessions.find(words, getReplyHeader.word.client);
-    const op = u64ReadNumber(words, getReplyHeader.word.op);
-    const isHere =
-      slot !== -1 &&
-      sessions.replyStored(slot) &&
-      !sessions.replyMissing(slot) &&
-      sessions.replyOp(slot) === op &&
-      u128Equal(
-        sessions.headerWordsOf,
-        sessions.headerAt(slot) + frame.word.checksum,
-        words,
-        getReplyHeader.word.replyChecksum,
-      );
-    if (isHere) this.serve(to, slot);
-    else if (op <= this.executedOp()) this.deny(to, words);
+    const { client, op, replyChecksum } = getReplyHeader.word;
+    const hasTable = sessions.count > 0;
+    if (!hasTable && !this.unopened.isLoaded) return;
+    const slot = hasTable ? sessions.find(words, client) : this.unopened.find(words, replyChecksum);
+    if (slot !== -1 && this.holds(slot, words)) this.serve(to, slot);
+    else if (u64ReadNumber(words, op) <= this.executedOp()) this.deny(to, words);
+  }
+
+  /** While this replica opens, its table may name a reply that it has not loaded. So this asks the slot itself. */
+  private holds(slot: number, request: Uint32Array): boolean {
+    const { cluster, sessions } = this.options;
+    if (sessions.replyMissing(slot)) return false;
+    const { replies } = sessions;
+    const at = slot * replySlotSize;
+    const wantedAt = getReplyHeader.word.replyChecksum;
+    if (!u128Equal(replies.words, at / 4 + frame.word.checksum, request, wantedAt)) return false;
+    return checkReply(replies, at, cluster) === Fault.none;
   }
 
   /** If no message is free, the peer's request times out instead. */
@@ -233,17 +236,13 @@ export class ReplyRepair {
   }
 
   private serve(to: number, slot: number): void {
-    const { cluster, sessions, pool, bus } = this.options;
-    const size = sessions.replySize(slot);
+    const { sessions, pool, bus } = this.options;
+    const from = slot * replySlotSize;
+    const size = sessions.replies.words[from / 4 + frame.word.size]!;
     const reply = pool.get(size);
     if (reply === null) return;
-    const from = slot * replySlotSize;
     reply.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
-    // While this replica opens, its own stored replies may not have been read from the file yet.
-    const here = checkReply(reply, 0, cluster) === Fault.none;
-    if (here && sessions.headerMatches(slot, reply.words) && bus.sendToReplica(to, reply)) {
-      this.counters.served += 1;
-    }
+    if (bus.sendToReplica(to, reply)) this.counters.served += 1;
     pool.unref(reply);
   }
 
