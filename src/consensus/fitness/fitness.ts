@@ -106,7 +106,7 @@ export class Fitness {
       Math.min(ageMs, this.stuckMs),
       ageMs - backgroundMsMax,
     );
-    this.disk.tick(waitMs, journal.prepareWrites !== this.writesThen);
+    this.disk.tick(waitMs, this.stuckMs, journal.prepareWrites !== this.writesThen);
     this.writesThen = journal.prepareWrites;
     if (time.computedMs !== undefined) this.processor.tick(time.monotonicMs(), time.computedMs());
   }

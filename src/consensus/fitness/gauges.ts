@@ -12,6 +12,9 @@ import { tickMs } from "../../core/limits.ts";
 /** A wait for the disk counts as slow from this length on. */
 export const slowDiskMs = 200;
 
+/** While work stands still, waits of this length that follow each other count as one. */
+const serialMsMin = 40;
+
 /** The span over which a peak is taken. The peak covers the last whole span and the current one. */
 const spanMs = 1000;
 
@@ -48,12 +51,32 @@ export class QueueWait {
   }
 }
 
+/** Times work that stands still behind I/Os in a row, such as those of a checkpoint. Each alone may look harmless. */
+class SerialWait {
+  private ms = 0;
+  private sinceLongMs = Number.POSITIVE_INFINITY;
+
+  /** @param stuckMs - For how long work has waited, for whatever reason. */
+  tick(waitMs: number, stuckMs: number): number {
+    this.sinceLongMs = waitMs >= serialMsMin ? 0 : this.sinceLongMs + tickMs;
+    // The next I/O needs that long to prove slow, and may begin a tick late.
+    const continues = this.sinceLongMs <= serialMsMin + tickMs;
+    this.ms = continues ? Math.min(Math.max(this.ms + tickMs, waitMs), stuckMs) : 0;
+    return this.ms;
+  }
+}
+
 /** What an idle disk keeps of its peak. A longer wait was a hang, which has ended. */
 const idlePeakMsMax = 1000;
 
 export class DiskGauge {
   /** The present wait. */
   waitMs = 0;
+  /** The same, or the whole series to which it belongs. Replicas compare single waits, because their work differs. */
+  delayMs = 0;
+  /** The delay has become slow at this tick. */
+  turnedSlow = false;
+  private readonly serial = new SerialWait();
   private readonly strain = new Strain(1 / 4, 750);
   private peakNowMs = 0;
   private peakBeforeMs = 0;
@@ -64,10 +87,13 @@ export class DiskGauge {
   private retrying = false;
 
   /** @param wrote - A write has begun since the last tick. An idle disk keeps its peak until the next write ends. */
-  tick(waitMs: number, wrote: boolean): void {
+  tick(waitMs: number, stuckMs: number, wrote: boolean): void {
+    const delayMs = Math.max(waitMs, this.serial.tick(waitMs, stuckMs));
+    this.turnedSlow = this.delayMs < slowDiskMs && delayMs >= slowDiskMs;
+    this.delayMs = delayMs;
     this.waitMs = waitMs;
     // A wait that turns out to be slow counts from its start.
-    const badMs = waitMs === slowDiskMs ? slowDiskMs : waitMs > slowDiskMs ? tickMs : 0;
+    const badMs = this.turnedSlow ? slowDiskMs : delayMs >= slowDiskMs ? tickMs : 0;
     this.strain.add(badMs, tickMs);
     if (this.retrying && waitMs === 0) {
       this.peakBeforeMs = 0;
@@ -99,7 +125,7 @@ export class DiskGauge {
 
   /** It has been slow for about a second, and still is. */
   get isSlow(): boolean {
-    return this.strain.isHigh && this.waitMs >= slowDiskMs;
+    return this.strain.isHigh && this.delayMs >= slowDiskMs;
   }
 }
 

@@ -110,7 +110,7 @@ export class Leadership {
     const { fitness, primary, pulses } = this.parts;
     const { isNormalPrimary, journal, op } = this.state;
     const writesNothing = isNormalPrimary && primary.isIdle && journal.writesInFlight === 0;
-    if (fitness.disk.waitMs === slowDiskMs && writesNothing) pulses.fillTo(op + 1);
+    if (fitness.disk.turnedSlow && writesNothing) pulses.fillTo(op + 1);
   }
 
   /** Does nothing unless there is a successor. */
