@@ -18,6 +18,7 @@ import { pipelinePrepareMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
 import { commitHeader } from "../wire/replica-headers.ts";
+import { ColdPrimary } from "./fitness/cold-primary.ts";
 import { divergedText } from "./membership/diverged.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
@@ -46,6 +47,7 @@ type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal" | "
 export class Follower {
   private readonly state: ReplicaState;
   private readonly silence: Timer;
+  private readonly cold = new ColdPrimary();
   /** The primary has been heard since this replica opened. */
   private heard = false;
   /** For the log: the connection to the primary has ended since it was last heard. */
@@ -123,6 +125,7 @@ export class Follower {
   /** Every 10 ms. */
   tick(): void {
     if (!this.loggedUpToDate) this.logWhenUpToDate();
+    if (this.cold.tick() && !this.disconnected) return;
     if (!this.silence.tick() || !this.state.isNormalFollower) return;
     const { viewChange } = this.parts;
     if (this.silence.attempts === 1) this.logSilence();
@@ -239,6 +242,7 @@ export class Follower {
     const follows = u128Equal(words, prepareHeader.word.parent, state.headChecksum, 0);
     if (op === state.op + 1 && !follows) return false;
     state.advanceHead(op, words, 0);
+    this.cold.onPrepare(state.view, words[frame.word.size]!);
     this.take(op, prepare);
     if (!follows) {
       this.parts.chain.reset();

@@ -16,6 +16,8 @@ export const heartbeatTicks = 10;
 export const silencePeriod = { ticks: 50, jitterPercent: 20 };
 /** The shorter timeout after the connection closes, as it does when the primary is killed. */
 export const lostTicks = 20;
+/** The most that a primary gets on top for its first large ops (fitness/cold-primary.ts). */
+export const coldTicksMax = 100;
 
 // ── A primary watches its followers and itself ─────────────────────────────────────────────────
 

@@ -1,8 +1,11 @@
 /** A primary that is much worse than its followers gives way soon, and only then. All times are simulated. */
 import { expect, test } from "vitest";
+import { ColdPrimary, warmBytes } from "../../src/consensus/fitness/cold-primary.ts";
 import { restTicks } from "../../src/consensus/timeouts.ts";
 import { Completion } from "../../src/io/io.ts";
+import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command, frame } from "../../src/wire/header.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { begin, otherClient, reach, said, wait } from "./schedules.ts";
 import { codesOf, hangOne, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
@@ -16,7 +19,7 @@ function deafen(cluster: Cluster, { index }: Node): void {
 type Fault = (cluster: Cluster, primary: Node, next: Node, last: Node) => void;
 
 const faults: [name: string, code: string, strike: Fault][] = [
-  ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 210)],
+  ["a slow disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 200)],
   ["a hung disk", "primary_gave_way", (cluster, primary) => slowDisk(cluster, primary, 1e9)],
   [
     "a tenth of a processor",
@@ -43,6 +46,52 @@ test.each(faults)("a primary with %s is replaced once, within 2 s", (_name, code
   writeFor(cluster, 4);
   wait(cluster, 40);
   expect([next.replica.view, last.replica.view]).toEqual([view + 1, view + 1]);
+});
+
+test.each([50, 120, 190])(
+  "a primary whose checkpoints make many I/Os of %i ms in a row gives way",
+  (ms) => {
+    const [cluster, primary, next] = begin();
+    const { gridAt, headerRingAt } = new DataFileLayout(primary.format);
+    slowDisk(cluster, primary, ms, ({ fileAt }) => fileAt < headerRingAt || fileAt >= gridAt);
+    for (let count = 0; count < 60; count += 1) cluster.ask();
+    expect([cluster.primary!.index, codesOf(primary).at(-1)]).toEqual([
+      next.index,
+      "primary_gave_way",
+    ]);
+  },
+);
+
+/** The primary takes a request of a megabyte, and is then not heard. */
+function fallSilentAfterBurst(cluster: Cluster, primary: Node): void {
+  const body = encodeRequest(Operation.createAccounts, [new Uint8Array(8000 * 128)]);
+  cluster.answer(cluster.client.request(Operation.createAccounts, body));
+  starve(cluster, primary, 1e9);
+}
+
+test("a primary gets a second more for its first large op, and no longer", () => {
+  const [cluster, primary, next] = begin();
+  fallSilentAfterBurst(cluster, primary);
+  wait(cluster, 1.2);
+  expect(cluster.primary!.index).toBe(primary.index);
+  reach(cluster, () => next.replica.isNormalPrimary, 0.5);
+});
+
+test("only a burst at the start of a view earns a primary more time", () => {
+  const cold = new ColdPrimary();
+  const earns = (view: number, sizeBytes: number): boolean => {
+    cold.onPrepare(view, sizeBytes);
+    return cold.tick();
+  };
+  for (let bytes = 0; bytes < warmBytes; bytes += 8192) expect(earns(1, 8192)).toBe(false);
+  expect([earns(1, 1e6), earns(2, 1e6)]).toEqual([false, true]);
+});
+
+test("a primary that is killed in its first large op gets no more time", () => {
+  const [cluster, primary, next, last] = begin();
+  fallSilentAfterBurst(cluster, primary);
+  for (const { replica } of [next, last]) replica.onPeerLost(primary.index);
+  reach(cluster, () => next.replica.isNormalPrimary, 0.3);
 });
 
 test("an idle primary that hears nobody is replaced too", () => {
@@ -239,7 +288,7 @@ test("a follower's hiccup of long ago does not keep a hung primary in place", ()
 
 test("a hung primary gives way even to a replica that was slow a moment ago", () => {
   const [cluster, primary, next] = begin();
-  slowDisk(cluster, primary, 210);
+  slowDisk(cluster, primary, 200);
   writeFor(cluster, 2);
   slowDisk(cluster, primary, 0);
   writeFor(cluster, 3);
