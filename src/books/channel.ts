@@ -1,6 +1,6 @@
 /**
  * The way to one book. It owns all that the calls to this book share: the chart by which amounts and days are understood,
- * the poster, the order of writes, and a lane each for writes and reads, which it drives.
+ * the poster, and a lane each for writes and reads. It never decides when a request is sent.
  *
  * A client can stay connected through a restore, after which the same version may be another chart. Invariants:
  * - A read is understood with a chart of its own epoch or a later one. A call that spans two epochs starts again.
@@ -13,7 +13,6 @@
 
 import { readEvents } from "../client/feed/events.ts";
 import type { LastReply, SendRequest } from "../client/raw-requests.ts";
-import type { RequestError } from "../core/request-error.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Settings } from "../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
@@ -41,6 +40,7 @@ import {
   contentOf,
   type Item,
   Lane,
+  type LaneOwner,
   PromiseWaiter,
   type RequestHead,
   type Result,
@@ -66,12 +66,6 @@ const readsMax = 256;
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
-/** @param onlyAsks - The request may be repeated even if it was sent. */
-function wasHandedBack(error: unknown, onlyAsks: boolean): boolean {
-  const failed = error as RequestError | undefined;
-  return failed?.code === "ERR_CLIENT_EVICTED" && (onlyAsks || failed.outcome === "none");
-}
-
 const outdated: Result = {
   status: BookStatus.outdated,
   reply: undefined,
@@ -81,7 +75,6 @@ const outdated: Result = {
 };
 
 const ignore = (): void => {};
-const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
 
 /** All of a channel that a call needs if it only reads. */
 export type ReadChannel = Readonly<
@@ -108,7 +101,7 @@ export type WriteChannel = ReadChannel &
     >
   >;
 
-export class Channel {
+export class Channel implements LaneOwner {
   readonly calls = new OpenCalls();
   readonly level: KnownLevel;
   private readonly writes: Lane;
@@ -138,9 +131,9 @@ export class Channel {
     readonly strictness = Strictness.silent,
   ) {
     this.level = new KnownLevel(send);
-    this.writes = new Lane(send);
-    this.reads = new Lane(send);
-    this.probes = new Lane(send);
+    this.writes = new Lane(this, "writes");
+    this.reads = new Lane(this, "reads");
+    this.probes = new Lane(this, "probes");
   }
 
   /** Of writes. */
@@ -161,7 +154,7 @@ export class Channel {
   }
 
   /** Names the client's session by its first epoch. */
-  private get session(): number {
+  get session(): number {
     return this.send.firstEpoch?.() ?? 0;
   }
 
@@ -182,7 +175,7 @@ export class Channel {
 
   /** As `write`, without a promise. */
   startWrite(waiter: Waiter): void {
-    this.enter(this.writes, waiter);
+    this.writes.enter(waiter);
   }
 
   /** Ends waiters early, each with the outcome that is true of it. */
@@ -219,57 +212,24 @@ export class Channel {
     return new Promise((resolve, reject) => {
       const waiter = new PromiseWaiter(item, resolve, reject);
       limits?.add(waiter);
-      this.enter(lane, waiter);
+      lane.enter(waiter);
     });
   }
 
-  private enter(lane: Lane, waiter: Waiter): void {
-    // Calls of the same turn share the first request too.
-    if (lane.enter(waiter)) void Promise.resolve().then(() => this.drain(lane));
+  onFailure(error: unknown): void {
+    // The client may have another identity by now, or another session.
+    this.posterSession = null;
+    if (!isTimeout(error)) this.level.doubt();
   }
 
-  private async drain(lane: Lane): Promise<void> {
-    for (let open = lane.take(); open.length > 0; open = lane.take()) {
-      if (open[0]!.marks === "refused") {
-        lane.putBack(open);
-        await open[0]!.prepareAgain!();
-        continue;
-      }
-      const { session } = this;
-      try {
-        while (lane !== this.reads && open.some(isWanted) && !this.isReadyFor(open))
-          await (this.knowsPoster ? this.makeChartLasting() : this.learnPoster());
-        open = open.filter((waiter) => this.admits(waiter));
-        lane.putBack(open.splice(Math.min(this.level.sendable(open), lane.sendable(open))));
-        const results = open.length === 0 ? [] : await lane.exchange(open, this.headFor);
-        const unexecuted = open.length - results.length;
-        this.level.observe(open, results);
-        open = lane.settle(open, results);
-        // The others had an outdated chart, or a restore has lowered the level.
-        if (open.length > unexecuted) await this.readChart();
-        lane.putBack(open);
-      } catch (error) {
-        // The client may have another identity by now, or another session.
-        this.posterSession = null;
-        if (!isTimeout(error)) this.level.doubt();
-        const isBack = session !== this.session && wasHandedBack(error, lane === this.probes);
-        // Only a step before the request times out here, and by the client's default.
-        const waitsOn = (waiter: Waiter): boolean =>
-          isBack || (isTimeout(error) && waiter.limits?.timeoutMs !== undefined);
-        lane.putBack(open.filter(waitsOn));
-        lane.failAll(
-          open.filter((waiter) => !waitsOn(waiter)),
-          error,
-        );
-      }
-    }
-  }
-
-  /** Whether a request with these writes can be sent. */
-  private isReadyFor(waiters: readonly Waiter[]): boolean {
+  isReadyFor(waiters: readonly Waiter[]): boolean {
     if (!this.knowsPoster) return false;
     if (waiters.every(({ item }) => item.chart === undefined)) return true;
     return this.chart!.isLasting && this.chart!.epoch >= this.session;
+  }
+
+  prepare(): Promise<void> {
+    return this.knowsPoster ? this.makeChartLasting() : this.learnPoster();
   }
 
   private async makeChartLasting(): Promise<void> {
@@ -277,8 +237,7 @@ export class Channel {
     await this.readChart();
   }
 
-  /** Fits the waiter's item to the chart that its request will name, or fails it. */
-  private admits(waiter: Waiter): boolean {
+  admits(waiter: Waiter): boolean {
     if (waiter.ended) return false;
     const { item, series } = waiter;
     if (item.epoch !== undefined && item.epoch < this.session) {
@@ -303,7 +262,7 @@ export class Channel {
     item.chart = this.chart!;
   }
 
-  private readonly headFor = ({ dated }: Item): RequestHead => {
+  readonly headFor = ({ dated }: Item): RequestHead => {
     const { book, poster, chart } = this;
     if (!dated) return { book, poster };
     return { book, poster, chartVersion: chart!.version, today: this.today() };

@@ -1,13 +1,13 @@
 /**
- * A queue of items, which it packs into requests (sections.ts). A lane has one request in flight, and the
- * items that arrive meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the
- * order of their calls.
+ * The items of a book that wait for a request. The client's queue decides when they become one (`Source` in
+ * client/queue.ts). The lane then packs them (sections.ts), and gives each its result. It knows nothing about the book,
+ * and asks its owner.
  *
- * A lane knows nothing about a book. Its channel drives it:
- *
- *     enter … ─▶ take ─▶ exchange ─▶ settle ─▶ putBack, or after an error failAll ─▶ take …
+ *     enter ─▶ offer ─▶ the queue calls `supply` ─▶ exchange ─▶ settle ─▶ what is left returns ─▶ offer …
  *
  * Invariants:
+ * - Items execute in the order of their calls. Those that a request has left return to the front, together with what
+ *   later requests have left. Until then, the lane supplies nothing.
  * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never
  *   changes the book.
  * - An item with `parts` is one item until its request is written. So its parts are sent, and fail, together.
@@ -18,7 +18,8 @@
  */
 
 import type { Request } from "../client/forms.ts";
-import type { LastReply, SendRequest, Ticket } from "../client/raw-requests.ts";
+import type { Source } from "../client/queue.ts";
+import { type LastReply, offer, type SendRequest, type Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { sectionsMax, tableCells } from "../protocol/books/bundle.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
@@ -34,6 +35,7 @@ import { allocateWords, type Words, WordWriter } from "../protocol/books/words.t
 import { Operation } from "../protocol/operations.ts";
 import type { CallLimits } from "./call-limits.ts";
 import type { KnownChart } from "./known-chart.ts";
+import type { KnownLevel } from "./known-level.ts";
 import { resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
 import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
 
@@ -137,11 +139,30 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
   return Object.assign(new RequestError(code, outcome, "", options), { message });
 }
 
-/** The request that the client has. */
+/** Waiters that have left the lane together, for a request or for a step before it. */
 interface Flight {
-  readonly ticket: Ticket;
-  readonly waiters: readonly Waiter[];
+  /** After the reply, only those that must be sent again. */
+  waiters: readonly Waiter[];
+  /** Set while the client has the request. */
+  ticket: Ticket | null;
   abandoned: boolean;
+  hasEnded: boolean;
+}
+
+/** What a lane must know about its book. */
+export interface LaneOwner {
+  readonly send: SendRequest;
+  readonly level: KnownLevel;
+  /** Changes with each eviction. */
+  readonly session: number;
+  /** Whether a request with these writes can be sent. Otherwise `prepare` brings it one step closer. */
+  isReadyFor(waiters: readonly Waiter[]): boolean;
+  prepare(): Promise<void>;
+  /** Fits the waiter's item to the chart that its request will name, or ends the waiter. */
+  admits(waiter: Waiter): boolean;
+  readonly headFor: (item: Item) => RequestHead;
+  readChart(): Promise<unknown>;
+  onFailure(error: unknown): void;
 }
 
 /** What a request has for its items and their heads. */
@@ -155,6 +176,13 @@ const isChart = ({ kind }: Item): boolean => kind === ItemKind.chart;
 /** For the sections of one request. An item's `rowsMax` exceeds its cells and a head, so this bounds the size too. */
 const sectionRowsMax = roomMax - tableCells(sectionsMax);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
+const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
+
+/** @param onlyAsks - The request may be repeated even if it was sent. */
+function wasHandedBack(error: unknown, onlyAsks: boolean): boolean {
+  const failed = error as RequestError | undefined;
+  return failed?.code === "ERR_CLIENT_EVICTED" && (onlyAsks || failed.outcome === "none");
+}
 
 /** Their request has ended without executing them. */
 function land(waiters: readonly Waiter[]): void {
@@ -171,7 +199,7 @@ const answersAtOnce = 32;
 /** During an outage, calls that have ended would pile up behind one that still waits. */
 const withdrawnMax = 1024;
 
-export class Lane {
+export class Lane implements Source {
   /** Of all lanes. One with a single call at a time would otherwise set and clear a timer for each. */
   private static readonly timeouts = new Timeouts<Waiter>((passed) => {
     const errors = new Map<Lane, RequestError>();
@@ -188,21 +216,47 @@ export class Lane {
   private idleRequests = 0;
   /** Since ended waiters were last removed. */
   private withdrawn = 0;
-  private flight: Flight | null = null;
+  /** Oldest first. */
+  private readonly flights: Flight[] = [];
+  /** More calls of this turn may come, and share a request. */
+  private gathers = false;
   /** False for good once the client has lacked one of the rights that a request needed. */
   private mixesRights = true;
   /** The last request was rejected, so the next must not get those of other lanes rejected with it. */
   private wasRejected = false;
 
-  constructor(private readonly send: SendRequest) {}
+  private readonly send: SendRequest;
+  readonly writes: boolean;
 
-  /** Returns true if the lane was idle. The caller must then `take` until it gets nothing. */
-  enter(waiter: Waiter): boolean {
+  /** @param kind - Probes are writes that change nothing. */
+  constructor(
+    private readonly owner: LaneOwner,
+    private readonly kind: "reads" | "writes" | "probes",
+  ) {
+    this.send = owner.send;
+    this.writes = kind !== "reads";
+  }
+
+  get isBusy(): boolean {
+    return this.flights.length > 0;
+  }
+
+  get hasCalls(): boolean {
+    return this.first < this.waiters.length;
+  }
+
+  enter(waiter: Waiter): void {
     const { timeoutMs = Number.POSITIVE_INFINITY } = this.send;
     waiter.lane = this;
     if (timeoutMs !== Number.POSITIVE_INFINITY && waiter.limits?.timeoutMs === undefined)
       waiter.timeout = Lane.timeouts.add(waiter, timeoutMs);
-    return this.waiters.push(waiter) === 1;
+    this.waiters.push(waiter);
+    if (this.gathers) return;
+    this.gathers = true;
+    void Promise.resolve().then(() => {
+      this.gathers = false;
+      offer(this.send, this);
+    });
   }
 
   /**
@@ -216,18 +270,19 @@ export class Lane {
       this.dropEnded();
       return;
     }
-    const isSent = flight.ticket.isSent();
+    const isSent = flight.ticket?.isSent() === true;
     // A request that has just ended is no longer sent either. So only its end tells what became of this waiter.
     if (isSent) waiter.abort(withOutcome(error, "unknown"));
     else waiter.withdrawn = { error };
-    if (flight !== this.flight || flight.abandoned || (isSent && flight.waiters.some(isOpen)))
+    if (flight.ticket === null || flight.abandoned || (isSent && flight.waiters.some(isOpen)))
       return;
     flight.abandoned = true;
     flight.ticket.abandon();
   }
 
   withdrawAll(error: unknown): void {
-    for (const waiter of [...(this.flight?.waiters ?? []), ...this.waiters.slice(this.first)])
+    const taken = this.flights.flatMap(({ waiters }) => waiters);
+    for (const waiter of [...taken, ...this.waiters.slice(this.first)])
       this.withdraw(waiter, error);
   }
 
@@ -235,12 +290,73 @@ export class Lane {
     this.withdrawn += 1;
     if (this.withdrawn < Math.max(withdrawnMax, this.waiters.length / 2)) return;
     this.withdrawn = 0;
-    // One stays, because an empty lane counts as idle.
-    this.waiters = this.waiters.filter((waiter, at) => at <= this.first || isOpen(waiter));
+    [this.waiters, this.first] = [this.waiters.slice(this.first).filter(isOpen), 0];
   }
 
-  /** The waiters of the next request. With none, the lane is idle again. */
-  take(): Waiter[] {
+  supply(): void {
+    const { owner } = this;
+    for (let open = this.take(); open.length > 0; open = this.take()) {
+      const step = this.stepBefore(open);
+      if (step === null) {
+        open = open.filter((waiter) => owner.admits(waiter));
+        this.putBack(open.splice(Math.min(owner.level.sendable(open), this.sendable(open))));
+        if (open.length === 0) continue;
+      }
+      void this.carry(open, step);
+      return;
+    }
+  }
+
+  private stepBefore(waiters: readonly Waiter[]): (() => Promise<void>) | null {
+    if (waiters[0]!.marks === "refused") return () => waiters[0]!.prepareAgain!();
+    const isReady = !this.writes || !waiters.some(isWanted) || this.owner.isReadyFor(waiters);
+    return isReady ? null : () => this.owner.prepare();
+  }
+
+  /** Takes waiters through the step that they need, or else through a request. */
+  private async carry(
+    waiters: readonly Waiter[],
+    step: (() => Promise<void>) | null,
+  ): Promise<void> {
+    const { owner } = this;
+    const { session } = owner;
+    const flight: Flight = { waiters, ticket: null, abandoned: false, hasEnded: false };
+    this.flights.push(flight);
+    try {
+      if (step !== null) {
+        await step();
+      } else {
+        const results = await this.exchange(flight);
+        owner.level.observe(waiters, results);
+        flight.waiters = this.settle(waiters, results);
+        // Some had an outdated chart, or a restore has lowered the level.
+        if (flight.waiters.length > waiters.length - results.length) await owner.readChart();
+      }
+    } catch (error) {
+      owner.onFailure(error);
+      this.idleRequests = 0;
+      const isBack = session !== owner.session && wasHandedBack(error, this.kind === "probes");
+      for (const waiter of flight.waiters) {
+        // Only a step before the request times out here, and by the client's default.
+        const waitsOn = isBack || (isTimeout(error) && waiter.limits?.timeoutMs !== undefined);
+        if (!waitsOn) waiter.abort(error);
+      }
+    }
+    this.end(flight);
+  }
+
+  private end(flight: Flight): void {
+    const { flights } = this;
+    land(flight.waiters);
+    flight.waiters = flight.waiters.filter(isOpen);
+    flight.hasEnded = true;
+    if (flight.waiters.length === 0) flights.splice(flights.indexOf(flight), 1);
+    while (flights.at(-1)?.hasEnded) this.putBack(flights.pop()!.waiters);
+    offer(this.send, this);
+  }
+
+  /** The waiters of the next request. */
+  private take(): Waiter[] {
     if (2 * this.first >= this.waiters.length)
       [this.waiters, this.first] = [this.waiters.slice(this.first), 0];
     const { waiters, first } = this;
@@ -263,7 +379,7 @@ export class Lane {
   }
 
   /** How many of these, which were taken together, can share a request now. */
-  sendable(waiters: readonly Waiter[]): number {
+  private sendable(waiters: readonly Waiter[]): number {
     let [sections, rowsMax, hasChart] = [1, 0, false];
     for (let index = 0; index < waiters.length; index += 1) {
       const { item } = waiters[index]!;
@@ -277,32 +393,28 @@ export class Lane {
     return waiters.length;
   }
 
-  /** Returns some of the last `take` to the front of the queue. */
-  putBack(waiters: readonly Waiter[]): void {
-    land(waiters);
+  /** Returns waiters to the front. */
+  private putBack(waiters: readonly Waiter[]): void {
+    if (waiters.length > this.first) {
+      [this.waiters, this.first] = [waiters.concat(this.waiters.slice(this.first)), 0];
+      return;
+    }
     this.first -= waiters.length;
     for (const [index, waiter] of waiters.entries()) this.waiters[this.first + index] = waiter;
   }
 
-  failAll(waiters: readonly Waiter[], error: unknown): void {
-    this.idleRequests = 0;
-    for (const waiter of waiters) waiter.abort(error);
-  }
-
   /** Null if the request was abandoned, or must be divided. */
-  private async fly(
-    waiters: readonly Waiter[],
-    request: Request<Uint32Array>,
-  ): Promise<Uint32Array | null> {
+  private async fly(flight: Flight, request: Request<Uint32Array>): Promise<Uint32Array | null> {
+    const { waiters } = flight;
     try {
       const reply = await this.send(request, (ticket) => {
-        this.flight = { ticket, waiters, abandoned: false };
-        for (const waiter of waiters) waiter.flight = this.flight;
+        flight.ticket = ticket;
+        for (const waiter of waiters) waiter.flight = flight;
       });
       this.wasRejected = false;
       return reply;
     } catch (error) {
-      if (this.flight?.abandoned && isTimeout(error)) return null;
+      if (flight.abandoned && isTimeout(error)) return null;
       const failed = error as RequestError | undefined;
       this.wasRejected = failed?.code === ErrorCodes.ERR_FORBIDDEN;
       const isMixed = !waiters.every(({ item }) => needSameRight(item, waiters[0]!.item));
@@ -310,25 +422,23 @@ export class Lane {
       this.mixesRights = false;
       return null;
     } finally {
-      this.flight = null;
+      flight.ticket = null;
     }
   }
 
   /** Sends one request. Returns the results of its first items, which the ledger has executed. */
-  async exchange(
-    waiters: readonly Waiter[],
-    headFor: (item: Item) => RequestHead,
-  ): Promise<Result[]> {
+  private async exchange(flight: Flight): Promise<Result[]> {
+    const { waiters } = flight;
     const hasLists = waiters.some(({ item }) => item.parts !== undefined);
     const items = hasLists
       ? waiters.flatMap(({ item }) => item.parts ?? item)
       : waiters.map(({ item }) => item);
-    const sections = sectionsOf(items, headFor, this.idleRequests > 0);
+    const sections = sectionsOf(items, this.owner.headFor, this.idleRequests > 0);
     const travelsAlone =
       sections.length === 1 &&
       (this.wasRejected || items.some(isChart) || sections[0]!.head.book === "");
     let lastReply: LastReply | undefined;
-    const reply = await this.fly(waiters, {
+    const reply = await this.fly(flight, {
       operation: items[0]!.operation,
       events: sections.reduce((sum, { cells }) => sum + cells, 0),
       results: sections.reduce((sum, { room }) => sum + room, 0),
@@ -354,7 +464,7 @@ export class Lane {
   }
 
   /** Ends the waiters that have their answer, and returns those that must be sent again. */
-  settle(waiters: readonly Waiter[], results: readonly Result[]): Waiter[] {
+  private settle(waiters: readonly Waiter[], results: readonly Result[]): Waiter[] {
     const again: Waiter[] = [];
     const answered: number[] = [];
     for (let index = 0; index < waiters.length; index += 1) {
@@ -383,7 +493,7 @@ export class Lane {
     await null;
     for (let done = 0; done < indexes.length; done += 1) {
       // In an idle lane, the first callers' next calls would leave in a request of their own.
-      if (done > 0 && done % answersAtOnce === 0 && this.flight !== null) await null;
+      if (done > 0 && done % answersAtOnce === 0 && this.isBusy) await null;
       waiters[indexes[done]!]!.answer(results[indexes[done]!]!);
     }
   }

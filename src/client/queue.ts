@@ -52,6 +52,16 @@ export interface CallClock {
   onSend(lastCall: object): void;
 }
 
+/** Holds calls that it can pack into requests itself: a lane of a book. */
+export interface Source {
+  readonly writes: boolean;
+  readonly hasCalls: boolean;
+  /** Calls that it has supplied have not ended yet. */
+  readonly isBusy: boolean;
+  /** Adds its oldest calls to the queue as one, if it can. */
+  supply(): void;
+}
+
 /** Options that apply to all calls. */
 interface QueueOptions {
   /** The ledger is in this process. */
@@ -144,6 +154,11 @@ export class Queue implements SessionOwner {
     if (this.open === 1) this.session.hold(true);
     if (this.ready) this.sendNext();
     else this.waitForSession(call);
+  }
+
+  /** A source has new calls, or some have ended. Those of an idle one get their place in the order at once. */
+  offer(source: Source): void {
+    if (!source.isBusy) source.supply();
   }
 
   private hasClosed(): boolean {

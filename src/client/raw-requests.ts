@@ -4,7 +4,7 @@ import { ErrorCodes, type Reason } from "../core/request-error.ts";
 import { wideAt } from "../protocol/books/integers.ts";
 import { begin } from "./call.ts";
 import type { Request } from "./forms.ts";
-import type { CallClock, Queue } from "./queue.ts";
+import type { CallClock, Queue, Source } from "./queue.ts";
 
 /** For a library that puts calls with different deadlines into one request. Valid until its promise settles. */
 export interface Ticket {
@@ -30,6 +30,7 @@ export interface SendRequest {
     onQueued?: (ticket: Ticket) => void,
     signal?: AbortSignal,
   ): Promise<Result>;
+  readonly offer?: (source: Source) => void;
   /** The client's default for calls. */
   readonly timeoutMs?: number;
   /** The `detail` for an `ERR_TIMEOUT` at this moment: each address with its last cause. Empty for an embedded ledger. */
@@ -50,6 +51,12 @@ export interface SendRequest {
   readonly takesBundles?: () => boolean;
   /** For a client that only reads. Call it before the client has connected. */
   readonly readOlderServers?: () => void;
+}
+
+/** See `Queue.offer`. A sender without a queue of its own gets one request of a source at a time. */
+export function offer(send: SendRequest, source: Source): void {
+  if (send.offer !== undefined) send.offer(source);
+  else if (!source.isBusy) source.supply();
 }
 
 export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): SendRequest {
@@ -74,6 +81,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     return { epoch, time: wideAt(replyTime, 0), sessionTime: wideAt(sessionTime, 0) };
   };
   return Object.assign(send, {
+    offer: (source: Source) => queue.offer(source),
     lastReply,
     firstEpoch: () => queue.firstEpoch,
     levelSeen: () => queue.levelSeen,
