@@ -43,6 +43,8 @@ export interface FormatLevel {
   readonly keepsBooks: boolean;
   /** Reads are no ops and leave their session unchanged. A `register` names the sessions that may make way. */
   readonly readsSkipLog: boolean;
+  /** The primary keeps several `read_index` questions of one member, so the rounds of followers overlap too. */
+  readonly keepsReadQuestions: boolean;
   /** Entries may have extensions, settings may freeze a branch, and a lock refuses no release. */
   readonly extendsEntries: boolean;
   /** The ledger maintains the totals of groups of accounts, in four more tables. */
@@ -83,6 +85,7 @@ const level1: FormatLevel = Object.freeze({
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
+  keepsReadQuestions: false,
   extendsEntries: false,
   keepsTotals: false,
   marksCopiedAccounts: false,
@@ -114,6 +117,7 @@ const level2: FormatLevel = Object.freeze({
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
+  keepsReadQuestions: false,
   extendsEntries: false,
   keepsTotals: false,
   marksCopiedAccounts: false,
@@ -167,6 +171,7 @@ const level7: FormatLevel = Object.freeze({
   ...level6,
   number: 7,
   fileVersion: 7,
+  keepsReadQuestions: true,
   statesSides: true,
   countsAllHolds: true,
   keepsLastCopies: true,

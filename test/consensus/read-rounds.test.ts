@@ -4,11 +4,12 @@
  */
 import { expect, test } from "vitest";
 import type { Message } from "../../src/bus/message-pool.ts";
+import { openRoundsMax } from "../../src/consensus/reads/read-index.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { readIndexHeader } from "../../src/wire/read-index-message.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
-import { Cluster, fromClient, fromReplica, type Node } from "./cluster.ts";
+import { Cluster, type ClusterOptions, fromClient, fromReplica, type Node } from "./cluster.ts";
 
 interface Sent {
   readonly from: Node;
@@ -34,8 +35,8 @@ class World extends Cluster {
   /** By reader: the last write that was acknowledged before its read began. */
   private readonly mustSee = new Map<number, number>();
 
-  constructor(replicaCount = 3, standbyCount = 0) {
-    super(replicaCount, { standbyCount });
+  constructor(replicaCount = 3, standbyCount = 0, options: ClusterOptions = {}) {
+    super(replicaCount, { standbyCount, ...options });
     this.write();
     this.leader = this.primary!;
     for (const reader of this.readers) {
@@ -233,11 +234,10 @@ test("two rounds that begin at one reading of the clock do not share an answer",
   expect(world.read(first, member)).toBe(false);
   const answers = world.answersTo(member);
   world.write();
-  world.begin(second, member);
   const later = world.time.now;
   world.time.now = now;
   member.receive(answers[0]!.bytes, fromReplica);
-  member.replica.flush();
+  world.begin(second, member);
   world.time.now = later;
   world.deliver(answers);
   expect(first.inFlight).toBeNull();
@@ -312,4 +312,75 @@ test("a primary that is elected again does not continue the round of its earlier
   world.delays = () => false;
   expect(world.until(() => world.answersTo(leader).length > 0)).toBe(true);
   world.expectWaitsUntilHealed(reader);
+});
+
+/** Two reads at one member, two ticks apart. No answer has arrived anywhere. */
+function withTwoReads(role: string, options: ClusterOptions = {}) {
+  const world = new World(3, 1, options);
+  const { leader, readers } = world;
+  const member = { follower: world.follower(), standby: world.nodes[3] }[role] ?? leader;
+  world.delays = ({ isAnswer }) => isAnswer;
+  for (const reader of readers) {
+    world.read(reader, member);
+    world.tick();
+  }
+  const confirmations = world.answersTo(leader).filter(({ from }) => from === world.follower());
+  const answered = () => readers.map(({ inFlight }) => inFlight === null);
+  return { world, member, leader, confirmations, answered };
+}
+
+test.each(["primary", ...roles])("rounds at a %s overlap, and each ends by itself", (role) => {
+  const { world, leader, confirmations, answered } = withTwoReads(role);
+  expect(confirmations).toHaveLength(2);
+  world.delays = ({ to }) => to === leader;
+  world.deliver([confirmations[0]!]);
+  expect(answered()).toEqual([true, false]);
+  world.deliver([confirmations[1]!]);
+  expect(answered()).toEqual([true, true]);
+});
+
+test.each(["primary", ...roles])("at a %s, a later answer makes up for a lost one", (role) => {
+  const { world, member, confirmations, answered } = withTwoReads(role);
+  world.deliver([confirmations[1]!]);
+  world.deliver(world.answersTo(member).slice(-1));
+  expect(answered()).toEqual([true, true]);
+});
+
+test("while the primary may run 0.4.0, a follower asks one question at a time", () => {
+  const { world, member } = withTwoReads("follower", { levels: { max: 6 } });
+  expect(world.questionsOf(member)).toHaveLength(1);
+  world.expectWaitsUntilHealed(world.readers[1]);
+});
+
+test.each(["primary", "follower"])("a read at a %s waits while all rounds are open", (role) => {
+  const { world, member, leader, first, second } = withLagging("follower");
+  const node = role === "primary" ? leader : member;
+  world.delays = ({ to, isAnswer }) => to === node && isAnswer;
+  for (let count = 0; count < 3 * openRoundsMax; count += 1) {
+    // As if another member had answered the last one.
+    first.number += 1;
+    world.read(first, node);
+  }
+  const { nonce } = readIndexHeader.at;
+  const nonces = world.questionsOf(node).map(({ bytes }) => `${bytes.subarray(nonce, nonce + 16)}`);
+  expect(new Set(nonces).size).toBe(openRoundsMax);
+  const answers = world.answersTo(node);
+  world.write();
+  expect(world.read(second, node)).toBe(false);
+  world.deliver(answers);
+  world.deliver(answers);
+  world.expectWaitsUntilHealed(second);
+});
+
+test("reads that follow each other closely share the next round", () => {
+  const world = new World();
+  const { leader, readers } = world;
+  for (let count = 0; count < 20; count += 1) {
+    world.begin(readers[count % 2]!, leader);
+    world.time.now += 40_000n;
+  }
+  expect(world.questionsOf(leader)).toHaveLength(2);
+  world.tick();
+  expect(world.questionsOf(leader)).toHaveLength(4);
+  expect(readers.map(({ inFlight }) => inFlight)).toEqual([null, null]);
 });

@@ -22,6 +22,9 @@ export const proofs = [
   { name: "handover-loss", bounds: "OPS=1 VOTES=1 HANDOVERS=1 LOSSES=1" },
   { name: "handover-faults", bounds: "OPS=1 HANDOVERS=1 DAMAGES=1 LOSSES=1" },
   { name: "late-starts", bounds: "OPS=1 VOTES=1 LATE_STARTS=2" },
+  { name: "rounds", bounds: "OPS=1 ROUNDS=4" },
+  { name: "rounds-vote", bounds: "OPS=1 VOTES=1 ROUNDS=3" },
+  { name: "rounds-loss", bounds: "OPS=1 LOSSES=1 ROUNDS=2" },
   // Second lines of defence: within these bounds, breaking the rule alone does no harm.
   {
     name: "without-copy-rule",
@@ -59,6 +62,9 @@ export const breaches = [
   { bug: "sync_keeps_old_headers", bounds: "OPS=2 VOTES=1 RESTARTS=1 SYNCS=1", finds: "lost" },
   { bug: "read_unconfirmed_view", bounds: "OPS=1 VOTES=1", finds: "stale" },
   { bug: "read_index_too_low", bounds: "OPS=1 VOTES=1", finds: "stale" },
+  { bug: "confirmation_serves_later", bounds: "OPS=1 VOTES=1 ROUNDS=2", finds: "stale" },
+  { bug: "index_serves_later", bounds: "OPS=1 ROUNDS=3", finds: "stale" },
+  { bug: "asker_joins_open_round", bounds: "OPS=1 ROUNDS=3", finds: "stale" },
 ];
 
 /** Random walks through the unbroken model. Those with a `stored` seed are in runs/. */
@@ -69,4 +75,5 @@ export const walks = [
   { name: "walk-sync", bounds: "OPS=3 VOTES=1 SYNCS=2 DAMAGES=1 LOSSES=1 CALM=3", stored: 4 },
   { name: "walk-handover", bounds: "OPS=3 HANDOVERS=2 RESTARTS=1 LOSSES=1 CALM=1", stored: 12 },
   { name: "walk-late-start", bounds: "OPS=3 VOTES=3 LATE_STARTS=3 CALM=1", stored: 8 },
+  { name: "walk-rounds", bounds: "OPS=3 VOTES=1 ROUNDS=4 CALM=1", stored: 12 },
 ];

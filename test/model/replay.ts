@@ -19,8 +19,8 @@ import { Cluster, fromClient, type Node, thisRelease } from "../consensus/cluste
 import { damage, type Part, replaceFile, wait } from "../consensus/schedules.ts";
 import { hang, LateStates } from "../exhaustive/delays.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { TestClient } from "../replica/test-client.ts";
 import { Network, type Packet } from "./network.ts";
+import { Rounds, WatchedClient } from "./rounds.ts";
 import type { Run, Step } from "./run.ts";
 import { breakRule } from "./switches.ts";
 
@@ -40,10 +40,11 @@ const statusNames: Readonly<Record<number, string>> = {
 export class Replay {
   private readonly cluster: Cluster;
   private readonly network: Network;
-  /** Clients that have yet to write, and those that have. */
-  private readonly idle: TestClient[] = [];
-  private readonly writers: TestClient[] = [];
-  private readonly reader: TestClient;
+  private readonly rounds: Rounds;
+  /** Clients that have yet to write or read, and those that have written. */
+  private readonly idle: WatchedClient[] = [];
+  private readonly writers: WatchedClient[] = [];
+  private readonly reader: WatchedClient;
   private readonly lateStates = new LateStates();
   private sawStale = false;
   /** The size of `network.sent` when the last file was lost. */
@@ -70,10 +71,11 @@ export class Replay {
     });
     this.cluster = cluster;
     this.network = new Network(cluster);
+    this.rounds = new Rounds(this.network);
     cluster.ask();
     this.reader = this.register();
     for (const { name } of run.steps)
-      if (name.startsWith("prepare")) this.idle.push(this.register());
+      if (name.startsWith("prepare") || name === "begin-read") this.idle.push(this.register());
     cluster.until(() => cluster.primary!.replica.readsSkipLog);
     while ((cluster.primary!.replica.op + 1) % checkpointInterval !== 0) cluster.ask();
     cluster.until(() => cluster.level([0, 1, 2]));
@@ -87,9 +89,9 @@ export class Replay {
     wait(cluster, 0.01);
   }
 
-  private register(): TestClient {
+  private register(): WatchedClient {
     const { cluster } = this;
-    const client = new TestClient(2 + cluster.others.length);
+    const client = new WatchedClient(2 + cluster.others.length);
     cluster.others.push(client);
     cluster.primary!.receive(client.register(), fromClient);
     cluster.until(() => client.inFlight === null);
@@ -144,6 +146,14 @@ export class Replay {
         },
       );
     },
+    "begin-read": (node) =>
+      this.rounds.read(node, this.idle.pop()!, Math.max(0, ...this.answered().map(({ op }) => op))),
+    relay: (node, round) => {
+      this.rounds.deliverQuestion(node, round);
+      this.rounds.begin(node);
+    },
+    confirm: (node, round) => this.rounds.deliverQuestion(node, round),
+    "end-round": (node, round) => this.rounds.deliverAnswer(node, round),
 
     leave: (node, from) => {
       this.network.passing([{ command: Command.exitView, from, to: node.index }], () =>
@@ -333,12 +343,12 @@ export class Replay {
     return fields.join(" ");
   }
 
-  private answered(): TestClient[] {
+  private answered(): WatchedClient[] {
     return this.writers.filter(({ inFlight }) => inFlight === null);
   }
 
   /** How many of these clients' accounts a replica finds, or null if it does not answer in time. */
-  private lookUp(node: Node, clients: readonly TestClient[], seconds: number): number | null {
+  private lookUp(node: Node, clients: readonly WatchedClient[], seconds: number): number | null {
     const { cluster, reader } = this;
     const ids = [reader, ...clients].map(
       (client) => new Uint8Array(Uint32Array.of(accountId(client), 0, 0, 0).buffer),
@@ -355,7 +365,7 @@ export class Replay {
 
   /** Ends all faults, and says what clients have seen and now see, in the model's words. */
   verdict(): string {
-    if (this.sawStale) return "stale";
+    if (this.sawStale || this.rounds.sawStale) return "stale";
     const { cluster } = this;
     const wanted = this.answered();
     this.network.heal();
@@ -376,7 +386,7 @@ export class Replay {
   }
 }
 
-const accountId = ({ id }: TestClient): number => 1000 + id;
+const accountId = ({ id }: WatchedClient): number => 1000 + id;
 
 const ofView =
   (view: number) =>

@@ -7,7 +7,7 @@
  *
  * No message has to arrive. These may arrive at any later time, even if their sender's file is lost by then: every
  * prepare, every acknowledgement, the `view` with which a view began, the summons with which its primary handed over,
- * and the last `join_view` of each replica.
+ * the last `join_view` of each replica, and the questions and answers of rounds of reads.
  *
  * A primary prepares each op once, so the view in which a prepare was made stands for its checksum. 0 is "none".
  */
@@ -41,6 +41,9 @@
 #ifndef SYNCS
 #define SYNCS 0
 #endif
+#ifndef ROUNDS
+#define ROUNDS 0 /* Rounds of reads whose messages take time: up to 4. Without any, a read is one step. */
+#endif
 #ifndef CALM
 #define CALM 0 /* No fault or vote comes before this op is answered. Only random walks use this, to get further. */
 #endif
@@ -53,8 +56,8 @@
 #define HANDOVER_VIEWS 2
 #endif
 #define VIEW_MAX (1 + VOTES + RESTARTS + 2 * LATE_STARTS + HANDOVER_VIEWS * HANDOVERS + DAMAGES + 4 * LOSSES)
-#if VIEW_MAX > 12 || OPS > 3
-#error "The model has room for 12 views and 3 ops."
+#if VIEW_MAX > 12 || OPS > 3 || ROUNDS > 4
+#error "The model has room for 12 views, 3 ops and 4 rounds."
 #endif
 
 /* ── Switches: -DBUG=name breaks one rule, and -DBUG2=name another ───────────────────────────── */
@@ -64,7 +67,7 @@ mtype = {
   nack_faulty, trust_hidden_head, report_stale_header, header_by_word, head_from_old_message, head_from_backup,
   late_view_shortens, rebuilt_in_same_view, rebuilt_from_old_view, rebuilt_by_headers, any_pong_counts,
   sync_unguarded, sync_skips_vote, sync_keeps_old_headers, read_unconfirmed_view, read_index_too_low,
-  handover_too_far
+  handover_too_far, confirmation_serves_later, index_serves_later, asker_joins_open_round
 }
 #ifndef BUG
 #define BUG 0
@@ -406,6 +409,71 @@ inline read() {
   printf("read %d %d", x, y);
   IF(R[x].commit < OPS && answered[R[x].commit + 1]) verdict = stale END
 }
+
+/* ── Overlapping rounds of reads (reads/read-index.ts) ───────────────────────────────────────── */
+
+#if ROUNDS
+/* Rounds are numbered across all replicas, and the number stands for the nonce. View 0 means that it is not open. */
+typedef Round {
+  unsigned owner : 2; unsigned view : 4; unsigned index : 2;
+  unsigned needed : 2;  /* The last op that was answered when its read arrived. */
+  unsigned replied : 1; /* A confirmation, or the primary's index, is on its way. */
+  unsigned via : 3      /* Of a follower's round: the primary's round that will answer it. */
+}
+Round Q[5];
+byte rounds;
+
+#define IS_OPEN(a, n) (Q[n].owner == (a) && Q[n].view == R[a].view && R[a].status == normal)
+
+inline beginRound() {
+  rounds++;
+  Q[rounds].owner = x; Q[rounds].view = R[x].view;
+  IF(PRIMARY(x)) Q[rounds].index = MAX(R[x].commit, V[R[x].view].firstHead) END
+}
+
+/* A read arrives at any replica. */
+#define mayBeginRead(a) (rounds < ROUNDS && R[a].status == normal && !R[a].closed && !R[a].syncing)
+inline beginRead() {
+  printf("begin-read %d", x);
+  beginRound();
+  EACH_OP { IF(answered[op]) Q[rounds].needed = op END }
+}
+
+/* The question of a follower's round y reaches the primary. */
+#define mayRelay(a, n) (rounds < ROUNDS && LEADS(a) && Q[n].view == R[a].view && Q[n].owner != (a) && !Q[n].via)
+inline relay() {
+  printf("relay %d %d", x, y);
+  Q[y].via = rounds + 1;
+  for (w : 1 .. rounds) { IF(BROKEN(asker_joins_open_round) && IS_OPEN(x, w)) Q[y].via = w END };
+  beginRound()
+}
+
+/* The question of a primary's round y reaches a follower. */
+#define mayConfirm(a, n) (FOLLOWS(a) && !R[a].voteless && Q[n].view == R[a].view && Q[n].owner == Q[n].view % 3 && \
+  !Q[n].replied)
+inline confirm() {
+  printf("confirm %d %d", x, y);
+  Q[y].replied = 1
+}
+
+/* The answer to round y arrives, and ends the earlier rounds too. A read sees at least its index. */
+#define mayEndRound(a, n) (IS_OPEN(a, n) && Q[n].replied && (!PRIMARY(a) || R[a].commit >= Q[n].index))
+inline endRound() {
+  printf("end-round %d %d", x, y);
+  top = ((PRIMARY(x) -> BROKEN(confirmation_serves_later) : BROKEN(index_serves_later)) -> rounds : y);
+  id = Q[y].index;
+  R[x].commit = MAX(R[x].commit, id);
+  for (w : 1 .. top) {
+    IF(IS_OPEN(x, w))
+      IF(PRIMARY(x)) id = Q[w].index END;
+      IF(MAX(id, R[x].executed) < Q[w].needed) verdict = stale END;
+      for (r : 1 .. rounds) { IF(Q[r].via == w) Q[r].replied = 1; Q[r].index = id END };
+      Q[w].owner = 0; Q[w].view = 0; Q[w].index = 0; Q[w].needed = 0; Q[w].replied = 0; Q[w].via = 0
+    END
+  };
+  skip
+}
+#endif
 
 /* ── Steps of the view change (view/view-change.ts) ──────────────────────────────────────────── */
 
@@ -779,6 +847,7 @@ inline printState() {
 #define EACH(may, b, last) :: (b) <= (last) && may(0, b) -> x = 0; y = b :: (b) <= (last) && may(1, b) -> x = 1; y = b \
   :: (b) <= (last) && may(2, b) -> x = 2; y = b
 #define OP(may) if EACH(may, 1, OPS) EACH(may, 2, OPS) EACH(may, 3, OPS) fi
+#define ROUND(may) if EACH(may, 1, rounds) EACH(may, 2, rounds) EACH(may, 3, rounds) EACH(may, 4, rounds) fi
 #define VIEWS(may, b) EACH(may, b, VIEW_MAX) EACH(may, b + 1, VIEW_MAX) EACH(may, b + 2, VIEW_MAX)
 #define VIEW(may) if VIEWS(may, 1) VIEWS(may, 4) VIEWS(may, 7) VIEWS(may, 10) fi
 
@@ -797,7 +866,14 @@ active proctype cluster() {
       :: OP(mayRepair); d_step { repair() }
       :: PAIR(mayGetHeader); d_step { getHeader() }
       :: PAIR(mayHeartbeat); d_step { heartbeat() }
+#if ROUNDS
+      :: ONE(mayBeginRead); d_step { beginRead(); skip }
+      :: ROUND(mayRelay); d_step { relay() }
+      :: ROUND(mayConfirm); d_step { confirm() }
+      :: ROUND(mayEndRound); d_step { endRound() }
+#else
       :: PAIR(mayRead); d_step { read() }
+#endif
       :: PAIR(mayLeave); d_step { leave() }
       :: PAIR(mayJoin); d_step { join() }
       :: if :: PAIR(mayChoose) :: PAIR(mayChooseFromAll); all = 1 fi; d_step { choose() }

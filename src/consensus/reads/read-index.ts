@@ -1,6 +1,7 @@
 /**
- * Finds the *read index*: a committed op that is at least as high as every op that any client has seen. One *round* is
- * open at a time, and serves everything that arrived before it began. No clock decides anything.
+ * Finds the *read index*: a committed op that is at least as high as every op that any client has seen. A *round* serves
+ * everything that arrived before it began. Rounds overlap, so that a read need not wait for the end of an earlier one.
+ * The clock decides only when a round begins (pacing/spacing.ts).
  *
  *   primary:            question to the followers ─▶ a replication quorum is still in this view ─▶ index
  *   follower, standby:  question to the primary ─▶ its next round ─▶ index
@@ -9,16 +10,19 @@
  * therefore at or below `Primary.readIndex`. A primary's round also waits until the overdue holds of books have ended.
  *
  * Invariants:
- * - An answer counts only with the nonce of the open round, and in the view in which that round began.
+ * - An answer counts for the open round with its nonce and for earlier ones, never for a later one.
+ * - Rounds end in order, and in the view in which they began.
  * - Only a follower in normal status confirms a view. A standby or a file that replaces a lost one never does.
  * - An index is committed before it is used, so it stays valid through view changes.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import { formatLevel } from "../../core/format-level.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
 import { frame } from "../../wire/header.ts";
 import { readIndexHeader } from "../../wire/read-index-message.ts";
+import { Spacing } from "../pacing/spacing.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
@@ -32,25 +36,42 @@ type Options = Pick<ReplicaOptions, "seed" | "sessions" | "time">;
 
 const { word } = readIndexHeader;
 
+/** With eight, a read waits on average a sixteenth of a round trip for its round to begin. */
+export const openRoundsMax = 8;
+
+/** A follower uses only the nonce. */
+class Round {
+  /** The time, the seed of this start and the round's number. */
+  readonly nonce = new Uint32Array(4);
+  op = 0;
+  /** A bit for each replica that has confirmed the view. */
+  confirmed = 0;
+  /** It has found overdue holds, and the cluster time at which it did. */
+  awaitsHolds = false;
+  readonly since = new Uint32Array(2);
+  /** A bit for each member whose question it answers, and by member that question's nonce. */
+  askers = 0;
+  readonly askerNonces: Uint32Array;
+
+  constructor(memberCount: number, seed: number) {
+    this.nonce[2] = seed;
+    this.askerNonces = new Uint32Array(4 * memberCount);
+  }
+}
+
 export class ReadIndex {
-  /** Numbers of rounds: the last that ended with an index, the last that began, and the last that is needed. */
+  /** Numbers of rounds: the last that ended with an index, that ended in any way, that began, and that is needed. */
   ended = 0;
+  private closed = 0;
   private begun = 0;
   private wanted = 0;
   private readonly state: ReplicaState;
-  /** Of the open round: its view or −1, and a nonce from the time, the seed of this start and the round's number. */
+  /** A ring of the open rounds and the next one, which collects questions. */
+  private readonly rounds: readonly Round[];
+  /** In which the open rounds began. */
   private view = -1;
-  private readonly nonce = new Uint32Array(4);
-  /** Of a primary's open round: its index, and a bit for each replica that has confirmed the view. */
-  private op = 0;
-  private confirmed = 0;
-  /** It has found overdue holds, and the cluster time at which it did. */
-  private awaitsHolds = false;
-  private readonly since = new Uint32Array(2);
+  private readonly spacing: Spacing;
   private readonly repeat = new Timer({ ticks: 5, ticksMax: 20 });
-  /** By member: the round that its question waits for or 0, and the question's nonce. */
-  private readonly askerRounds: Float64Array;
-  private readonly askerNonces: Uint32Array;
   /** The primary's last question while this replica was still adopting its log: the view or −1, and the nonce. */
   private earlyView = -1;
   private readonly earlyNonce = new Uint32Array(4);
@@ -60,9 +81,15 @@ export class ReadIndex {
     private readonly options: Options,
   ) {
     this.state = parts.state;
-    this.nonce[2] = options.seed;
-    this.askerRounds = new Float64Array(parts.state.memberCount);
-    this.askerNonces = new Uint32Array(4 * parts.state.memberCount);
+    this.rounds = Array.from(
+      { length: openRoundsMax + 1 },
+      () => new Round(parts.state.memberCount, options.seed),
+    );
+    this.spacing = new Spacing(options.time, openRoundsMax);
+  }
+
+  private round(number: number): Round {
+    return this.rounds[number % this.rounds.length]!;
   }
 
   /** Returns the first round whose index is valid for something that arrives now. */
@@ -76,7 +103,8 @@ export class ReadIndex {
   }
 
   private get isOpen(): boolean {
-    return this.view === this.state.view && this.state.status === Status.normal;
+    const { view, status } = this.state;
+    return this.closed < this.begun && this.view === view && status === Status.normal;
   }
 
   /** Once per loop turn, so that the reads of a turn share a round. */
@@ -87,60 +115,80 @@ export class ReadIndex {
       this.confirm(state.primaryOf(state.view), this.earlyNonce, 0);
     }
     if (!this.isWanted || state.status !== Status.normal) return;
-    this.endIfConfirmed();
-    if (this.isOpen || !this.isWanted) return;
+    this.endConfirmed();
+    if (this.isOpen ? !this.mayOverlap : !this.isWanted) return;
     this.begin();
-    this.endIfConfirmed();
+    this.endConfirmed();
+  }
+
+  private get mayOverlap(): boolean {
+    const { state } = this;
+    if (this.wanted <= this.begun) return false;
+    // An earlier release keeps only a member's last question, so each new one would put off the answer.
+    if (!state.isPrimary && !formatLevel(state.headLevel)!.keepsReadQuestions) return false;
+    return this.spacing.allows(this.closed, this.begun);
   }
 
   private begin(): void {
     const { state } = this;
+    const round = this.round(this.begun + 1);
     if (state.isPrimary) {
-      this.op = this.parts.primary.readIndex();
-      if (this.op === -1) return;
-      this.confirmed = 1 << state.replica;
-      this.awaitsHolds = this.parts.primary.delaysRead(this.op, this.since.fill(0xffff_ffff));
+      round.op = this.parts.primary.readIndex();
+      if (round.op === -1) return;
+      round.confirmed = 1 << state.replica;
+      round.awaitsHolds = this.parts.primary.delaysRead(round.op, round.since.fill(0xffff_ffff));
     }
-    this.begun += 1;
+    if (this.view !== state.view) this.closed = this.begun;
     this.view = state.view;
+    this.begun += 1;
+    assert(this.begun - this.closed <= openRoundsMax, "the ring has a place for the next round");
+    this.round(this.begun + 1).askers = 0;
+    this.spacing.began(this.begun);
     if (state.replicaCount === 1) return;
-    this.options.time.monotonicNs(this.nonce, 0);
-    this.nonce[3] = this.begun;
+    this.options.time.monotonicNs(round.nonce, 0);
+    round.nonce[3] = this.begun;
     this.repeat.start();
     this.ask();
   }
 
+  /** Only the newest question is ever repeated, because its answer serves all rounds. */
   private ask(): void {
-    const op = this.state.isPrimary ? this.op : 0;
-    this.parts.peers.askReadIndex(this.nonce, op, this.options.sessions.readers);
+    const { nonce, op } = this.round(this.begun);
+    const { readers } = this.options.sessions;
+    this.parts.peers.askReadIndex(nonce, this.state.isPrimary ? op : 0, readers);
   }
 
+  /** Of the oldest open round. */
   private get hasQuorum(): boolean {
-    return bitCount(this.confirmed) >= this.state.quorums.replication;
+    return bitCount(this.round(this.closed + 1).confirmed) >= this.state.quorums.replication;
   }
 
-  private endIfConfirmed(): void {
-    const { state, askerRounds } = this;
-    if (!this.isOpen || !state.isPrimary || !this.hasQuorum || state.commitMax < this.op) return;
-    if (this.awaitsHolds) {
-      if (this.parts.primary.delaysRead(this.op, this.since)) return;
-      this.awaitsHolds = false;
-      this.op = state.commitMax;
+  private endConfirmed(): void {
+    const { state } = this;
+    const { peers, primary } = this.parts;
+    while (this.isOpen && state.isPrimary && this.hasQuorum) {
+      const round = this.round(this.closed + 1);
+      // The round may wait for a pulse that reads no longer need.
+      let op = Math.min(round.op, primary.opToRead);
+      if (state.commitMax < op) return;
+      if (round.awaitsHolds) {
+        if (primary.delaysRead(op, round.since)) return;
+        op = state.commitMax;
+      }
+      for (let member = 0; member < state.memberCount; member += 1) {
+        if ((round.askers & (1 << member)) !== 0)
+          peers.answerReadIndex(member, round.askerNonces, 4 * member, op);
+      }
+      this.endThrough(this.closed + 1, op);
     }
-    for (let member = 0; member < askerRounds.length; member += 1) {
-      if (askerRounds[member] === 0 || askerRounds[member]! > this.begun) continue;
-      askerRounds[member] = 0;
-      this.parts.peers.answerReadIndex(member, this.askerNonces, 4 * member, this.op);
-    }
-    this.end(this.op);
   }
 
-  private end(op: number): void {
+  private endThrough(number: number, op: number): void {
     assert(this.isOpen, "a round ends in the view in which it began");
     assert(op <= this.state.commitMax, "a read index is committed");
-    this.view = -1;
-    this.ended = this.begun;
-    this.parts.reads.onIndex(this.ended, op);
+    while (this.closed < number) this.spacing.ended(++this.closed);
+    this.ended = number;
+    this.parts.reads.onIndex(number, op);
   }
 
   /** From a member that is known to belong. */
@@ -158,19 +206,30 @@ export class ReadIndex {
     const op = u64ReadNumber(words, word.op);
     if (words[word.answer] === 0) {
       this.options.sessions.readers.learn(words, Math.max(op, state.commitMax), state.isPrimary);
-      if (state.isPrimary) this.noteAsker(from, words);
+      if (state.isPrimary) this.noteAsker(this.request(), from, words);
       else this.confirm(from, words, word.nonce);
-    } else if (this.isOpen && u128Equal(words, word.nonce, this.nonce, 0)) {
-      if (state.isPrimary) this.onConfirmation(from);
-      else this.onIndex(op);
+      return;
     }
+    const number = this.answeredBy(words);
+    if (number === -1) return;
+    if (state.isPrimary) this.onConfirmation(number, from);
+    else this.onIndex(number, op);
   }
 
-  private noteAsker(from: number, words: Uint32Array): void {
-    const { askerRounds, askerNonces } = this;
-    if (askerRounds[from] !== 0 && u128Equal(words, word.nonce, askerNonces, 4 * from)) return;
-    u128Copy(askerNonces, 4 * from, words, word.nonce);
-    askerRounds[from] = this.request();
+  /** The open round with this answer's nonce, or −1. */
+  private answeredBy(words: Uint32Array): number {
+    if (!this.isOpen) return -1;
+    for (let number = this.closed + 1; number <= this.begun; number += 1) {
+      if (u128Equal(words, word.nonce, this.round(number).nonce, 0)) return number;
+    }
+    return -1;
+  }
+
+  /** If a late copy replaces a newer question, the member repeats that one. */
+  private noteAsker(number: number, from: number, words: Uint32Array): void {
+    const round = this.round(number);
+    round.askers |= 1 << from;
+    u128Copy(round.askerNonces, 4 * from, words, word.nonce);
   }
 
   private confirm(primary: number, words: Uint32Array, nonceAt: number): void {
@@ -181,24 +240,22 @@ export class ReadIndex {
     this.parts.peers.answerReadIndex(primary, words, nonceAt, 0);
   }
 
-  private onConfirmation(from: number): void {
+  private onConfirmation(last: number, from: number): void {
     if (from >= this.state.replicaCount || !this.parts.watch.mayCommitWith(from)) return;
-    this.confirmed |= 1 << from;
+    for (let number = this.closed + 1; number <= last; number += 1)
+      this.round(number).confirmed |= 1 << from;
   }
 
-  private onIndex(op: number): void {
+  private onIndex(number: number, op: number): void {
     const { state } = this;
     state.learnCommit(op);
-    this.end(op);
+    this.endThrough(number, op);
     this.parts.execution.drain();
     if (state.commitMax > state.op) this.parts.repair.run();
   }
 
   /** Every 10 ms, in a cluster of several. */
   tick(): void {
-    if (!this.isOpen) return;
-    // The round waits for a pulse that reads no longer need. The next `flush` begins another.
-    if (this.state.isPrimary && this.op > this.parts.primary.opToRead) this.view = -1;
-    else if (this.repeat.tick()) this.ask();
+    if (this.isOpen && this.repeat.tick()) this.ask();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Each canary takes out one rule about repeated losses, clusters of two, lagging checkpoints or handovers. Seeds do not
- * reach these situations, so storms have to find them.
+ * Each canary takes out one rule about repeated losses, clusters of two, lagging checkpoints, handovers or reads.
+ * Seeds do not reach these situations, so storms have to find them.
  */
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { u64ReadNumber } from "../../../src/core/u128.ts";
@@ -220,5 +220,36 @@ export const stormCanaries: readonly StormCanary[] = [
     "a read misses",
     ({ primary }) =>
       Object.defineProperty(primary["parts"].readIndex, "hasQuorum", { value: true }),
+  ),
+  canary(
+    "reads",
+    "confirmation-serves-later",
+    "a confirmation counts for rounds that began after its question",
+    "a read misses",
+    ({ readIndex }) => {
+      const onConfirmation = readIndex["onConfirmation"].bind(readIndex);
+      readIndex["onConfirmation"] = (_, from) => onConfirmation(readIndex["begun"], from);
+    },
+  ),
+  canary(
+    "reads",
+    "index-serves-later",
+    "a follower uses an index for rounds that began after its question",
+    "a read misses",
+    ({ readIndex }) => {
+      const onIndex = readIndex["onIndex"].bind(readIndex);
+      readIndex["onIndex"] = (_, op) => onIndex(readIndex["begun"], op);
+    },
+  ),
+  canary(
+    "reads",
+    "asker-joins-open-round",
+    "a primary answers a question with a round that had begun before it arrived",
+    "a read misses",
+    ({ readIndex }) => {
+      const noteAsker = readIndex["noteAsker"].bind(readIndex);
+      readIndex["noteAsker"] = (next, ...question) =>
+        noteAsker(readIndex["isOpen"] ? next - 1 : next, ...question);
+    },
   ),
 ];

@@ -4,7 +4,7 @@
  * Invariant: a read finds every account that was acknowledged before the read began.
  */
 import { Operation as Logged } from "../../../src/protocol/operations.ts";
-import { type Cluster, fromClient } from "../../consensus/cluster.ts";
+import { type Cluster, fromClient, type Node } from "../../consensus/cluster.ts";
 import { encodeRequest, Operation, splitReply } from "../../reference/operations.ts";
 import type { Reply } from "../../replica/harness.ts";
 import { TestClient } from "../../replica/test-client.ts";
@@ -16,6 +16,8 @@ const accountSize = 128;
 class Client extends TestClient {
   /** Its replies get lost, and it does not ask again. */
   isAway = false;
+  /** Where it sends the next copy of its request, instead of to the primaries. */
+  target: Node | null = null;
   onReply = (_reply: Reply): void => {};
 
   override accept(reply: Reply): void {
@@ -27,9 +29,9 @@ class Client extends TestClient {
 
 export class Clients {
   private readonly writers = [1, 2, 3].map((id) => new Client(100 + id));
-  private readonly reader = new Client(200);
+  private readonly readers = [0, 1, 2].map((id) => new Client(200 + id));
   private readonly absent = new Client(300);
-  private readonly all = [...this.writers, this.reader, this.absent];
+  private readonly all = [...this.writers, ...this.readers, this.absent];
   private accounts = 0;
   private readonly acknowledged: number[] = [];
   private ticks = 0;
@@ -53,9 +55,18 @@ export class Clients {
     return free.length;
   }
 
+  /** The first calls only register the readers. */
+  readAt(node: Node): void {
+    const free = this.readers.filter(({ inFlight }) => inFlight === null);
+    const reader = free.find(({ session }) => session === 0) ?? free[0];
+    if (reader === undefined) return;
+    reader.readsHere = reader.session !== 0;
+    reader.target = node;
+    this.read(reader);
+  }
+
   /** Returns false if the reader had to register first. */
-  read(): boolean {
-    const { reader } = this;
+  read(reader = this.readers[0]!): boolean {
     const ids = [...this.acknowledged];
     const hasSession = reader.session !== 0;
     if (reader.inFlight !== null) return true;
@@ -104,11 +115,14 @@ export class Clients {
   }
 
   /** A deposed primary comes first, so that it has the chance to answer wrongly. */
-  private deliver({ inFlight }: Client): void {
+  private deliver(client: Client): void {
+    const { inFlight, target } = client;
+    client.target = null;
     const primaries = this.cluster.nodes.filter(
       (node) => node.up && node.opened && node.replica.isNormalPrimary,
     );
-    for (const node of primaries.sort((a, b) => a.replica.view - b.replica.view)) {
+    primaries.sort((a, b) => a.replica.view - b.replica.view);
+    for (const node of target === null ? primaries : [target]) {
       node.receive(inFlight!, fromClient);
     }
   }

@@ -272,7 +272,42 @@ const handovers: Family = (dice) => {
   return { replicas, checkpointInterval: 6, moves };
 };
 
-const families = { mixed, pairs, replacements, checkpoints, absences, deposed, handovers };
+/** Rounds of reads overlap, and their messages arrive late and out of order, while a replica misses a write. */
+const reads: Family = (dice) => {
+  const replicas = dice.pick(2, 3, 3, 3, 5);
+  const anyone = (): Who => dice.below(replicas);
+  const readAt = (who: Who): Move => ({ do: "read at", who });
+  const release = (): Move[] => [{ do: "release", newest: dice.chance(0.3) }];
+  const episode = (): Move[] => {
+    // Replica 1 is the first primary.
+    const behind = dice.pick(1, anyone());
+    const read = (): Move[] => [readAt(dice.pick(behind, behind, "primary", anyone()))];
+    const slow = dice.pick<Traffic>({}, { to: behind }, { to: behind }, { to: "primary" });
+    return [
+      { do: "delay", traffic: { ...slow, only: ["readIndex"] } },
+      // A read that is passed on would be answered by another replica.
+      drop({ only: ["request"] }),
+      ...dice.several(1, 2, read),
+      ...dice.several(0, 1, release),
+      ...dice.pick(
+        [drop({ to: behind, only: ["prepare"] })],
+        // A primary that gets no pongs begins no round.
+        [drop({ to: behind, except: ["pong"] }), drop({ from: behind, except: ["ping"] }), wait(3)],
+      ),
+      ...dice.maybe(0.1, dice.crash(anyone())),
+      ...dice.maybe(0.1, { do: "hand over", to: anyone(), planned: false }),
+      write(1),
+      ...dice.several(1, 2, read),
+      ...dice.several(2, 8, () => [...release(), ...dice.maybe(0.2, ...read())]),
+      healAll,
+      wait(1.5),
+    ];
+  };
+  const beginning = [write(4), wait(1), ...upTo(3).map(() => readAt("primary"))];
+  return { replicas, checkpointInterval: 6, moves: [...beginning, ...dice.several(1, 3, episode)] };
+};
+
+const families = { mixed, pairs, replacements, checkpoints, absences, deposed, handovers, reads };
 export type FamilyName = keyof typeof families;
 export const familyNames = Object.keys(families) as FamilyName[];
 

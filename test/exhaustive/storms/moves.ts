@@ -18,6 +18,8 @@ export type Move =
   | { do: "wait"; seconds: number }
   | { do: "write"; ops: number; together: boolean }
   | { do: "read" | "lose a reply" | "free disks" }
+  /** One of several readers asks this replica to answer by itself, while earlier reads may still wait. */
+  | { do: "read at"; who: Who }
   | { do: "kill" | "cut power"; who: Who; restart: boolean }
   | { do: "lose file"; who: Who; clockBehind: boolean }
   /** One of every `apart` places goes bad, from the `first` on, as far as the budget allows (rot.ts). */
@@ -28,6 +30,10 @@ export type Move =
   /** Every replica that believes it leads hands over. Unless `planned`, it does so at once, and to any replica. */
   | { do: "hand over"; to: Who; planned: boolean }
   | { do: "drop"; traffic: Traffic }
+  /** Messages wait until they are released. */
+  | { do: "delay"; traffic: Traffic }
+  /** Of each route's delayed messages, the oldest arrives, or the newest. */
+  | { do: "release"; newest: boolean }
   /** The replica never gets one of the next prepares. */
   | { do: "withhold"; who: Who; ahead: number }
   /** Old messages arrive, once or twice a second from now on. `age` chooses among them, from 0 for the oldest to 1. */

@@ -34,9 +34,13 @@ interface LastingFault {
 
 const repeatTicks = 50;
 
+const keyOf = ({ from, to, command }: Route): number => (from * 8 + to) * 256 + command;
+
 export class Network {
   private readonly archives = new Map<number, Archive>();
   private readonly faults: LastingFault[] = [];
+  /** By route, oldest first. */
+  private readonly delayed = new Map<number, Sent[]>();
   private ticks = 0;
 
   constructor(
@@ -53,7 +57,7 @@ export class Network {
   }
 
   private keep(route: Route, view: number, bytes: Uint8Array): void {
-    const key = (route.from * 8 + route.to) * 256 + route.command;
+    const key = keyOf(route);
     const archive = this.archives.get(key) ?? { ...route, messages: [], situation: "" };
     this.archives.set(key, archive);
     const node = this.cluster.nodes[route.from]!;
@@ -67,6 +71,22 @@ export class Network {
 
   drop(filter: Filter): void {
     this.faults.push({ drops: filter });
+  }
+
+  delay(filter: Filter): void {
+    const drops = (route: Route, bytes: Uint8Array): boolean => {
+      if (!filter(route)) return false;
+      const waiting = this.delayed.get(keyOf(route)) ?? [];
+      waiting.push({ to: route.to, bytes, ticks: this.ticks });
+      this.delayed.set(keyOf(route), waiting);
+      return true;
+    };
+    this.faults.push({ drops });
+  }
+
+  release(newest: boolean): void {
+    const due = [...this.delayed.values()].flatMap((waiting) => waiting.splice(newest ? -1 : 0, 1));
+    for (const { to, bytes } of due) this.cluster.nodes[to]!.receive(bytes, fromReplica);
   }
 
   withhold(replica: number, op: number): void {

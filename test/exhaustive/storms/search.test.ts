@@ -9,7 +9,7 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
   expect(searchStorms(family, { first: 1, count: 5 })).toEqual({ cases: 5, failure: null });
 });
 
-// One for each check that storms add to the judge's.
+// One for each check that storms add to the judge's, and the rules of overlapping reads.
 test.each([
   ["recover-runs-ahead", 11],
   ["rely-on-executed", 276],
@@ -17,6 +17,9 @@ test.each([
   ["sync-without-replies", 1],
   ["fetched-reply-unsaved", 6],
   ["read-without-quorum", 1],
+  ["confirmation-serves-later", 5],
+  ["index-serves-later", 16],
+  ["asker-joins-open-round", 2],
 ])("a storm finds %s", (name, seed) => {
   const canary = stormCanaries.find((each) => each.name === name)!;
   const storm = drawStorm(canary.family, seed);

@@ -152,6 +152,17 @@ class Run {
         if (!hasAsked) ask();
         return;
       }
+      case "read at":
+        clients.readAt(this.nodeOf(move.who));
+        this.wait(0.02);
+        return;
+      case "delay":
+        network.delay(this.filterOf(move.traffic));
+        return;
+      case "release":
+        network.release(move.newest);
+        this.wait(0.01);
+        return;
       case "kill":
       case "cut power": {
         const node = this.nodeOf(move.who);
