@@ -233,6 +233,20 @@ describe("three replicas", () => {
     world.now += 2n * second;
     expect(world.clocks[0]!.wallNs(new Uint32Array(2), 0)).toBe(false);
   });
+
+  test("agree soon after a clock is corrected, although a peer's last answer was very late", () => {
+    const world = new World([0n, 30n * second, 0n], 0);
+    world.cutOff.add(2);
+    const [clock, sent] = [world.clocks[0]!, new Uint32Array(2)];
+    world.times[0]!.monotonicNs(sent, 0);
+    world.run(30_000);
+    clock.onPong(2, sent[0]!, sent[1]!, 0, 0);
+    world.run(26_000);
+    expect(clock.synchronized).toBe(false);
+    world.times[1]!.error = 0n;
+    world.run(4000);
+    expect(clock.synchronized).toBe(true);
+  });
 });
 
 describe("two replicas", () => {

@@ -74,6 +74,8 @@ export class ClusterClock {
   private readonly window = new Opening();
   /** Samples have come since the window was last tried. */
   private fresh = false;
+  /** Bit r: replica r has answered in the window, if only an earlier ping. */
+  private answered = 0;
   /** Per replica, the best sample of the window; `noSample` in `delays` is none. Nanoseconds. */
   private readonly offsets = new Float64Array(replicasMax);
   private readonly delays = new Float64Array(replicasMax);
@@ -123,6 +125,7 @@ export class ClusterClock {
     const roundTrip = difference(now[0]!, now[1]!, m0Low, m0High);
     const elapsed = difference(now[0]!, now[1]!, window.monotonic[0]!, window.monotonic[1]!);
     this.roundTripsMs[replica] = Math.max(0, roundTrip) / nsPerMs;
+    this.answered |= 1 << replica;
     // From the future, or an answer to a ping that was sent before the window.
     if (roundTrip < 0 || roundTrip > elapsed) return;
     const delay = roundTrip / 2;
@@ -163,6 +166,7 @@ export class ClusterClock {
     let longestMs = 0;
     for (let replica = 0; replica < this.replicaCount; replica += 1) {
       if (this.delays[replica] !== noSample) heard += 1;
+      if ((this.answered & (1 << replica)) === 0) continue;
       longestMs = Math.max(longestMs, this.roundTripsMs[replica]!);
     }
     return heard >= this.quorum && ageNs >= windowNsMin + longestMs * nsPerMs;
@@ -216,6 +220,7 @@ export class ClusterClock {
     this.time.monotonicNs(this.window.monotonic, 0);
     this.time.wallNs(this.window.wall, 0);
     this.delays.fill(noSample);
+    this.answered = 0;
     this.fresh = false;
   }
 
