@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { ColdPrimary, warmBytes } from "../../src/consensus/fitness/cold-primary.ts";
 import { restTicks } from "../../src/consensus/timeouts.ts";
+import { Prng } from "../../src/core/prng.ts";
 import { Completion } from "../../src/io/io.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Command, frame } from "../../src/wire/header.ts";
@@ -9,6 +10,7 @@ import { encodeRequest, Operation } from "../reference/operations.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { begin, otherClient, reach, said, wait } from "./schedules.ts";
 import { codesOf, hangOne, slowDisk, starve, viewsOf, writeFor } from "./sick.ts";
+import { grow } from "./volume.ts";
 
 const restS = restTicks / 100;
 
@@ -61,6 +63,24 @@ test.each([50, 120, 190])(
     ]);
   },
 );
+
+test("a primary whose lookups make many I/Os in a row does not give way to idle equals", () => {
+  const [cluster, primary] = begin();
+  grow(cluster, 10);
+  cluster.askTimes(13);
+  const { gridAt } = new DataFileLayout(primary.format);
+  for (const node of cluster.nodes) slowDisk(cluster, node, 100, ({ fileAt }) => fileAt >= gridAt);
+  const [views, prng] = [viewsOf(cluster), new Prng(1)];
+  for (let count = 0; count < 40; count += 1) {
+    // Random ids of those accounts.
+    const ids = new Uint32Array(4 * 300);
+    for (let at = 0; at < ids.length; at += 4)
+      ids.set([32 * prng.below(4000), prng.range(3, 11)], at);
+    const body = encodeRequest(Operation.lookupAccounts, [new Uint8Array(ids.buffer)]);
+    cluster.answer(cluster.client.request(Operation.lookupAccounts, body));
+  }
+  expect(viewsOf(cluster)).toEqual(views);
+});
 
 /** The primary takes a request of a megabyte, and is then not heard. */
 function fallSilentAfterBurst(cluster: Cluster, primary: Node): void {

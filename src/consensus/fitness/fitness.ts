@@ -106,7 +106,9 @@ export class Fitness {
       Math.min(ageMs, this.stuckMs),
       ageMs - backgroundMsMax,
     );
-    this.disk.tick(waitMs, this.stuckMs, journal.prepareWrites !== this.writesThen);
+    // A series of I/Os counts only while ops wait. Followers do not share the reads, so their disks would look faster.
+    const opsWaitMs = this.parts.primary.isIdle ? 0 : this.stuckMs;
+    this.disk.tick(waitMs, opsWaitMs, journal.prepareWrites !== this.writesThen);
     this.writesThen = journal.prepareWrites;
     if (time.computedMs !== undefined) this.processor.tick(time.monotonicMs(), time.computedMs());
   }
