@@ -1,6 +1,7 @@
 /** A replica has a full disk, and then the cluster needs it. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
@@ -89,6 +90,25 @@ test("neither does a new budget of changed pages", () => {
   replica.primary["prepareOwn"]({ ...storage.settings, changedPagesMax: 7 });
   cluster.lookUp();
   expect(replica.op).toBe(replica.commitMax + 1);
+});
+
+test("reads wait for an answered write that a new primary cannot commit with a full follower", () => {
+  const cluster = withFullFollower();
+  const [full, primary, next] = cluster.nodes as [Node, Node, Node];
+  const reader = otherClient(cluster).client;
+  cluster.lost.add(Command.commit);
+  do cluster.ask();
+  while (primary.replica.op % checkpointInterval !== 0);
+  primary.stop();
+  cluster.lost.clear();
+  wait(cluster, 3);
+  expect([cluster.primary!.index, next.replica.commitMax]).toEqual([2, cluster.lastReply!.op - 1]);
+  const body = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
+  next.receive(reader.request(Operation.lookupAccounts, body), fromClient);
+  wait(cluster, 1);
+  expect(reader.inFlight).not.toBe(null);
+  full.disk!.limitBytes = Number.POSITIVE_INFINITY;
+  reach(cluster, () => reader.inFlight === null, 5);
 });
 
 test("a full primary that reaches only one follower lets the two with room take writes", () => {
