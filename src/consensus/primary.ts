@@ -543,6 +543,7 @@ export class Primary {
     if (!clockKnown) return "no quorum answers, or their clocks disagree";
     if (this.parts.readIndex.isWanted && this.pipeline.length + this.queue.length === 0)
       return "no quorum confirms its view for reads";
+    if (this.parts.progress.isCutOff) return "no quorum answers";
     return "the followers have confirmed every op, but this replica waits for its own storage";
   }
 

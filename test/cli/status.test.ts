@@ -96,6 +96,14 @@ test("a cluster needs a primary that is ready; a replica alone needs only to be 
   expect(judge(answers(null, 1, null).with(1, reporting()[1]!)).healthy).toBe(false);
 });
 
+test("a follower without room is said to be full itself", () => {
+  const [follower, primary] = judge(
+    reporting({ condition: "disk_full" }, { condition: "disk_full" }),
+  ).replicas;
+  expect(follower!.reason).toBe("has a full disk; free some space there");
+  expect(primary!.reason).toContain("or those of its followers");
+});
+
 test("replicas of the first release get their role from their views, and no health", () => {
   const { text, healthy } = clusterView(answers(3, 8, 8, null, 8));
   expect(healthy).toBe(false);

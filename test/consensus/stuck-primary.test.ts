@@ -104,3 +104,13 @@ test("a primary that gets on again takes back its vote to leave the view", () =>
   for (let tick = 0; tick < 500; tick += 1) cluster.tick();
   expect([votes, primary.replica.isNormalPrimary, primary.replica.view]).toEqual([0, true, view]);
 });
+
+test("a primary that has lost its followers before a request came does not blame its storage", () => {
+  const cluster = new Cluster(3);
+  cluster.askTimes(3);
+  const primary = cluster.primary!;
+  for (const node of cluster.nodes) if (node !== primary) node.stop();
+  cluster.until(() => primary.replica.progress.isCutOff);
+  primary.receive(new TestClient(2).register(), fromClient);
+  expect(reasonOf(cluster, primary)).toMatch(/: no quorum answers$/);
+});

@@ -145,7 +145,7 @@ describe("blocks", () => {
     const world = moveSite2(net);
     const count = world.liveAddresses().length;
     settled(net);
-    for (let tick = 0; tick < 600; tick += 1) net.tick();
+    for (let tick = 0; tick < 1600; tick += 1) net.tick();
     const came = `${count} blocks came from other replicas`;
     expect(last.notes).toEqual([`${came} so far`]);
     last.repair.endFetch();

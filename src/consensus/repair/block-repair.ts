@@ -429,7 +429,9 @@ export class BlockRepair implements BlockRepairer {
   private logFetching(): void {
     this.ticksFetching += 1;
     const due = this.ticksFetching % fetchLogTicks === 0;
-    if (due && this.taken > 0) this.options.log(`${this.takenText} so far`);
+    // A fetch that waits, as for disk space, must not bury the line that says why.
+    const advances = this.ticks - this.progressTick <= fetchLogTicks;
+    if (due && advances && this.taken > 0) this.options.log(`${this.takenText} so far`);
   }
 
   private logStuck(): void {

@@ -110,6 +110,10 @@ function healthOf(reply: ReplicaAnswer): Pick<ReplicaStatus, "health" | "reason"
   if (condition === null) {
     return { health: "unknown", reason: "reports a state that only a later release knows" };
   }
+  // Only a primary also reports the disks of others.
+  if (condition === "disk_full" && report.role !== "primary") {
+    return { health: condition, reason: "has a full disk; free some space there" };
+  }
   return { health: condition, reason: condition === "ready" ? "" : conditionText[condition] };
 }
 

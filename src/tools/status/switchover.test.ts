@@ -81,9 +81,11 @@ test("names the disk of a follower that is refused because it is full", async ()
     request === null
       ? [answerOf(0, 4), answerOf(1, 4), answerOf(2, 4, { condition: "disk_full" })]
       : [answerOf(1, 4, { handoverBegun: false })];
-  await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow(
-    "disk of replica 2 is full",
-  );
+  for (const to of [2, undefined]) {
+    await expect(switchOver(addresses, ask, to, patience)).rejects.toThrow(
+      "disk of replica 2 is full",
+    );
+  }
 });
 
 test("a follower that is still opening counts towards the primary's quorum", async () => {

@@ -66,9 +66,13 @@ export async function switchOver(
   });
   if (begun === null) {
     const { replicas } = judge(await ask(addresses, null));
-    if (replicas.some(({ replica, health }) => replica === wanted && health === "disk_full")) {
+    const full = replicas.find(
+      ({ replica, health }) =>
+        health === "disk_full" && replica !== old.replica && replica === (wanted ?? replica),
+    );
+    if (full !== undefined) {
       throw new UserError(
-        `the disk of replica ${wanted} is full, so it cannot take over; free some space there first.`,
+        `the disk of replica ${full.replica} is full, so it cannot take over; free some space there first.`,
       );
     }
     const who = wanted === undefined ? "no follower is" : `replica ${wanted} is not`;
