@@ -57,6 +57,8 @@ export interface FormatLevel {
   readonly marksEntries: boolean;
   /** One request may carry several requests to books. */
   readonly takesBundles: boolean;
+  /** A session may have several requests in flight. Checkpoints hold the replies to its unanswered writes. */
+  readonly takesWindows: boolean;
   /** Guards and `upTo` may state their side, which a retry need not repeat. Without one, a guard passes no entry backwards. */
   readonly statesSides: boolean;
   /** Guards and `upTo` count every hold that moves towards their bound. */
@@ -92,6 +94,7 @@ const level1: FormatLevel = Object.freeze({
   padsIndexes: false,
   marksEntries: false,
   takesBundles: false,
+  takesWindows: false,
   statesSides: false,
   countsAllHolds: false,
   keepsLastCopies: false,
@@ -124,6 +127,7 @@ const level2: FormatLevel = Object.freeze({
   padsIndexes: false,
   marksEntries: false,
   takesBundles: false,
+  takesWindows: false,
   statesSides: false,
   countsAllHolds: false,
   keepsLastCopies: false,
@@ -172,6 +176,7 @@ const level7: FormatLevel = Object.freeze({
   number: 7,
   fileVersion: 7,
   keepsReadQuestions: true,
+  takesWindows: true,
   statesSides: true,
   countsAllHolds: true,
   keepsLastCopies: true,
@@ -197,6 +202,8 @@ export const levelOfExtensions = level5;
 export const levelOfMarks = level6;
 /** The first that `takesBundles`. */
 export const levelOfBundles = level6;
+/** The first that `takesWindows`. */
+export const levelOfWindows = level7;
 /** The first that `statesSides` and `countsAllHolds`. */
 export const levelOfSides = level7;
 

@@ -69,6 +69,10 @@ export class RequestFields {
   request = 0;
   operation = 0;
   previousRequestLatencyUs = 0;
+  /** These three: window.ts. */
+  lane = 0;
+  answered = 0;
+  previous = 0;
   bodySize = 0;
   /** If it is known already. */
   bodyChecksum: Uint8Array | undefined = undefined;
@@ -90,6 +94,9 @@ export function writeRequest(
   words[word + requestHeader.word.request] = fields.request;
   bytes[at + requestHeader.at.operation] = fields.operation;
   words[word + requestHeader.word.previousRequestLatency] = fields.previousRequestLatencyUs;
+  words[word + requestHeader.word.lane] = fields.lane;
+  words[word + requestHeader.word.answered] = fields.answered;
+  words[word + requestHeader.word.previous] = fields.previous;
   if (fields.bodyChecksum === undefined) {
     sealHeader(bytes, words, at);
   } else {
@@ -112,6 +119,7 @@ export class ReplyFields {
   timestampHigh = 0;
   request = 0;
   operation = 0;
+  stops = false;
   bodySize = 0;
 }
 
@@ -147,6 +155,7 @@ export function beginReply(
   words[word + replyHeader.word.timestamp + 1] = fields.timestampHigh;
   words[word + replyHeader.word.request] = fields.request;
   bytes[at + replyHeader.at.operation] = fields.operation;
+  bytes[at + replyHeader.at.stops] = Number(fields.stops);
 }
 
 /**

@@ -29,6 +29,7 @@ import {
 } from "./header.ts";
 import { replicaRuleHolds } from "./replica-rules.ts";
 import { statusCommand, statusRuleHolds } from "./status-message.ts";
+import { windowRuleHolds } from "./window.ts";
 
 export const FrameVerdict = {
   ok: 0,
@@ -122,7 +123,8 @@ function requestRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): bo
   if (!u128IsZero(words, word + requestHeader.word.parentPadding)) return false;
   // The three bytes of padding share a word with the operation.
   if (words[word + requestHeader.word.operation]! >>> 8 !== 0) return false;
-  if (!zeroWords(words, word + requestHeader.word.reserved, 13)) return false;
+  if (!zeroWords(words, word + requestHeader.word.reserved, 10)) return false;
+  if (!windowRuleHolds(words, word)) return false;
   if (u128IsZero(words, word + requestHeader.word.client)) return false;
 
   const operation = bytes[at + requestHeader.at.operation]!;
@@ -175,8 +177,8 @@ function replyRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): bool
   if ((words[commit]! | words[commit + 1]!) === 0) return false;
   const timestamp = word + replyHeader.word.timestamp;
   if ((words[timestamp]! | words[timestamp + 1]!) === 0) return false;
-  // Nineteen reserved bytes: three beside the operation, then four words.
-  if (words[word + replyHeader.word.operation]! >>> 8 !== 0) return false;
+  // `stops` and two reserved bytes share a word with the operation. Four reserved words follow.
+  if (words[word + replyHeader.word.operation]! >>> 8 > 1) return false;
   if (!zeroWords(words, word + replyHeader.word.operation + 1, 4)) return false;
   const noRequest = words[word + replyHeader.word.request] === 0;
   if (bytes[at + replyHeader.at.operation] === Operation.register) {

@@ -93,7 +93,11 @@ export const requestHeader = defineLayout(
     ["operation", 1],
     ["previousRequestLatencyPadding", 3],
     ["previousRequestLatency", 4],
-    ["reserved", 52],
+    /** These three: window.ts. */
+    ["lane", 4],
+    ["answered", 4],
+    ["previous", 4],
+    ["reserved", 40],
   ],
   128,
 );
@@ -112,7 +116,9 @@ export const replyHeader = defineLayout(
     ["timestamp", 8],
     ["request", 4],
     ["operation", 1],
-    ["reserved", 19],
+    /** See window.ts. */
+    ["stops", 1],
+    ["reserved", 18],
   ],
   128,
 );
