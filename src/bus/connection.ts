@@ -209,6 +209,10 @@ export class Connection implements Sender {
     return this.owner.ticks - this.queue.headTick;
   }
 
+  get isBehind(): boolean {
+    return this.queue.isBehind;
+  }
+
   /** Ticks without traffic in either direction; 0 if the connection is not open. */
   get idleTicks(): number {
     const busy = this.large !== null || this.waiter.waiting || this.queue.length > 0;

@@ -283,6 +283,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     return this.peers.client(clientWords, clientAt) !== null;
   }
 
+  isClientBehind(clientWords: Uint32Array, clientAt: number): boolean {
+    return this.peers.client(clientWords, clientAt)?.isBehind === true;
+  }
+
   isReplicaConnected(replica: number): boolean {
     return this.peers.replica(replica) !== null;
   }

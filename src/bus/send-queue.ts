@@ -6,11 +6,14 @@
  * - At most one send is in flight, and it belongs to the head of the queue.
  * - Each queued message holds one reference, released when it has been sent or the queue is cleared.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { RingQueue } from "../core/ring-queue.ts";
 import { Completion, type SocketHandle } from "../io/io.ts";
+import { AccessCommand } from "../wire/access-messages.ts";
 import { Command, frame } from "../wire/header.ts";
+import { laneIndexes } from "../wire/window.ts";
 import { CloseCause } from "./causes.ts";
 import type { Connection, ConnectionOwner } from "./connection.ts";
 import type { Message } from "./message-pool.ts";
@@ -18,12 +21,20 @@ import type { Message } from "./message-pool.ts";
 /** A large body is received, and a large message sent, in steps of at most this. Bytes. */
 export const transferChunkSize = 256 * 1024;
 
-/** Maximum messages queued for a client. */
+/** Maximum messages queued for a client. Small replies and rejections may go beyond it by a full window. */
 export const sendQueueClientMax = 4;
 /** For a replica: a pipeline's prepares, their acknowledgements, and as much again for repair. */
 export const sendQueueReplicaMax = 32;
 /** How many of those may be large; the pool has few large messages. */
 export const sendQueueReplicaLargeMax = 8;
+
+function clientLengthMax({ bytes }: Message): number {
+  const command = bytes[frame.at.command];
+  if (command === Command.reply || command === AccessCommand.rejection)
+    return sendQueueClientMax + laneIndexes;
+  // Pongs for the pings that piled up before a request must leave room for its eviction.
+  return command === Command.pongClient ? sendQueueClientMax - 1 : sendQueueClientMax;
+}
 
 export class SendQueue {
   /** When the send in flight began. */
@@ -32,7 +43,7 @@ export class SendQueue {
   headTick = 0;
   private socket: SocketHandle = -1;
   private readonly queue = new RingQueue<Message>(
-    Math.max(sendQueueClientMax, sendQueueReplicaMax),
+    Math.max(sendQueueClientMax + laneIndexes, sendQueueReplicaMax),
   );
   private largeQueued = 0;
   /** Bytes of the queue's head that have been sent, and its size. */
@@ -49,6 +60,11 @@ export class SendQueue {
     return this.queue.length;
   }
 
+  /** Further large replies should wait, to leave the pool's few large messages to other clients. */
+  get isBehind(): boolean {
+    return 2 * this.largeQueued >= sendQueueClientMax;
+  }
+
   open(socket: SocketHandle): void {
     assert(this.queue.length === 0, "a free connection has nothing to send");
     this.socket = socket;
@@ -56,11 +72,10 @@ export class SendQueue {
 
   /** @returns false when the queue is full: the message is dropped. */
   push(message: Message, toReplica: boolean): boolean {
-    // A read is answered at once, so pongs for the pings that piled up before it must leave room for its reply.
-    const spare = message.bytes[frame.at.command] === Command.pongClient ? 1 : 0;
-    const lengthMax = toReplica ? sendQueueReplicaMax : sendQueueClientMax - spare;
-    if (this.queue.length >= lengthMax) return false;
-    if (toReplica && message.large && this.largeQueued >= sendQueueReplicaLargeMax) return false;
+    if (this.queue.length >= (toReplica ? sendQueueReplicaMax : clientLengthMax(message)))
+      return false;
+    const largeMax = toReplica ? sendQueueReplicaLargeMax : sendQueueClientMax;
+    if (message.large && this.largeQueued >= largeMax) return false;
     message.pool.ref(message);
     this.queue.push(message);
     if (message.large) this.largeQueued += 1;

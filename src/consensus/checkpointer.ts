@@ -65,7 +65,7 @@ export class Checkpointer {
   frozenOp = 0;
   private readonly options: CheckpointerOptions;
   private phase: number = Phase.idle;
-  private readonly sessionWords: Uint32Array;
+  private sessionWords: Uint32Array;
   private readonly prepareHeader = new Uint32Array(headerSize / 4);
   /** Slots whose replies the frozen checkpoint needs. */
   private readonly replySlots: Int32Array;
@@ -187,12 +187,15 @@ export class Checkpointer {
       this.replySlots[this.replySlotsCount] = slot;
       this.replySlotsCount += 1;
     }
+    const { snapshotWords } = sessions;
+    if (this.sessionWords.length < snapshotWords)
+      this.sessionWords = new Uint32Array(2 * snapshotWords);
     sessions.snapshot(this.sessionWords);
     const ledgerWords = new Uint32Array(stateMachine.snapshotWords);
     stateMachine.snapshot(ledgerWords, 0);
     storage.freeze(op, [
       { words: ledgerWords, length: ledgerWords.length * 4 },
-      { words: this.sessionWords, length: this.sessionWords.length * 4 },
+      { words: this.sessionWords, length: snapshotWords * 4 },
     ]);
   }
 

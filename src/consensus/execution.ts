@@ -461,6 +461,7 @@ export class Execution {
     assert(this.stage === Stage.idle, "a read runs only between ops");
     const { executor, reads, requests } = this.parts;
     const read = reads.take();
+    if (read === null) return true;
     this.runningRead = read;
     this.stage = Stage.read;
     if (requests.mayAnswer(read) && !executor.read(read, this.state, this.onRead)) return false;

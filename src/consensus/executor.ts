@@ -10,6 +10,8 @@
  * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the query
  * again.
  *
+ * A write of a window (wire/window.ts) is skipped unless its session allows it. It then has no effect and no reply.
+ *
  * A read changes nothing, and runs between two ops. Below format level 4 it is an op itself, which only the session
  * table records where no reply is sent. A long query continues alongside later ops (open-queries.ts).
  *
@@ -24,8 +26,10 @@ import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u64AddNumber, u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
 import { type StateMachine, unanswered } from "../ledger/state-machine.ts";
+import { finishesSections, SectionCursor } from "../protocol/books/bundle.ts";
 import { opGapNs } from "../protocol/books/format.ts";
 import {
+  isOfBooks,
   isRead,
   Operation,
   operationMutates,
@@ -56,7 +60,7 @@ interface ExecutorOptions {
   readonly onStarved: () => void;
   /** As in `OpenQueriesOptions`. */
   readonly reaches?: (clientWords: Uint32Array, clientAt: number) => boolean;
-  /** The client's request has been executed. */
+  /** The client's request has been executed or skipped. */
   readonly onExecuted: (words: Uint32Array, clientAt: number) => void;
 }
 
@@ -77,8 +81,14 @@ export class Executor {
   private committed = true;
   /** A request has changed the ledger, and its reply waits for `release`. */
   private withheld = false;
-  /** The request is a query that is skipped because this replica would not send its reply. */
+  /** The request does not reach the ledger: it is skipped, or a query whose reply this replica would not send. */
   private passedOver = false;
+  /** The request is a write that its window does not let execute. */
+  private skipped = false;
+  /** Of the read that is running. */
+  private lane = 0;
+  private readonly sections = new SectionCursor();
+  private readonly replySections = new SectionCursor();
   /** Of the answer to a query, or `unanswered`: the session table does not know it. Bytes. */
   private queryBodySize = 0;
 
@@ -138,7 +148,10 @@ export class Executor {
 
   private prefetch(): boolean {
     const requests = this.requests;
-    this.passedOver = isRead(requests.operation) && !this.options.answers();
+    const { sessions } = this.options;
+    const { words, clientAt, previous } = requests;
+    this.skipped = previous !== 0 && sessions.skips(sessions.find(words, clientAt), previous);
+    this.passedOver = this.skipped || (isRead(requests.operation) && !this.options.answers());
     if (this.passedOver || !ofStateMachine(requests.operation)) return true;
     assert(this.prepare !== null, "a prepare is being executed");
     return this.options.stateMachine.prefetch(
@@ -187,7 +200,7 @@ export class Executor {
       this.reply.words[headerSize / 4] = this.options.batchSizeLimit;
     }
     // A pulse, an upgrade (levels.ts) and the root prepare have no client and no reply.
-    if (!u128IsZero(words, clientAt)) {
+    if (!u128IsZero(words, clientAt) && !this.skipped) {
       const whole = entersTable(operation);
       this.queryBodySize = whole ? 0 : bodySize;
       this.writeReplyHeader(whole ? bodySize : 0);
@@ -209,22 +222,22 @@ export class Executor {
       const { sessionsMax, victimsAt } = this.requests;
       const slot = sessions.register(words, clientAt, this.fields.op, sessionsMax, victimsAt);
       sessions.setReply(slot, this.reply.buffer, true);
-    } else {
+    } else if (!this.skipped) {
       // If the session was evicted meanwhile, the request still counts, but no session is updated.
       const slot = sessions.find(words, clientAt);
-      if (slot !== -1) sessions.setReply(slot, this.reply.buffer, kept);
+      if (slot !== -1) sessions.setReply(slot, this.reply.buffer, kept, this.requests.keepFrom);
     }
     this.options.onExecuted(words, clientAt);
     if (this.passedOver) return;
     if (kept) this.deliver();
-    else this.answer(this.queryBodySize);
+    else this.answer(this.queryBodySize, 0);
   }
 
   /** Sends the answer to a query: the header of its reply stands without the body that follows it. */
-  private answer(bodySize: number): void {
+  private answer(bodySize: number, lane: number): void {
     assert(bodySize <= messageBodySizeMax, "a reply fits a message");
     if (bodySize === unanswered) {
-      this.queries.add(this.reply.words, this.options.stateMachine.leave());
+      this.queries.add(this.reply.words, this.options.stateMachine.leave(), lane);
       return;
     }
     this.reply.words[frame.word.size] = headerSize + bodySize;
@@ -247,8 +260,27 @@ export class Executor {
     fields.timestampHigh = requests.timestamp[1]!;
     fields.request = requests.request;
     fields.operation = requests.operation;
+    fields.stops =
+      requests.keepFrom !== 0 && !(this.fitsWindow(bodySize) && this.isFinished(bodySize));
     fields.bodySize = bodySize;
     writeReply(this.reply.bytes, this.reply.words, 0, fields);
+  }
+
+  private fitsWindow(replyBodySize: number): boolean {
+    const { sessions } = this.options;
+    const { words, clientAt, keepFrom } = this.requests;
+    const slot = sessions.find(words, clientAt);
+    return slot !== -1 && sessions.windows.fits(slot, keepFrom, headerSize + replyBodySize);
+  }
+
+  /** Otherwise the client sends a part of the write again, and no later one may pass that. */
+  private isFinished(replyBodySize: number): boolean {
+    const { operation, words, bodyAt, bodySize } = this.requests;
+    if (!isOfBooks(operation)) return true;
+    return finishesSections(
+      this.sections.begin(operation, words, bodyAt, bodySize),
+      this.replySections.begin(operation, this.reply.words, headerSize, replyBodySize),
+    );
   }
 
   /**
@@ -309,6 +341,7 @@ export class Executor {
     fields.timestampHigh = this.readTime[1]!;
     fields.request = words[requestHeader.word.request]!;
     fields.operation = operation;
+    fields.stops = false;
     fields.bodySize = 0;
     beginReply(reply.bytes, reply.words, 0, fields);
     u128Copy(reply.words, replyHeader.word.context, words, requestHeader.word.parent);
@@ -320,6 +353,7 @@ export class Executor {
     assert(this.onDone === null, "between ops");
     assert(isRead(operation), "only reads run outside the log");
     this.reading = true;
+    this.lane = request.words[requestHeader.word.lane]!;
     this.onDone = onDone;
     const ready = this.options.stateMachine.prefetch(
       operation,
@@ -351,7 +385,7 @@ export class Executor {
   private answerRead(): void {
     assert(this.reading, "a read is running");
     this.reading = false;
-    this.answer(this.options.stateMachine.commit());
+    this.answer(this.options.stateMachine.commit(), this.lane);
   }
 }
 

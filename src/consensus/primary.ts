@@ -20,7 +20,6 @@ import { formatLevel } from "../core/format-level.ts";
 import { headerSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
-import { U128Map } from "../core/u128-map.ts";
 import { opGapNs } from "../protocol/books/format.ts";
 import { mayPostEntries, Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
@@ -28,6 +27,7 @@ import { resealHeader, sealHeader } from "../wire/build.ts";
 import { FitnessFlag } from "../wire/fitness-message.ts";
 import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
+import { ClientsInFlight } from "./clients/clients-in-flight.ts";
 import { writeRegisterLimits } from "./clients/register-limits.ts";
 import { replyBytesMax } from "./clients/reply-bound.ts";
 import {
@@ -103,8 +103,7 @@ export class Primary {
   private readonly queue: RequestQueue;
   private readonly gate: HoldGate;
   private readonly requests: PrepareRequests;
-  /** Clients with a request in the queue or the pipeline. */
-  private readonly clientsInFlight: U128Map;
+  readonly clientsInFlight: ClientsInFlight;
   private readonly pace: FollowerPace;
   /** For replicas that are moving to a checkpoint. */
   readonly syncPace = new SyncPace();
@@ -140,7 +139,7 @@ export class Primary {
     this.queue = new RequestQueue(options.pool, options.requestQueueMax, options.grouping);
     this.gate = new HoldGate(this.state, this.queue, this.pipeline, options.stateMachine);
     const prepares = options.requestQueueMax + pipelinePrepareMax;
-    this.clientsInFlight = new U128Map(prepares * 64);
+    this.clientsInFlight = new ClientsInFlight(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
     this.pace = new FollowerPace(parts.state, options.checkpointInterval);
     this.repeat = new Timer({ ticks: 20, ticksMax: 160, jitterPercent: 20 }, parts.prng);
@@ -194,9 +193,9 @@ export class Primary {
     const sound = this.requests.open(prepare.buffer);
     assert(sound, "a prepare in the log has a sound table");
     while (this.requests.next()) {
-      const { words, clientAt } = this.requests;
+      const { words, clientAt, request } = this.requests;
       // Pulses and upgrades have no client, and so no reply that would remove it again.
-      if (!u128IsZero(words, clientAt)) this.clientsInFlight.set(words, clientAt, 0);
+      if (!u128IsZero(words, clientAt)) this.clientsInFlight.add(words, clientAt, request);
     }
     this.requests.close();
     this.noteOwn(prepare, true);
@@ -241,7 +240,7 @@ export class Primary {
   }
 
   inFlight(words: Uint32Array, clientAt: number): boolean {
-    return this.clientsInFlight.get(words, clientAt) !== -1;
+    return this.clientsInFlight.requestsOf(words, clientAt) > 0;
   }
 
   /** Queues a request that was judged acceptable; false when there is no room. */
@@ -250,7 +249,11 @@ export class Primary {
     const operation = operationOf(message);
     const { words, bytes } = message;
     assert(this.state.isNormalPrimary, "only the primary queues requests");
-    assert(!this.inFlight(words, requestHeader.word.client), "a client has one request in flight");
+    const { client, lane, request } = requestHeader.word;
+    assert(
+      words[lane] !== 0 || !this.inFlight(words, client),
+      "a client has one request in flight",
+    );
     const bodySize = words[frame.word.size]! - headerSize;
     const delta =
       operation < 128
@@ -258,7 +261,7 @@ export class Primary {
         : stateMachine.timestampDelta(operation, words, bytes, headerSize, bodySize);
     const replyBytes = replyBytesMax(operation, words, bytes, headerSize, bodySize);
     if (!this.queue.push(message, delta, replyBytes)) return false;
-    this.clientsInFlight.set(words, requestHeader.word.client, 0);
+    this.clientsInFlight.add(words, client, words[request]!);
     this.counters.requests += 1;
     return true;
   }
@@ -334,7 +337,7 @@ export class Primary {
   /** On a full disk, entries must neither meet overdue holds nor block new sessions. Their clients retry. */
   private drop(item: PendingPrepare): void {
     for (let request = 0; request < item.requests; request += 1)
-      this.clientsInFlight.delete(item.entries, item.clientAt(request));
+      this.clientsInFlight.remove(item.entries, item.clientAt(request));
     item.message!.pool.unref(item.message!);
   }
 
@@ -507,7 +510,7 @@ export class Primary {
   }
 
   onClientExecuted(words: Uint32Array, clientAt: number): void {
-    this.clientsInFlight.delete(words, clientAt);
+    this.clientsInFlight.remove(words, clientAt);
   }
 
   // ── Time ─────────────────────────────────────────────────────────────────────────────────────

@@ -549,6 +549,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
    */
   flush(): boolean {
     this.readIndex.flush();
+    this.reads.unpark();
     if (this.reads.isReady) this.execution.drain();
     const more = this.flushOps();
     return this.execution.flushQueries() || more;

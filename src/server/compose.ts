@@ -12,6 +12,7 @@ import { TimedIo } from "../consensus/fitness/timed-io.ts";
 import { type LevelOptions, levelLimits } from "../consensus/levels/level-options.ts";
 import type { Meter } from "../consensus/meter.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
+import { extraReadsMax } from "../consensus/reads/waiting-reads.ts";
 import { BlockRepair } from "../consensus/repair/block-repair.ts";
 import {
   type ScrubPace,
@@ -294,9 +295,9 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   });
   const allocate = (sizeBytes: number) => io.allocate(sizeBytes);
   const keeps = format.replicaCount > 1;
+  const reads = format.clientsMax + extraReadsMax(format.clientsMax);
   const pool = new MessagePool(allocate, {
-    // Every session may have a read waiting.
-    small: memory.messagesSmall + format.clientsMax + (keeps ? keptSmallMax : 0),
+    small: memory.messagesSmall + reads + (keeps ? keptSmallMax : 0),
     large: memory.messagesLarge + (keeps ? keptLargeMax : 0),
   });
   const replyPool = new MessagePool(allocate, {

@@ -146,7 +146,10 @@ export const prepareHeader = defineLayout(
     ["parent", 16],
     ["parentPadding", 16],
     ["requestChecksum", 16],
-    ["requestChecksumPadding", 16],
+    /** These two: as in `groupEntry`. */
+    ["keepFrom", 4],
+    ["previous", 4],
+    ["requestChecksumPadding", 8],
     ["checkpointId", 16],
     ["client", 16],
     ["op", 8],
@@ -172,5 +175,8 @@ export const groupEntry = defineLayout("group entry", 64, [
   /** Bytes of the request's body. */
   ["bodySize", 4],
   ["operation", 1],
-  ["reserved", 11],
+  ["reserved", 3],
+  /** For a write in a window (window.ts): its `answered` + 1, and its `previous`. Otherwise zeros. */
+  ["keepFrom", 4],
+  ["previous", 4],
 ]);

@@ -7,9 +7,14 @@ import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
-import { Operation, operationFromClients, registerBodySize } from "../protocol/operations.ts";
+import {
+  Operation,
+  operationFromClients,
+  operationMutates,
+  registerBodySize,
+} from "../protocol/operations.ts";
 import { timestampHighMax } from "../protocol/records.ts";
-import { frameRuleHolds } from "./frame-rule.ts";
+import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
 import { prepareLevel, readUpgrade, upgradeBody } from "./upgrade.ts";
 
@@ -55,7 +60,8 @@ function fieldsHold(bytes: Uint8Array, words: Uint32Array, at: number): boolean 
   if (size < headerSize || size > messageSizeMax) return false;
   if (bytes[at + frame.at.replica]! >= replicasMax) return false;
   if (!u128IsZero(words, word + prepareHeader.word.parentPadding)) return false;
-  if (!u128IsZero(words, word + prepareHeader.word.requestChecksumPadding)) return false;
+  if (!zeroWords(words, word + prepareHeader.word.requestChecksumPadding, 2)) return false;
+  if (!windowHolds(words, word, word, prepareHeader.word)) return false;
   if (bytes[at + prepareHeader.at.reserved] !== 0) return false;
   const level = bytes[at + prepareHeader.at.level]!;
   if (level === levelFirst.number) return false;
@@ -87,6 +93,22 @@ function fieldsHold(bytes: Uint8Array, words: Uint32Array, at: number): boolean 
   const numbered = words[word + prepareHeader.word.request] !== 0;
   if (operation === Operation.register) return !numbered && size === headerSize + registerBodySize;
   return numbered && (operation !== Operation.noop || size === headerSize);
+}
+
+/** The two fields of a window, in the prepare's header at `word` or in one of its entries. */
+function windowHolds(
+  words: Uint32Array,
+  word: number,
+  at: number,
+  field: typeof prepareHeader.word | typeof groupEntry.word,
+): boolean {
+  const keepFrom = words[at + field.keepFrom]!;
+  const previous = words[at + field.previous]!;
+  const request = words[at + field.request]!;
+  if (keepFrom === 0) return previous === 0;
+  if (formatLevel(prepareLevel(words, word))?.takesWindows === false) return false;
+  if (operationMutates[words[at + field.operation]! & 0xff] !== 1) return false;
+  return previous === 0 ? keepFrom <= request : keepFrom <= previous && previous < request;
 }
 
 /** Op 0. What its body says enters the cluster's format id, which pings compare. */
@@ -125,9 +147,7 @@ function tableHolds(words: Uint32Array, word: number): boolean {
     const operation = words[entry + groupEntry.word.operation]!;
     if (operation > 0xff || operation === Operation.register) return false;
     if (operationFromClients[operation] === 0) return false;
-    if ((words[entry + groupEntry.word.operation + 1]! | words[entry + entryWords - 1]!) !== 0) {
-      return false;
-    }
+    if (!windowHolds(words, word, entry, groupEntry.word)) return false;
     if (words[entry + groupEntry.word.request] === 0) return false;
     if (words[entry + groupEntry.word.release] === 0) return false;
     if (u128IsZero(words, entry + groupEntry.word.client)) return false;

@@ -39,6 +39,8 @@ export interface ClientBus {
   relieve(): void;
   /** Whether there is a connection for the client's replies. If omitted, there always is. */
   isClientConnected?(clientWords: Uint32Array, clientAt: number): boolean;
+  /** Whether large replies pile up on that connection. If omitted, they never do. */
+  isClientBehind?(clientWords: Uint32Array, clientAt: number): boolean;
 }
 
 interface ClientPortOptions {
@@ -164,19 +166,21 @@ export class ClientPort {
     this.options.replyPool.unref(message);
   }
 
-  /** Sends the stored reply of a session again; only its view may have risen since. */
-  repeatReply(slot: number): void {
+  /** Sends the reply to an executed request again; only its view may have risen since. */
+  repeatReply(slot: number, request: Message): void {
     const sessions = this.options.sessions;
     assert(sessions.replyStored(slot), "the reply to a write is stored");
-    if (sessions.replyMissing(slot)) return; // The client asks again, here or elsewhere.
-    const size = sessions.replySize(slot);
+    const inWindow = sessions.windows.find(slot, request.words);
+    if (inWindow === null && sessions.replyMissing(slot)) return; // The client asks again, here or elsewhere.
+    const size = inWindow?.byteLength ?? sessions.replySize(slot);
     const message = this.options.replyPool.get(size);
     if (message === null) {
       this.options.bus.relieve();
       return;
     }
     const from = slot * replySlotSize;
-    message.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
+    if (inWindow !== null) message.words.set(inWindow);
+    else message.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
     if (message.words[frame.word.view]! < this.state.shownView) {
       message.words[frame.word.view] = this.state.shownView;
       resealHeader(message.bytes, 0);

@@ -29,6 +29,7 @@ import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClientSessions } from "./client-sessions.ts";
+import type { ClientsInFlight } from "./clients-in-flight.ts";
 import { KeptRequests } from "./kept-requests.ts";
 import {
   evictionBeforeSession,
@@ -113,6 +114,14 @@ export class ClientRequests implements RequestContext {
     return this.readsSkipLog && this.parts.port.writesWait;
   }
 
+  get takesWindows(): boolean {
+    return formatLevel(this.parts.levels.level)!.takesWindows;
+  }
+
+  get clientsInFlight(): ClientsInFlight {
+    return this.parts.primary.clientsInFlight;
+  }
+
   get restoredOp(): number {
     return this.state.superblock.restoredOp;
   }
@@ -155,7 +164,7 @@ export class ClientRequests implements RequestContext {
         return;
       case Verdict.repeatReply:
         this.counters.repeated += 1;
-        port.repeatReply(this.sessions.find(words, requestHeader.word.client));
+        port.repeatReply(this.sessions.find(words, requestHeader.word.client), message);
         return;
       case Verdict.repeatQuery:
         this.counters.repeated += 1;
@@ -190,13 +199,15 @@ export class ClientRequests implements RequestContext {
     const { words } = request;
     const slot = this.sessions.find(words, requestHeader.word.client);
     const number = words[requestHeader.word.request]!;
-    const repeated = slot !== -1 && number === readers.requests[slot];
-    const spare = repeated && forwarded && this.ticks - readers.ticks[slot]! < spareCopyTicks;
-    if (spare || (slot !== -1 && number < readers.requests[slot]!)) {
+    const lane = words[requestHeader.word.lane]!;
+    const place = readers.placeOf(slot, lane);
+    const repeated = slot !== -1 && number === readers.requests[place];
+    const spare = repeated && forwarded && this.ticks - readers.ticks[place]! < spareCopyTicks;
+    if (spare || (slot !== -1 && number < readers.requests[place]!)) {
       counters.dropped += 1;
       return;
     }
-    if (slot !== -1) readers.arrived(slot, number, state.commitMax, this.ticks);
+    if (slot !== -1) readers.arrived(slot, lane, number, state.commitMax, this.ticks);
     const asked = !forwarded && (repeated || asksToReadHere(words));
     const serves = state.isNormalPrimary || (asked && evictionBeforeSession(request, this) === 0);
     const held =
@@ -211,7 +222,7 @@ export class ClientRequests implements RequestContext {
     }
   }
 
-  /** Whether a read whose index has been executed is its session's next request. */
+  /** Whether a read whose index has been executed still fits its session. */
   mayAnswer(read: Message): boolean {
     const slot = this.sessions.find(read.words, requestHeader.word.client);
     if (slot !== -1 && judgeRead(read, slot, this) === Verdict.accept) return true;

@@ -7,6 +7,8 @@
  * the replies zone of the data file. A read that skips the log changes no entry. Of a logged one only the header is
  * stored: when repeated, it runs again and answers with the op, timestamp and context of its first run.
  *
+ * A session with several writes in flight also has the replies to those (window-replies.ts).
+ *
  * A stored reply may be missing, because the file lost it or never had it. Peers supply it (reply-repair.ts).
  *
  * Invariants:
@@ -31,8 +33,9 @@ import type { IoBuffer } from "../../io/io.ts";
 import { clientOwnerWord, registerVictimsMax } from "../../protocol/operations.ts";
 import { Command, frame, replyHeader } from "../../wire/header.ts";
 import { SessionReaders } from "./session-readers.ts";
+import { WindowReplies } from "./window-replies.ts";
 
-/** Words of one entry in the checkpoint: client, session, flags, reserved, reply header. */
+/** Words of one entry in the checkpoint: client, session, flags, words of its window, reply header. The windows follow the entries. */
 const entryWords = 4 + 2 + 1 + 1 + headerWords;
 const entryOccupied = 1;
 const entryReplyStored = 2;
@@ -46,6 +49,7 @@ export class ClientSessions {
   /** Stored replies: slot s lies at s × replySlotSize. */
   readonly replies: IoBuffer;
   readonly readers: SessionReaders;
+  readonly windows: WindowReplies;
   private readonly slots: U128Map;
   private readonly occupied: Uint8Array;
   private readonly kept: Uint8Array;
@@ -69,6 +73,7 @@ export class ClientSessions {
     this.clientsMax = clientsMax;
     this.replies = replies;
     this.readers = new SessionReaders(clientsMax);
+    this.windows = new WindowReplies(clientsMax);
     this.slots = new U128Map(clientsMax);
     this.occupied = new Uint8Array(clientsMax);
     this.kept = new Uint8Array(clientsMax);
@@ -107,6 +112,19 @@ export class ClientSessions {
   /** Number of the session's latest executed request. */
   request(slot: number): number {
     return this.headers[slot * headerWords + replyHeader.word.request]!;
+  }
+
+  /** The latest reply has ended its window: the writes in flight behind it are skipped. */
+  isStopped(slot: number): boolean {
+    // `stops` is the only other field in the operation's word.
+    return this.headers[slot * headerWords + replyHeader.word.operation]! >>> 8 !== 0;
+  }
+
+  /** Whether a write with this `previous` must not execute now. @param slot - −1 if its session has ended. */
+  skips(slot: number, previous: number): boolean {
+    if (previous === 0) return false;
+    if (slot === -1 || this.request(slot) !== previous) return true;
+    return this.isStopped(slot) || this.windows.isEmpty(slot);
   }
 
   release(slot: number): number {
@@ -291,6 +309,7 @@ export class ClientSessions {
     assert(deleted, "the map holds every occupied slot");
     this.occupied[oldest] = 0;
     this.kept[oldest] = 0;
+    this.windows.clear(oldest);
     this.clearMissing(oldest);
   }
 
@@ -304,27 +323,37 @@ export class ClientSessions {
   /**
    * Replaces the latest reply of a session.
    * @param message - The sealed reply; its header is copied, and with `keep` its body too.
+   * @param keepFrom - From the prepare.
    */
-  setReply(slot: number, message: IoBuffer, keep: boolean): void {
+  setReply(slot: number, message: IoBuffer, keep: boolean, keepFrom = 0): void {
     assert(this.occupied[slot] === 1, "the session exists");
     const size = message.words[frame.word.size]!;
     this.headers.set(message.words.subarray(0, headerWords), slot * headerWords);
     this.kept[slot] = keep ? 1 : 0;
     this.touched[slot] = 1;
     this.clearMissing(slot);
+    if (keepFrom === 0) this.windows.clear(slot);
+    else this.windows.dropBefore(slot, keepFrom);
+    // Nothing follows a reply that stops, so it stays the latest until the client has it.
+    if (keepFrom !== 0 && !this.isStopped(slot)) this.windows.append(slot, message.words);
     if (!keep) return;
     assert(size <= headerSize + replyBodyStoredMax, "a stored reply fits its slot");
     this.replies.bytes.set(message.bytes.subarray(0, size), slot * replySlotSize);
   }
 
   get snapshotWords(): number {
+    return this.entriesEnd + this.windows.totalWords;
+  }
+
+  private get entriesEnd(): number {
     return prefixWords + this.clientsMax * entryWords;
   }
 
   /** Writes the table for the checkpoint and forgets which slots were touched. */
   snapshot(target: Uint32Array): void {
     assert(target.length >= this.snapshotWords, "the table fits its trailer");
-    target.fill(0, 0, this.snapshotWords);
+    let windowAt = this.entriesEnd;
+    target.fill(0, 0, windowAt);
     target[0] = this.clientsMax;
     for (let slot = 0; slot < this.clientsMax; slot += 1) {
       this.touched[slot] = 0;
@@ -337,6 +366,10 @@ export class ClientSessions {
       u64WriteNumber(target, at + 4, this.sessions[slot]!);
       target[at + 6] = entryOccupied | (this.kept[slot] === 1 ? entryReplyStored : 0);
       target.set(this.headers.subarray(from, from + headerWords), at + 8);
+      const window = this.windows.of(slot);
+      target[at + 7] = window.length;
+      target.set(window, windowAt);
+      windowAt += window.length;
     }
   }
 
@@ -345,7 +378,8 @@ export class ClientSessions {
    * @returns false when the words are not such a table.
    */
   restore(source: Uint32Array, length: number): boolean {
-    if (length !== this.snapshotWords || source[0] !== this.clientsMax) return false;
+    let windowAt = this.entriesEnd;
+    if (length < windowAt || source[0] !== this.clientsMax) return false;
     this.slots.clear();
     this.occupied.fill(0);
     this.kept.fill(0);
@@ -355,6 +389,7 @@ export class ClientSessions {
     for (let slot = 0; slot < this.clientsMax; slot += 1) {
       const at = prefixWords + slot * entryWords;
       const flags = source[at + 6]!;
+      this.windows.clear(slot);
       if (flags === 0) continue;
       if ((flags & entryOccupied) === 0 || flags > (entryOccupied | entryReplyStored)) return false;
       const header = at + 8;
@@ -368,8 +403,11 @@ export class ClientSessions {
       this.kept[slot] = (flags & entryReplyStored) === 0 ? 0 : 1;
       this.sessions[slot] = u64ReadNumber(source, at + 4);
       this.headers.set(source.subarray(header, header + headerWords), slot * headerWords);
+      const windowEnd = windowAt + source[at + 7]!;
+      if (!this.windows.restore(slot, source.subarray(windowAt, windowEnd))) return false;
+      windowAt = windowEnd;
     }
-    return true;
+    return windowAt === length;
   }
 
   /** True when the message at `slot` of `replies` is the one that the entry's header names. */

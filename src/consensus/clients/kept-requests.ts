@@ -1,16 +1,16 @@
 /**
- * Keeps the newest request that each client sent to this replica while it was not the primary, or was handing over. A request forwarded to a
- * primary that has just crashed is lost, and the client retries only after its timeout. The kept copy goes to the next
- * primary as soon as there is one.
+ * Keeps the newest request of each client and lane that reached this replica while it was not the primary, or was
+ * handing over. A request forwarded to a primary that has just crashed is lost, and the client retries only after its
+ * timeout. The kept copy goes to the next primary as soon as there is one.
  *
  * Keeping a request promises nothing: the replica that takes it checks it like a newly arrived one.
  *
  * Invariants:
  * - No request is older than the owner's limit (`prune`).
- * - There is at most one request per client, and this replica has executed neither it nor a later one. Otherwise a kept
+ * - There is at most one request per lane, and this replica has executed neither it nor a later one. Otherwise a kept
  *   `register` of a session that has since ended would create a new session.
  * - At most `keptSmallMax` small and `keptLargeMax` large messages are held; the pool has that many extra. At the
- *   limit, the oldest message of the same size class is dropped.
+ *   limit, the oldest message of the same size class is dropped. The extra requests of windows displace nothing.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -18,13 +18,19 @@ import { assert } from "../../core/assert.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { isRead } from "../../protocol/operations.ts";
 import { requestHeader } from "../../wire/header.ts";
+import { isExtra, laneIndex } from "../../wire/window.ts";
 
 export const keptSmallMax = 64;
 export const keptLargeMax = 4;
 
 const keptMax = keptSmallMax + keptLargeMax;
 
-const { client } = requestHeader.word;
+const { client, lane } = requestHeader.word;
+
+function replaces(request: Uint32Array, kept: Uint32Array): boolean {
+  if (!u128Equal(kept, client, request, client)) return false;
+  return request[lane] === 0 || kept[lane] === 0 || laneIndex(request) === laneIndex(kept);
+}
 
 export class KeptRequests {
   /** Oldest first, `count` of them, and when each was sent last. Of one length, so nothing is allocated. */
@@ -46,7 +52,7 @@ export class KeptRequests {
     let oldest = -1;
     for (let index = this.count - 1; index >= 0; index -= 1) {
       const kept = messages[index]!;
-      if (u128Equal(kept.words, client, request.words, client)) {
+      if (replaces(request.words, kept.words)) {
         this.release(index);
         oldest -= 1;
       } else if (kept.large === request.large) {
@@ -58,6 +64,7 @@ export class KeptRequests {
       ofItsSize <= (request.large ? keptLargeMax : keptSmallMax),
       "kept requests fit their share of the pool",
     );
+    if (isExtra(request.words) && 2 * ofItsSize >= keptSmallMax) return;
     if (ofItsSize === (request.large ? keptLargeMax : keptSmallMax)) this.release(oldest);
     assert(this.count < keptMax, "the oldest has made room");
     request.pool.ref(request);
@@ -93,11 +100,10 @@ export class KeptRequests {
    * @param executed - Its number.
    */
   forget(words: Uint32Array, clientAt: number, executed: number): void {
-    for (let index = 0; index < this.count; index += 1) {
+    for (let index = this.count - 1; index >= 0; index -= 1) {
       const kept = this.messages[index]!.words;
       if (!u128Equal(kept, client, words, clientAt)) continue;
       if (kept[requestHeader.word.request]! <= executed) this.release(index);
-      return;
     }
   }
 

@@ -11,7 +11,7 @@
  * the line one at a time, in the order in which they asked.
  *
  * Replies are not guaranteed: a client that gets none retries. A query is therefore dropped silently when its session
- * has ended or advanced, when its client is gone, or when the view changes. A repeated request joins the query that is
+ * has ended or its lane has advanced, when its client is gone, or when the view changes. A repeated request joins the query that is
  * already running.
  *
  * Invariant: nothing here changes replicated state (ledger, sessions, log).
@@ -52,6 +52,7 @@ interface OpenQuery {
   readonly header: Uint32Array;
   readonly request: Request;
   readonly view: number;
+  readonly lane: number;
 }
 
 /** A slot that runs one query at a time. Allocated on first use, then reused. */
@@ -122,12 +123,12 @@ export class OpenQueries {
    * A query has left the line.
    * @param header - That of its reply, at the start of these words.
    */
-  add(header: Uint32Array, request: Request): void {
+  add(header: Uint32Array, request: Request, lane = 0): void {
     if (this.waitingBytes + request.byteLength > waitingBytesMax) return;
     assert(this.state !== null, "queries leave a replica that serves");
     const { view } = this.state;
     this.waitingBytes += request.byteLength;
-    this.waiting.push({ header: header.slice(0, headerWords), request, view });
+    this.waiting.push({ header: header.slice(0, headerWords), request, view, lane });
   }
 
   /** Whether the same request, sent again, is under way. */
@@ -294,13 +295,16 @@ export class OpenQueries {
   }
 
   /** True if the client still waits for this reply, as far as this replica can tell. */
-  private isWanted({ header, view }: OpenQuery): boolean {
+  private isWanted({ header, view, lane }: OpenQuery): boolean {
     const { state } = this;
     const { sessions } = this.options;
     if (state === null || state.status !== Status.normal || state.view !== view) return false;
     const slot = sessions.find(header, replyHeader.word.client);
     if (slot === -1) return false;
-    if (sessions.readers.requests[slot]! > header[replyHeader.word.request]!) return false;
+    const { readers } = sessions;
+    if (readers.requests[readers.placeOf(slot, lane)]! > header[replyHeader.word.request]!)
+      return false;
+    if (lane !== 0) return true;
     // Every logged request gives the session a new context.
     const at = sessions.headerAt(slot) + replyHeader.word.context;
     return u128Equal(sessions.headerWordsOf, at, header, replyHeader.word.context);

@@ -1,5 +1,5 @@
 /**
- * Decides what a replica does with a client request (docs/protocol/wire.md §7.2, §7.3): accept it, drop it, repeat the
+ * Decides what a replica does with a client request (docs/protocol/wire.md §7.2, §7.3, §7.6): accept it, drop it, repeat the
  * stored reply, run a query again, or evict the client. The checks have no side effects. Their order is part of the
  * protocol.
  *
@@ -17,7 +17,9 @@ import { isRead, Operation, registerBodySize } from "../../protocol/operations.t
 import { clientReleaseMax, clientReleaseMin } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import { lanesMax } from "../../wire/window.ts";
 import type { ClientSessions } from "./client-sessions.ts";
+import type { ClientsInFlight } from "./clients-in-flight.ts";
 
 /** Verdicts above `evict` are `evict` + the eviction's reason. */
 export const Verdict = {
@@ -44,6 +46,8 @@ export interface RequestContext {
   readonly readsSkipLog: boolean;
   /** Disks are full, so a client may read while its write is queued or being replicated. */
   readonly readsPassWrites: boolean;
+  readonly takesWindows: boolean;
+  readonly clientsInFlight: ClientsInFlight;
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
   /** Most bytes of a request, header included. */
@@ -51,6 +55,11 @@ export interface RequestContext {
   /** True when the client has a request in the queue or in the pipeline. */
   inFlight(words: Uint32Array, clientAt: number): boolean;
 }
+
+const { lane, answered } = requestHeader.word;
+
+/** A window, and the rest of a stopped one. */
+const writesInFlightMax = 2 * lanesMax;
 
 const sessionEnded = Verdict.evict + EvictionReason.noSession;
 
@@ -92,9 +101,28 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
       ? sessionEnded
       : verdict;
   }
+  if (words[lane] !== 0) {
+    return isRead(operation) || joinsWindow(words, slot, context)
+      ? timestampVerdict(words)
+      : Verdict.drop;
+  }
   const passes = context.readsPassWrites && isRead(operation);
   if (!passes && context.inFlight(words, clientAt)) return Verdict.drop;
   return timestampVerdict(words);
+}
+
+/** Whether a new write in a lane may be queued behind those that its session has in flight. */
+function joinsWindow(words: Uint32Array, slot: number, context: RequestContext): boolean {
+  const { sessions, clientsInFlight } = context;
+  const { client, request } = requestHeader.word;
+  const previous = words[requestHeader.word.previous]!;
+  if (previous === 0 && words[answered] !== sessions.request(slot)) return false;
+  const count = clientsInFlight.requestsOf(words, client);
+  if (count === 0) return !sessions.skips(slot, previous);
+  const last = clientsInFlight.lastOf(words, client);
+  if (count >= writesInFlightMax || words[request]! <= last) return false;
+  // A new window need not wait until the rest of a stopped one has been skipped.
+  return previous === 0 ? sessions.isStopped(slot) : previous === last;
 }
 
 /**
@@ -132,12 +160,19 @@ function lostByRestore(
   context: RequestContext,
 ): boolean {
   const { sessions, restoredOp, replicaCount } = context;
+  const { words } = request;
   if (sessions.replyOp(slot) > restoredOp) return false;
   // In a larger cluster, a peer may still supply the reply.
-  if (verdict === Verdict.repeatReply) return replicaCount === 1 && sessions.replyMissing(slot);
-  const isLater = request.words[requestHeader.word.request]! > sessions.request(slot) + 1;
+  if (verdict === Verdict.repeatReply)
+    return (
+      replicaCount === 1 &&
+      sessions.replyMissing(slot) &&
+      sessions.windows.find(slot, words) === null
+    );
+  const known = words[lane] === 0 ? words[requestHeader.word.request]! - 1 : words[answered]!;
+  const isLater = known > sessions.request(slot);
   // A follower may have answered the request in flight before this primary executed it.
-  return isLater && !context.inFlight(request.words, requestHeader.word.client);
+  return isLater && !context.inFlight(words, requestHeader.word.client);
 }
 
 /** Compares a request with the last one that its session executed: newer, older, or a repeat. */
@@ -147,6 +182,10 @@ function judgeRequestNumber(request: Message, slot: number, sessions: ClientSess
   const number = words[requestHeader.word.request]!;
   const executed = sessions.request(slot);
   if (number > executed) return Verdict.accept;
+  if (words[lane] !== 0) {
+    if (isRead(bytes[requestHeader.at.operation]!)) return Verdict.accept;
+    if (sessions.windows.find(slot, words) !== null) return Verdict.repeatReply;
+  }
   if (number < executed) return Verdict.drop;
   const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
   if (!u128Equal(sessions.headerWordsOf, at, words, frame.word.checksum)) return Verdict.drop;
@@ -207,6 +246,11 @@ function judgeSession(request: Message, slot: number, context: RequestContext): 
   }
   const verdict = judgeRequestNumber(request, slot, sessions);
   if (verdict !== Verdict.accept) return verdict;
+  if (words[lane] !== 0) {
+    if (!context.takesWindows || words[answered]! > sessions.request(slot)) return Verdict.drop;
+    // The table no longer has the context that `parent` names.
+    if (words[answered]! < sessions.request(slot)) return Verdict.accept;
+  }
   const isNext = words[requestHeader.word.request] === sessions.request(slot) + 1;
   if (!isNext && !context.readsSkipLog) return Verdict.drop;
   return u128Equal(words, requestHeader.word.parent, kept, at + replyHeader.word.context)

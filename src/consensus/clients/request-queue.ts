@@ -1,6 +1,6 @@
 /**
  * Queues requests until they become prepares. Each item becomes one prepare. It holds a single request or, while the
- * pipeline is busy, a group of requests from different clients. A group shares one prepare, one journal write and one
+ * pipeline is busy, a group of requests. A group shares one prepare, one journal write and one
  * round trip (group commit).
  *
  * A group's body is the requests' bodies back to back, then one table entry per request in the
@@ -10,7 +10,7 @@
  * Invariants:
  * - An item never exceeds a message, `groupRequestsMax` requests, the bound on reply bytes, or `eventsMax` new rows.
  * - A `register` is alone in its item: the session number is the op.
- * - A client has at most one request in the queue (the replica checks before it pushes).
+ * - Requests keep their order, which the writes of a window rely on.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -22,6 +22,7 @@ import { roomOf } from "../../protocol/body.ts";
 import { eventsMax, isOfBooks, mayPostEntries, Operation } from "../../protocol/operations.ts";
 import { Command, frame, groupEntry, prepareHeader, requestHeader } from "../../wire/header.ts";
 import { writePrepareLevel } from "../../wire/upgrade.ts";
+import { isExtra } from "../../wire/window.ts";
 
 const entryWords = groupEntry.size / 4;
 const bodyWord = headerSize / 4;
@@ -102,6 +103,8 @@ export class RequestQueue {
     const last = this.waiting.peekLast();
     if (last !== undefined && this.join(last, request, delta, replyBytes)) return true;
     if (this.waiting.full) return false;
+    // Windows leave half of the queue to the first requests of other clients.
+    if (isExtra(request.words) && this.free.length <= this.length) return false;
     const item = this.free.pop();
     assert(item !== undefined, "items that do not wait are free");
     assert(item.message === null, "a free item holds no message");
@@ -187,8 +190,9 @@ export class RequestQueue {
     entries[at + groupEntry.word.release] = words[frame.word.release]!;
     entries[at + groupEntry.word.bodySize] = bodySize;
     entries[at + groupEntry.word.operation] = operationOf(request);
-    entries[at + groupEntry.word.operation + 1] = 0;
-    entries[at + groupEntry.word.operation + 2] = 0;
+    const { lane, answered, previous } = requestHeader.word;
+    entries[at + groupEntry.word.keepFrom] = words[lane] === 0 ? 0 : words[answered]! + 1;
+    entries[at + groupEntry.word.previous] = words[previous]!;
     item.requests += 1;
     item.bodySize += bodySize;
     item.deltas += delta;
@@ -276,6 +280,8 @@ export function writePrepare(item: PendingPrepare, fields: PrepareFields): boole
   u128Copy(words, prepareHeader.word.requestChecksum, entries, groupEntry.word.requestChecksum);
   u128Copy(words, prepareHeader.word.client, entries, groupEntry.word.client);
   words[prepareHeader.word.request] = entries[groupEntry.word.request]!;
+  words[prepareHeader.word.keepFrom] = entries[groupEntry.word.keepFrom]!;
+  words[prepareHeader.word.previous] = entries[groupEntry.word.previous]!;
   message.bytes[prepareHeader.at.operation] = entries[groupEntry.word.operation]! & 0xff;
   return true;
 }

@@ -5,11 +5,13 @@
  * Invariant: all of it is local and may be lost or outdated. It reaches replicated state only through the prepare of a
  * `register` (register-limits.ts).
  */
+
 import { headerWords } from "../../core/limits.ts";
 import { frame } from "../../wire/header.ts";
+import { lanesMax } from "../../wire/window.ts";
 
 export class SessionReaders {
-  /** By slot: the number of the latest read that arrived here, and the tick at which it last did. */
+  /** By `placeOf`: the number of the latest read that arrived here, and the tick at which it last did. */
   readonly requests: Uint32Array;
   readonly ticks: Float64Array;
   /** By slot: the last committed op at the time of its latest read on any member, and that read's rank among all. */
@@ -20,8 +22,8 @@ export class SessionReaders {
   private readonly unreported: Uint32Array;
 
   constructor(clientsMax: number) {
-    this.requests = new Uint32Array(clientsMax);
-    this.ticks = new Float64Array(clientsMax);
+    this.requests = new Uint32Array(clientsMax * lanesMax);
+    this.ticks = new Float64Array(clientsMax * lanesMax);
     this.ops = new Float64Array(clientsMax);
     this.ranks = new Float64Array(clientsMax);
     this.unreported = new Uint32Array(Math.ceil(clientsMax / 32));
@@ -29,13 +31,18 @@ export class SessionReaders {
 
   /** The slot has a new session. */
   reset(slot: number): void {
-    this.requests[slot] = 0;
+    this.requests.fill(0, slot * lanesMax, (slot + 1) * lanesMax);
     this.ops[slot] = 0;
   }
 
-  arrived(slot: number, request: number, op: number, tick: number): void {
-    this.requests[slot] = request;
-    this.ticks[slot] = tick;
+  /** Lane 0 counts as lane 1. */
+  placeOf(slot: number, lane: number): number {
+    return slot * lanesMax + Math.max(0, lane - 1);
+  }
+
+  arrived(slot: number, lane: number, request: number, op: number, tick: number): void {
+    this.requests[this.placeOf(slot, lane)] = request;
+    this.ticks[this.placeOf(slot, lane)] = tick;
     this.note(slot, op, true);
   }
 

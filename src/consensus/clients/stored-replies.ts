@@ -75,6 +75,7 @@ export function lostReplyText(slot: number, op: number): string {
 
 /**
  * Updates the session table as executing a prepare would, but builds no replies. For offline inspection.
+ * Without replies it assumes that none of these ops stops a window. That can only misjudge which session is evicted.
  * @param requests - Opened with the prepare of `op`.
  */
 export function followRequests(
@@ -93,9 +94,10 @@ export function followRequests(
       operation === Operation.register
         ? sessions.register(requests.words, clientAt, op, requests.sessionsMax, requests.victimsAt)
         : sessions.find(requests.words, clientAt);
-    if (slot === -1) continue;
+    if (slot === -1 || sessions.skips(slot, requests.previous)) continue;
+    words[replyHeader.word.request] = requests.request;
     u128Copy(words, replyHeader.word.client, requests.words, clientAt);
-    sessions.setReply(slot, header, false);
+    sessions.setReply(slot, header, false, requests.request);
     assert(!sessions.replyStored(slot), "a later request replaces the stored reply");
   }
 }

@@ -36,6 +36,8 @@ export class PrepareRequests {
   words: Uint32Array = none;
   clientAt = 0;
   requestChecksumAt = 0;
+  /** Where `words` has `keepFrom`, and then `previous`. */
+  windowAt = 0;
   request = 0;
   release = 0;
   operation = 0;
@@ -56,6 +58,16 @@ export class PrepareRequests {
 
   constructor(deltas: TimestampDeltas) {
     this.deltas = deltas;
+  }
+
+  /** The session keeps its replies from this request number on. 0: the request is in no window. */
+  get keepFrom(): number {
+    return this.words[this.windowAt]!;
+  }
+
+  /** The write that this one must directly follow, or 0. */
+  get previous(): number {
+    return this.words[this.windowAt + 1]!;
   }
 
   /** For a `register`: the limit that the primary set for the sessions of the client's owner, or 0. */
@@ -145,6 +157,7 @@ export class PrepareRequests {
     if (!this.group) {
       this.clientAt = prepareHeader.word.client;
       this.requestChecksumAt = prepareHeader.word.requestChecksum;
+      this.windowAt = prepareHeader.word.keepFrom;
       this.request = words[prepareHeader.word.request]!;
       this.release = words[frame.word.release]!;
       this.operation = this.prepare.bytes[prepareHeader.at.operation]!;
@@ -156,6 +169,7 @@ export class PrepareRequests {
     const at = this.tableWord + this.index * entryWords;
     this.clientAt = at + groupEntry.word.client;
     this.requestChecksumAt = at + groupEntry.word.requestChecksum;
+    this.windowAt = at + groupEntry.word.keepFrom;
     this.request = words[at + groupEntry.word.request]!;
     this.release = words[at + groupEntry.word.release]!;
     this.operation = words[at + groupEntry.word.operation]!;

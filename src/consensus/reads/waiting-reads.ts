@@ -3,19 +3,25 @@
  *
  *   arrives ─▶ a round that began later finds its index (read-index.ts) ─▶ that op is executed here ─▶ execution.ts
  *
+ * A read of a window may then still wait for a write that it names, or for its client to take earlier replies. It is
+ * *parked* meanwhile, so that it holds up no other.
+ *
  * Holding a read promises nothing. It is checked against the session table when it runs, and its client retries.
  *
  * Invariants:
- * - Reads are in the order of their arrival, so their rounds never fall, and those with an index come first.
- * - A client has at most one read here. The pool has a small message for each place.
+ * - Reads with an index come first. The others are in the order of their arrival, so their rounds never fall.
+ * - A client has at most one read per lane here. Extra reads leave a place to every session.
+ * - The pool has a small message for each place.
  * - Except on a primary, reads leave most large messages to the prepares that they may be waiting for.
  */
+
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { pipelinePrepareMax } from "../../core/limits.ts";
+import { clientsMaxDefault, pipelinePrepareMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
+import { isExtra, laneIndex, lanesMax } from "../../wire/window.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { Status } from "../replica-state.ts";
@@ -26,10 +32,17 @@ const scarceTicksMax = 5;
 /** Reads and writes count as concurrent for this long after they have met: 100 ms. */
 const meetTicks = 10;
 
-type Parts = Pick<ConsensusParts, "readIndex" | "state">;
-type Options = Pick<ReplicaOptions, "pool" | "replyPool" | "sessions">;
+/** A parked read is dropped after this, because its write may never come: 10 s. */
+const parkedTicksMax = 1000;
 
-const { client, request: number } = requestHeader.word;
+/** Places for the extra reads of windows, which all sessions share. */
+export const extraReadsMax = (clientsMax: number): number =>
+  (lanesMax - 1) * Math.min(clientsMax, clientsMaxDefault);
+
+type Parts = Pick<ConsensusParts, "readIndex" | "state">;
+type Options = Pick<ReplicaOptions, "bus" | "pool" | "replyPool" | "sessions">;
+
+const { client, lane, previous, request: number } = requestHeader.word;
 const unknown = Number.POSITIVE_INFINITY;
 
 /** A link of a circular list. */
@@ -37,10 +50,24 @@ class Place {
   request: Message | null = null;
   round = 0;
   op = unknown;
+  /** The tick at which it was parked, or −1. */
+  parkedAt = -1;
   previous: Place = this;
   next: Place = this;
 
   constructor(readonly index: number) {}
+
+  unlink(): void {
+    this.previous.next = this.next;
+    this.next.previous = this.previous;
+  }
+
+  linkBefore(next: Place): void {
+    this.previous = next.previous;
+    this.next = next;
+    this.previous.next = this;
+    next.previous = this;
+  }
 }
 
 export class WaitingReads {
@@ -51,7 +78,12 @@ export class WaitingReads {
   private readonly free: Place[];
   /** Lies between the newest read and the oldest. */
   private readonly end = new Place(-1);
-  private readonly byClient: U128Map;
+  private readonly parkedEnd = new Place(-1);
+  /** By lane and client. */
+  private readonly lanes: readonly U128Map[];
+  private parked = 0;
+  private extras = 0;
+  private ticks = 0;
   private large = 0;
   private scarceTicks = 0;
   private ticksSinceMeeting = meetTicks;
@@ -61,9 +93,10 @@ export class WaitingReads {
     private readonly options: Options,
   ) {
     const { clientsMax } = options.sessions;
-    this.places = Array.from({ length: clientsMax }, (_, index) => new Place(index));
+    const length = clientsMax + extraReadsMax(clientsMax);
+    this.places = Array.from({ length }, (_, index) => new Place(index));
     this.free = [...this.places];
-    this.byClient = new U128Map(clientsMax);
+    this.lanes = Array.from({ length: lanesMax }, () => new U128Map(clientsMax));
   }
 
   /**
@@ -78,15 +111,18 @@ export class WaitingReads {
     return state.isNormalPrimary ? Math.max(third, largeCount - pipelinePrepareMax) : third;
   }
 
+  /** Without the parked ones, which do not wait for this replica. */
   get length(): number {
-    return this.byClient.count;
+    return this.places.length - this.free.length - this.parked;
   }
 
-  /** Takes a reference. Returns false if there is no room, or if this read or a later one of its client waits. */
+  /** Takes a reference. Returns false if there is no room, or if this read or a later one of its lane waits. */
   hold(request: Message): boolean {
     const { words } = request;
     const { state, readIndex } = this.parts;
-    const index = this.byClient.get(words, client);
+    const { clientsMax } = this.options.sessions;
+    const byClient = this.laneOf(words);
+    const index = byClient.get(words, client);
     if (index !== -1) {
       const held = this.places[index]!.request!;
       if (held.words[number]! > words[number]!) return false;
@@ -94,19 +130,23 @@ export class WaitingReads {
       held.pool.unref(this.remove(this.places[index]!));
     }
     if (request.large && this.large >= this.largeMax) return false;
+    if (byClient.count === clientsMax) return false;
+    if (isExtra(words) && this.extras === extraReadsMax(clientsMax)) return false;
     const place = this.free.pop();
-    if (place === undefined) return false;
+    assert(place !== undefined, "only lane 1 has reads that are not extra");
+    if (isExtra(words)) this.extras += 1;
     if (request.large) this.large += 1;
     place.request = request.pool.ref(request);
     place.round = readIndex.request();
     place.op = unknown;
-    place.previous = this.end.previous;
-    place.next = this.end;
-    place.previous.next = place;
-    this.end.previous = place;
-    this.byClient.set(words, client, place.index);
+    place.linkBefore(this.end);
+    byClient.set(words, client, place.index);
     if (state.op > state.commitMin) this.ticksSinceMeeting = 0;
     return true;
+  }
+
+  private laneOf(read: Uint32Array): U128Map {
+    return this.lanes[laneIndex(read) % lanesMax]!;
   }
 
   /** The reference passes to the caller. */
@@ -114,12 +154,18 @@ export class WaitingReads {
     const { request } = place;
     assert(request !== null, "the place holds a read");
     place.request = null;
-    place.previous.next = place.next;
-    place.next.previous = place.previous;
+    this.unlink(place);
     this.free.push(place);
-    this.byClient.delete(request.words, client);
+    this.laneOf(request.words).delete(request.words, client);
+    if (isExtra(request.words)) this.extras -= 1;
     if (request.large) this.large -= 1;
     return request;
+  }
+
+  private unlink(place: Place): void {
+    place.unlink();
+    if (place.parkedAt !== -1) this.parked -= 1;
+    place.parkedAt = -1;
   }
 
   onIndex(round: number, op: number): void {
@@ -142,11 +188,40 @@ export class WaitingReads {
     return replyPool.free(true) === 0 || 4 * replyPool.free(false) < replyPool.smallCount;
   }
 
-  /** Hands over the oldest read, with its reference. */
-  take(): Message {
+  /** Hands over the oldest read, with its reference, or parks it and returns null. */
+  take(): Message | null {
     assert(this.isReady, "a read runs after the op of its index");
     this.taken += 1;
-    return this.remove(this.end.next);
+    const place = this.end.next;
+    if (!this.mustPark(place.request!)) return this.remove(place);
+    place.unlink();
+    place.linkBefore(this.parkedEnd);
+    place.parkedAt = this.ticks;
+    this.parked += 1;
+    return null;
+  }
+
+  private mustPark({ words, large }: Message): boolean {
+    // A client has at most one large read, and large messages are too few to park.
+    if (words[lane] === 0 || large) return false;
+    const { bus, sessions } = this.options;
+    const slot = sessions.find(words, client);
+    if (slot === -1) return false;
+    return (
+      sessions.request(slot) < words[previous]! || bus.isClientBehind?.(words, client) === true
+    );
+  }
+
+  /** Once per loop turn: the parked reads that may run go to the front, in their order. */
+  unpark(): void {
+    for (let place = this.parkedEnd.previous; place !== this.parkedEnd; ) {
+      const older = place.previous;
+      if (!this.mustPark(place.request!)) {
+        this.unlink(place);
+        place.linkBefore(this.end.next);
+      }
+      place = older;
+    }
   }
 
   /** A read has recently arrived while an op was under way. */
@@ -165,6 +240,9 @@ export class WaitingReads {
 
   /** Every 10 ms. */
   tick(): void {
+    this.ticks += 1;
+    while (this.parked > 0 && this.ticks - this.parkedEnd.next.parkedAt >= parkedTicksMax)
+      this.options.pool.unref(this.remove(this.parkedEnd.next));
     this.ticksSinceMeeting += 1;
     this.scarceTicks = this.repliesAreScarce ? this.scarceTicks + 1 : 0;
     // A former primary gives up its newest large reads.

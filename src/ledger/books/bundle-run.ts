@@ -8,9 +8,9 @@
  */
 import { assert } from "../../core/assert.ts";
 import { timestampDelta } from "../../protocol/body.ts";
-import { SectionCursor, sectionWord } from "../../protocol/books/bundle.ts";
-import { Envelope, itemEnd, roomMax, writeReplyCellsMax } from "../../protocol/books/envelope.ts";
-import { BookStatus, cellWords } from "../../protocol/books/format.ts";
+import { finishesItems, SectionCursor, sectionWord } from "../../protocol/books/bundle.ts";
+import { Envelope, roomMax, writeReplyCellsMax } from "../../protocol/books/envelope.ts";
+import { cellWords } from "../../protocol/books/format.ts";
 import { isRead } from "../../protocol/operations.ts";
 import { Request } from "../request.ts";
 import type { Books } from "./books.ts";
@@ -86,9 +86,6 @@ export class BundleRun {
     reply[this.bundle.replyWordAt + 1 + this.sections.index] = sectionWord(cells, operation);
     this.replyLength += cellSize * cells;
     this.replyCellsLeft -= cells;
-    const results = reply[replyWordAt]!;
-    this.isComplete = results === this.envelope.items;
-    for (let left = results, at = replyWordAt + 1; left > 0; left -= 1, at = itemEnd(reply, at))
-      this.isComplete &&= reply[at] !== BookStatus.outdated;
+    this.isComplete = finishesItems(reply, replyWordAt, this.envelope.items);
   }
 }

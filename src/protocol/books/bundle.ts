@@ -1,5 +1,5 @@
 /**
- * A *bundle* carries several requests to books, its *sections*, in one. A session has one request in flight, so without
+ * A *bundle* carries several requests to books, its *sections*, in one. A session has few requests in flight, so without
  * bundles its books would wait for each other. Request and reply have the same form:
  *
  *     sections   (cells | operation << 16 | follows << 24)…   zeros up to a cell   the body of each section
@@ -15,8 +15,8 @@
  * - It has no more items than one request may have. Items take the ledger's time even if they are not executed.
  */
 import { bundleFor, isBundle, Operation } from "../operations.ts";
-import { Envelope, itemsMax, roomMax } from "./envelope.ts";
-import { cellWords } from "./format.ts";
+import { Envelope, itemEnd, itemsMax, roomMax } from "./envelope.ts";
+import { BookStatus, cellWords } from "./format.ts";
 import { noWords, type Words } from "./words.ts";
 
 export const sectionsMax = 511;
@@ -37,7 +37,7 @@ export class SectionCursor {
   follows = false;
   at = 0;
   cells = 0;
-  private words = noWords.words;
+  words = noWords.words;
   private bodyAt = 0;
   private bodyCells = 0;
 
@@ -72,6 +72,24 @@ export class SectionCursor {
   open(envelope: Envelope, { words, bytes }: Words): boolean {
     return envelope.open(words, bytes, 4 * this.at, 4 * cellWords * this.cells);
   }
+}
+
+/** Whether the reply at this word leaves none of a write's items to send again. */
+export function finishesItems(reply: Uint32Array, replyAt: number, items: number): boolean {
+  if (reply[replyAt] !== items) return false;
+  for (let left = items, at = replyAt + 1; left > 0; left -= 1, at = itemEnd(reply, at))
+    if (reply[at] === BookStatus.outdated) return false;
+  return true;
+}
+
+/** The same for all sections. Both cursors are at their beginning. */
+export function finishesSections(request: SectionCursor, reply: SectionCursor): boolean {
+  while (request.next() && reply.next()) {
+    // A request begins with its rows and its items.
+    const items = request.words[request.at + 1]!;
+    if (reply.cells === 0 || !finishesItems(reply.words, reply.at, items)) return false;
+  }
+  return true;
 }
 
 /** Whether an untrusted body begins with a table that describes all the rest of it. */

@@ -211,7 +211,10 @@ export class AccessGate implements Gate {
     if (namesSender(command)) return this.mayActAs(visitor, message.bytes[frame.at.replica]!);
     // The bus would take the sender of an early request for the client. A replica pings as soon as it connects.
     if (visitor.connection.peer !== Peer.replica) return false;
-    if (command === Command.request) {
+    if (
+      command === Command.request &&
+      headerRule(message.bytes, message.words, 0) === HeaderRule.ok
+    ) {
       const route = this.options.connectionOf(message.words, requestHeader.word.client);
       if (route !== null) this.visitorOf(route).binding?.noteForwarded(message);
     }
@@ -350,12 +353,7 @@ export class AccessGate implements Gate {
     assert(command === Command.reply, "clients get pongs, evictions and replies");
     if (!binding.unbindReply(message)) return false;
     const filtered = isOfBooks(bytes[replyHeader.at.operation]!)
-      ? filterBookReply(
-          caller,
-          verifiedName(visitor, caller),
-          binding.bookRequestsFor(message),
-          message,
-        )
+      ? filterBookReply(caller, verifiedName(visitor, caller), binding.bookRequests, message)
       : this.replyRules.filter(caller.read, message);
     if (filtered === Filtered.withheld) return false;
     if (filtered === Filtered.changed) sealHeader(bytes, words, 0);

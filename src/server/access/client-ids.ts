@@ -9,16 +9,18 @@
  * owner, which is all that a limit per identity needs (consensus/clients/client-sessions.ts).
  *
  * The id is part of a header's checksum, and a reply names its request by that checksum. A binding therefore remembers
- * both checksums of the latest read and of the latest other request. On full disks, one of each is in flight.
+ * both checksums of the latest request in each lane (wire/window.ts).
  */
+
 import { createHash } from "node:crypto";
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerWords } from "../../core/limits.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
-import { clientOwnerWord, isRead } from "../../protocol/operations.ts";
+import { clientOwnerWord } from "../../protocol/operations.ts";
 import { resealHeader } from "../../wire/build.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import { laneIndex } from "../../wire/window.ts";
 import { type BookRequest, bookRequestsOf } from "./book-rules.ts";
 
 function writeOwner(name: string, id: Uint32Array): void {
@@ -56,8 +58,10 @@ class Passed {
 export class Binding {
   private readonly chosen = new Uint32Array(4);
   private readonly bound = new Uint32Array(4);
-  private readonly read = new Passed();
-  private readonly write = new Passed();
+  /** By `laneIndex`. */
+  private readonly lanes: (Passed | undefined)[] = [];
+  /** Those of the reply that `unbindReply` has accepted last. */
+  bookRequests: readonly BookRequest[] | null = null;
 
   constructor(name: string, words: Uint32Array, clientAt: number) {
     u128Copy(this.chosen, 0, words, clientAt);
@@ -67,13 +71,10 @@ export class Binding {
     writeOwner(name, this.bound);
   }
 
-  private latest(operation: number): Passed {
-    return isRead(operation) ? this.read : this.write;
-  }
-
-  /** For a reply that `unbindReply` has accepted. */
-  bookRequestsFor({ bytes }: Message): readonly BookRequest[] | null {
-    return this.latest(bytes[replyHeader.at.operation]!).bookRequests;
+  private latest(request: Uint32Array): Passed {
+    const index = laneIndex(request);
+    this.lanes[index] ??= new Passed();
+    return this.lanes[index];
   }
 
   isFor(words: Uint32Array, clientAt: number): boolean {
@@ -88,8 +89,8 @@ export class Binding {
   }
 
   bindRequest(request: Message): void {
-    const { words, bytes } = request;
-    const latest = this.latest(bytes[requestHeader.at.operation]!);
+    const { words } = request;
+    const latest = this.latest(words);
     latest.request = words[requestHeader.word.request]!;
     latest.bookRequests = bookRequestsOf(request);
     u128Copy(latest.chosenChecksum, 0, words, frame.word.checksum);
@@ -102,8 +103,8 @@ export class Binding {
    * knows.
    */
   noteForwarded(request: Message): void {
-    const { words, bytes } = request;
-    const latest = this.latest(bytes[requestHeader.at.operation]!);
+    const { words } = request;
+    const latest = this.latest(words);
     assert(u128Equal(words, requestHeader.word.client, this.bound, 0), "it is this client's");
     // A late copy of an older request must not hide the latest.
     if (words[requestHeader.word.request]! < latest.request) return;
@@ -124,11 +125,14 @@ export class Binding {
   }
 
   /** As `unbind`. Also false if the request never passed this connection; the client then repeats it. */
-  unbindReply({ words, bytes }: Message): boolean {
-    const latest = this.latest(bytes[replyHeader.at.operation]!);
+  unbindReply({ words }: Message): boolean {
     const { requestChecksum, client } = replyHeader.word;
-    if (!u128Equal(words, requestChecksum, latest.boundChecksum, 0)) return false;
-    u128Copy(words, requestChecksum, latest.chosenChecksum, 0);
-    return this.unbind(words, client);
+    for (const latest of this.lanes) {
+      if (!latest || !u128Equal(words, requestChecksum, latest.boundChecksum, 0)) continue;
+      u128Copy(words, requestChecksum, latest.chosenChecksum, 0);
+      this.bookRequests = latest.bookRequests;
+      return this.unbind(words, client);
+    }
+    return false;
   }
 }

@@ -8,16 +8,16 @@ import { Operation } from "../../protocol/operations.ts";
 
 export class EntryCounts {
   readonly byResult = { booked: 0, replayed: 0, refused: 0 };
-  /** By session slot and section: 1 for each dry run of the latest request, if it has any. A reply does not tell. */
+  /** By the meter's place and section: 1 for each dry run of the latest request, if it has any. A reply does not tell. */
   private readonly dryRuns = new Map<number, (Uint8Array | undefined)[]>();
   private readonly sections = new SectionCursor();
 
   /** Before the sections of a request. */
-  begin(slot: number): void {
-    this.dryRuns.delete(slot);
+  begin(place: number): void {
+    this.dryRuns.delete(place);
   }
 
-  requested({ memory: { words }, items, itemsAt }: Envelope, section: number, slot: number): void {
+  requested({ memory: { words }, items, itemsAt }: Envelope, section: number, place: number): void {
     let marks: Uint8Array | null = null;
     for (let item = 0, at = itemsAt; item < items; item += 1, at = itemEnd(words, at)) {
       if (words[at] !== ItemKind.dryRun) continue;
@@ -25,16 +25,16 @@ export class EntryCounts {
       marks[item] = 1;
     }
     if (marks === null) return;
-    if (!this.dryRuns.has(slot)) this.dryRuns.set(slot, []);
-    this.dryRuns.get(slot)![section] = marks;
+    if (!this.dryRuns.has(place)) this.dryRuns.set(place, []);
+    this.dryRuns.get(place)![section] = marks;
   }
 
-  /** @param reply - To the slot's latest request. */
-  replied(operation: number, { words, size }: Message, slot: number): void {
+  /** @param reply - To the place's latest request. */
+  replied(operation: number, { words, size }: Message, place: number): void {
     const sections = this.sections.begin(operation, words, headerSize, size - headerSize);
     while (sections.next()) {
       if (sections.operation === Operation.postEntries)
-        this.count(words, sections.at, this.dryRuns.get(slot)?.[sections.index]);
+        this.count(words, sections.at, this.dryRuns.get(place)?.[sections.index]);
     }
   }
 

@@ -7,6 +7,7 @@
  * Invariant: an end is recorded only against its own start. A request or op that was begun by another primary, or in
  * another view, is not timed.
  */
+
 import type { Message } from "../../bus/message-pool.ts";
 import { operationOf } from "../../consensus/clients/request-queue.ts";
 import type { Meter } from "../../consensus/meter.ts";
@@ -26,6 +27,7 @@ import {
 import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
 import { journalWritesMax } from "../../wal/journal.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
+import { laneIndex, laneIndexes } from "../../wire/window.ts";
 import { EntryCounts } from "./entry-counts.ts";
 
 /** The values of the label `operation`. Older clients, copies and bundles use other numbers for the same operations. */
@@ -78,9 +80,9 @@ export class ReplicaMeter implements Meter {
   readonly entries = new EntryCounts();
   viewChanges = 0;
   private readonly byNumber = new Array<OperationFigures | null>(256).fill(null);
-  /** By session slot, because a session has one request in flight. The checksum's first word identifies it. */
-  private readonly requestedNs = new Float64Array(clientsMaxLimit).fill(notStarted);
-  private readonly requestChecksums = new Uint32Array(clientsMaxLimit);
+  /** By place: a session's slot and a lane. The checksum's first word identifies the request. */
+  private readonly requestedNs = new Float64Array(clientsMaxLimit * laneIndexes).fill(notStarted);
+  private readonly requestChecksums = new Uint32Array(clientsMaxLimit * laneIndexes);
   /** By op modulo the length of the pipeline. */
   private readonly preparedNs = new Float64Array(pipelinePrepareMax);
   private readonly preparedOps = new Float64Array(pipelinePrepareMax).fill(notStarted);
@@ -106,39 +108,43 @@ export class ReplicaMeter implements Meter {
     if (!figures.hasEvents) return;
     const bodySize = request.words[frame.word.size]! - headerSize;
     const eventSize = operationEventSize[operation]!;
+    const place = slot * laneIndexes + laneIndex(request.words);
     if (isOfBooks(operation)) {
-      this.countItems(request, bodySize, slot);
+      this.countItems(request, bodySize, place);
     } else if (operationMultiBatch[operation] === 1) {
       figures.events += multiBatchElementsTotal(request.bytes, headerSize, bodySize, eventSize);
     } else {
       figures.events += bodySize / eventSize;
     }
     if (slot === -1) return;
-    this.requestedNs[slot] = this.nowNs();
-    this.requestChecksums[slot] = request.words[frame.word.checksum]!;
+    this.requestedNs[place] = this.nowNs();
+    this.requestChecksums[place] = request.words[frame.word.checksum]!;
   }
 
-  private countItems(request: Message, bodySize: number, slot: number): void {
+  private countItems(request: Message, bodySize: number, place: number): void {
     const { envelope, entries } = this;
     const operation = operationOf(request);
     const sections = this.sections.begin(operation, request.words, headerSize, bodySize);
-    if (mayPostEntries(operation)) entries.begin(slot);
+    if (mayPostEntries(operation)) entries.begin(place);
     while (sections.next() && sections.open(envelope, request)) {
       this.byNumber[sections.operation]!.events += envelope.items;
       if (sections.operation === Operation.postEntries)
-        entries.requested(envelope, sections.index, slot);
+        entries.requested(envelope, sections.index, place);
     }
   }
 
   replied(reply: Message, slot: number): void {
     if (slot === -1) return;
-    const startNs = this.requestedNs[slot]!;
-    const isSame = this.requestChecksums[slot] === reply.words[replyHeader.word.requestChecksum];
-    if (startNs === notStarted || !isSame) return;
-    this.requestedNs[slot] = notStarted;
+    const checksum = reply.words[replyHeader.word.requestChecksum];
     const operation = reply.bytes[replyHeader.at.operation]!;
-    this.byNumber[operation]?.latency.record(this.nowNs() - startNs);
-    if (mayPostEntries(operation)) this.entries.replied(operation, reply, slot);
+    for (let place = slot * laneIndexes; place < (slot + 1) * laneIndexes; place += 1) {
+      const startNs = this.requestedNs[place]!;
+      if (startNs === notStarted || this.requestChecksums[place] !== checksum) continue;
+      this.requestedNs[place] = notStarted;
+      this.byNumber[operation]?.latency.record(this.nowNs() - startNs);
+      if (mayPostEntries(operation)) this.entries.replied(operation, reply, place);
+      return;
+    }
   }
 
   prepared(op: number, view: number): void {

@@ -54,7 +54,8 @@ export function* divideOp(
 ): Generator<{ part: Memory; isAdded: boolean }> {
   assert(requests.open(logged), "a committed prepare has a sound table");
   while (requests.next()) {
-    if (writesBook(requests.operation)) {
+    // Only a skipped write is still in a window.
+    if (writesBook(requests.operation) && whole.words[requests.windowAt] === 0) {
       const writes = bookWritesOf(logged, requests);
       for (const write of writes) {
         const bodies = divideWrite(logged, whole, write, division, part);
@@ -144,6 +145,7 @@ function writeHeader(
   words[frame.word.release] = request.release;
   u128Copy(words, word.client, whole.words, request.clientAt);
   u128Copy(words, word.requestChecksum, whole.words, request.requestChecksumAt);
+  words.set(whole.words.subarray(request.windowAt, request.windowAt + 2), word.keepFrom);
   words[word.request] = request.request;
   words.set(wordsOf(time).subarray(0, 2), word.timestamp);
   bytes[byte.operation] = request.operation;

@@ -112,12 +112,29 @@ export class Rewriter {
         );
       }
       for (const batch of before.batches) this.spoil(batch);
+      this.settleWindows(logged);
       this.sawRejection ||= before.books.items.some(isRefusal);
       await this.books.adjust(logged);
     }
     after.beginOp();
     await (this.found > 0 ? this.appendInParts(logged) : this.append(this.memory));
     await onExecuted(logged, { events: this.removals, entries: this.books.removedTimes });
+  }
+
+  /**
+   * Other replies could stop other windows. So a write that has executed leaves its window, and one that was skipped
+   * gets a client without a session: the prepare's checksum is no client's id.
+   */
+  private settleWindows(logged: Memory): void {
+    const { requests } = this;
+    const { words } = this.memory;
+    assert(requests.open(logged), "a committed prepare has a sound table");
+    while (requests.next()) {
+      const { windowAt, clientAt, previous } = requests;
+      if (previous === 0 || this.options.before.executed.has(windowAt))
+        words.fill(0, windowAt, windowAt + 2);
+      else u128Copy(words, clientAt, logged.words, frame.word.checksum);
+    }
   }
 
   /** Most ops have one part. */

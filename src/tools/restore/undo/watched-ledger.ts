@@ -51,6 +51,8 @@ export class WatchedLedger {
   /** Of the last op. */
   readonly batches: Batch[] = [];
   hasCopies = false;
+  /** The `windowAt` of each write that was not skipped. */
+  readonly executed = new Set<number>();
   readonly statuses = new Uint32Array(eventsMax);
   readonly books = new WatchedBooks((request) => this.query(request));
   private events = 0;
@@ -79,6 +81,7 @@ export class WatchedLedger {
     const { transfers, expiries } = this.replay.parts.storage;
     this.books.begin();
     this.batches.length = 0;
+    this.executed.clear();
     this.events = 0;
     this.hasCopies = false;
     this.transfersBefore = transfers.count;
@@ -89,6 +92,7 @@ export class WatchedLedger {
     const { cells } = this.replay.parts.storage.books;
     const cellsBefore = cells.count;
     await this.replay.execute(prepare, (request, reply) => {
+      this.executed.add(request.windowAt);
       if (operationCreates[request.operation] === 1) this.noteResults(prepare, request, reply);
       else this.books.noteResults(prepare, request, reply);
     });
