@@ -1,8 +1,10 @@
 // @module-tag quick
 /** The line of messages that wait to be sent: how long it gets, and that nothing in it is lost or leaks. */
+
 import { beforeEach, expect, test } from "vitest";
 import type { Completion, IoBuffer, SocketIo } from "../io/io.ts";
-import { frame } from "../wire/header.ts";
+import { Command, frame } from "../wire/header.ts";
+import { laneIndexes } from "../wire/window.ts";
 import { Connection, type ConnectionOwner, Peer } from "./connection.ts";
 import { type Message, MessagePool, smallMessageSize } from "./message-pool.ts";
 import {
@@ -74,17 +76,18 @@ function complete(): void {
   completion.onDone(completion);
 }
 
-function offer(size: number): boolean {
+function offer(size: number, command = 0): boolean {
   const message: Message = pool.get(size)!;
   message.words[frame.word.size] = size;
+  message.bytes[frame.at.command] = command;
   const taken = connection.send(message);
   pool.unref(message);
   return taken;
 }
 
-function offers(size: number, count: number): number {
+function offers(size: number, count: number, command = 0): number {
   let taken = 0;
-  for (let index = 0; index < count; index += 1) if (offer(size)) taken += 1;
+  for (let index = 0; index < count; index += 1) if (offer(size, command)) taken += 1;
   return taken;
 }
 
@@ -105,6 +108,15 @@ test("a peer's line takes many small messages and few large ones", () => {
 test("a client's line is short", () => {
   connection.peer = Peer.client;
   expect(offers(small, sendQueueClientMax + 1)).toBe(sendQueueClientMax);
+});
+
+test("it has room for the replies of a window, but not for more large ones", () => {
+  connection.peer = Peer.client;
+  expect(offers(small, laneIndexes - 1, Command.reply)).toBe(laneIndexes - 1);
+  expect(connection.isBehind).toBe(false);
+  expect(offers(large, sendQueueClientMax + 1, Command.reply)).toBe(sendQueueClientMax);
+  expect(connection.isBehind).toBe(true);
+  expect(offers(small, 2, Command.reply)).toBe(1);
 });
 
 test("what waits is sent in order, and given back; also when the connection closes", () => {

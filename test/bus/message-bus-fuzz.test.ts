@@ -4,10 +4,12 @@
  * bus but the checksum function, says which messages arrive and whether the connection is closed.
  * Beside it a good connection has to go on working.
  */
+
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { checksum } from "../../src/native/checksum.ts";
 import { resealHeader, sealHeader } from "../../src/wire/build.ts";
+import { reads } from "../simulator/checkers/replay.ts";
 import { type Frame, frameFrom, hex, readVector, vectors } from "../wire/bytes.ts";
 import { replicaRuleModel } from "../wire/replica-rule-model.ts";
 import { BusHarness, changed, internal, ping, request } from "./bus-harness.ts";
@@ -49,13 +51,20 @@ function ruleHolds(b: Uint8Array): boolean {
     if (release === 0 || !zero(b, 144, 160) || !zero(b, 176, 192) || zero(b, 192, 208))
       return false;
     if (hex(b.subarray(208, 216)) !== hex(b.subarray(216, 224)) || zero(b, 216, 224)) return false;
-    if (zero(b, 224, 232) || !zero(b, 237, 256)) return false;
+    if (zero(b, 224, 232) || b[237]! > 1 || !zero(b, 238, 256)) return false;
     return b[236] === 2 ? zero(b, 232, 236) && size === 320 : !zero(b, 232, 236);
   }
   if (command !== 5) return replicaRuleModel(b);
   if (release === 0 || b[115] !== 0 || !zero(b, 144, 160) || zero(b, 160, 176)) return false;
-  if (!zero(b, 197, 200) || !zero(b, 204, 256)) return false;
+  if (!zero(b, 197, 200) || !zero(b, 216, 256)) return false;
   const operation = b[196]!;
+  if (!zero(b, 204, 216)) {
+    const u32 = (at: number): number => view.getUint32(at, true);
+    const [request, lane, answered, previous] = [u32(192), u32(204), u32(208), u32(212)];
+    if (lane < 1 || lane > 8 || operation < 128 || answered >= request) return false;
+    if (previous !== 0 && (previous <= answered || previous >= request)) return false;
+    if (size > 16_384 && (previous !== 0 || (lane > 1 && reads.has(operation)))) return false;
+  }
   if (operation === 2) {
     const blank = zero(b, 128, 144) && zero(b, 176, 184) && zero(b, 192, 196);
     return blank && (size === 512 || size === 256);

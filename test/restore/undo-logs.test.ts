@@ -1,7 +1,8 @@
 /** Undoes transfers in logs with chosen times, opens the restored file, and compares it with the reference ledger. */
+
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { Plan } from "../../src/backup/plan.ts";
 import { positionOf } from "../../src/backup/prepares.ts";
 import { logOf, type ReplayPlan, rebuild } from "../../src/backup/rebuild.ts";
@@ -10,10 +11,13 @@ import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { Action, operationAction } from "../../src/ledger/action.ts";
 import { operationMultiBatch } from "../../src/protocol/operations.ts";
+import { BookRewriter } from "../../src/tools/restore/undo/book-rewriter.ts";
 import { IdSet } from "../../src/tools/restore/undo/id-set.ts";
 import { withUndo } from "../../src/tools/restore/undo/undo.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
+import { chartItem } from "../books/items.ts";
 import { RequestMaker } from "../ledger/random-requests.ts";
+import { BookOperation, dayAt, encodeBookRequest } from "../reference/books/wire.ts";
 import {
   accountCodec,
   decodeArray,
@@ -294,3 +298,39 @@ nightlyTest(
     ]);
   },
 );
+
+test.each(["whole", "divided"])("a skipped write stays skipped if its op is %s", async (form) => {
+  const spans = vi.spyOn(BookRewriter.prototype, "keepsSpans").mockReturnValue(form === "whole");
+  onTestFinished(() => spans.mockRestore());
+  const request = (operation: number, events: Uint8Array) => ({
+    operation,
+    body: encodeRequest(operation, [events]),
+  });
+  const pay = (id: bigint) =>
+    request(Operation.createTransfers, encodeArray(transferCodec, [move(id, ann, bob, 1n)]));
+  const plan = await writeLog(empty, async (writer) => {
+    while (writer.level < levelLatest.number) await writer.raise();
+    await writer.submit([
+      request(
+        Operation.createAccounts,
+        encodeArray(accountCodec, [makeAccount(ann), makeAccount(bob)]),
+      ),
+    ]);
+    await writer.submit([{ operation: Operation.register, body: new Uint8Array(256) }]);
+    const head = {
+      rows: 100,
+      chartVersion: 0,
+      today: dayAt(writer.clock),
+      book: "main",
+      poster: "",
+    };
+    const body = encodeBookRequest({ ...head, items: [chartItem(1, { a: { type: "asset" } })] });
+    const chart = { operation: BookOperation.change, body };
+    // The second chart is outdated. The undo makes it malformed, which stops no window.
+    const writes = [pay(1n), chart, pay(2n), chart, pay(3n), chart];
+    await writer.submit(writes.map((write, index) => ({ ...write, inWindow: index + 1 })));
+  });
+  await undo(plan, [1n], async ({ ledger }) => {
+    expect((await ledger.lookupTransfers([1n, 2n, 3n])).map(({ id }) => id)).toEqual([2n]);
+  });
+});

@@ -28,6 +28,8 @@ import { temporaryFolder } from "../support/processes/server.ts";
 export interface Request {
   readonly operation: number;
   readonly body: Uint8Array;
+  /** In a group: its number in a window of client 1, which began with number 1. */
+  readonly inWindow?: number;
 }
 
 export class LogWriter {
@@ -75,14 +77,19 @@ export class LogWriter {
     if (requests.length === 1) {
       bytes[prepareHeader.at.operation] = requests[0]!.operation;
       words[prepareHeader.word.client] = 1;
-      words[prepareHeader.word.request] = 1;
+      words[prepareHeader.word.request] = Number(requests[0]!.operation !== Operation.register);
       words[frame.word.release] = ownRelease;
     } else {
       bytes[prepareHeader.at.operation] = Operation.group;
-      for (const [index, { operation, body }] of requests.entries()) {
+      for (const [index, { operation, body, inWindow }] of requests.entries()) {
         const entry = words.subarray(size / 4, (size + groupEntry.size) / 4).fill(0);
         const { word } = groupEntry;
         for (const at of [word.client, word.session, word.request]) entry[at] = index + 1;
+        if (inWindow !== undefined) {
+          for (const at of [word.client, word.keepFrom]) entry[at] = 1;
+          entry[word.request] = inWindow;
+          entry[word.previous] = inWindow - 1;
+        }
         entry[word.release] = ownRelease;
         entry[word.bodySize] = body.length;
         entry[word.operation] = operation;

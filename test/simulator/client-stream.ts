@@ -13,7 +13,7 @@ import type { SocketHost } from "./socket-state.ts";
 import { hostOf, portOf, type Sockets } from "./sockets.ts";
 
 /** Messages that wait to be sent on one connection. */
-const queueMax = 8;
+const queueMax = 24;
 
 /** Pause after a connection that could not be made, or broke. Microseconds. */
 const redialUs = 100_000;

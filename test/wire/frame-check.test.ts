@@ -155,7 +155,7 @@ const fields: [string, string, [number, number][], [number, number][]][] = [
       [115, 116],
       [144, 160],
       [197, 200],
-      [204, 256],
+      [205, 256],
     ],
     [
       [108, 112],
@@ -186,7 +186,7 @@ const fields: [string, string, [number, number][], [number, number][]][] = [
     [
       [144, 160],
       [176, 192],
-      [237, 256],
+      [238, 256],
     ],
     [
       [108, 112],
@@ -202,7 +202,7 @@ const fields: [string, string, [number, number][], [number, number][]][] = [
       [144, 160],
       [176, 192],
       [232, 236],
-      [237, 256],
+      [238, 256],
     ],
     [
       [108, 112],

@@ -43,7 +43,8 @@ function prepareHeaderHolds(b: Uint8Array, inBody: boolean): boolean {
   const operation = b[252]!;
   const requests = b[253]!;
   if (!frameHolds(b) || size < 256 || size > 2 ** 20 || b[115]! > 5) return false;
-  if (!zero(b, 144, 160) || !zero(b, 176, 192) || b[254] === 1 || b[255] !== 0) return false;
+  if (!zero(b, 144, 160) || !zero(b, 184, 192) || b[254] === 1 || b[255] !== 0) return false;
+  if (!windowHolds(b, 176, operation, u32(b, 248))) return false;
   const nobody = zero(b, 108, 112) && zero(b, 160, 176) && zero(b, 208, 224) && zero(b, 248, 252);
   if (operation === 1) {
     if (!inBody || !nobody) return false;
@@ -63,6 +64,16 @@ function prepareHeaderHolds(b: Uint8Array, inBody: boolean): boolean {
   return !zero(b, 248, 252) && (operation !== 6 || size === 256);
 }
 
+const writes = [129, 130, 138, 139, 146, 147, 240, 241, 244, 245, 246];
+
+function windowHolds(b: Uint8Array, at: number, operation: number, request: number): boolean {
+  if (zero(b, at, at + 8)) return true;
+  const [answered, previous] = [u32(b, at) - 1, u32(b, at + 4)];
+  if (b[254]! < 7 || !writes.includes(operation) || answered < 0 || answered >= request)
+    return false;
+  return previous === 0 || (answered < previous && previous < request);
+}
+
 function tableHolds(b: Uint8Array): boolean {
   const requests = b[253]!;
   const tableAt = b.length - 64 * requests;
@@ -70,7 +81,8 @@ function tableHolds(b: Uint8Array): boolean {
   let bodies = 0;
   for (let at = tableAt; at < b.length; at += 64) {
     const operation = b[at + 52]!;
-    if (!fromClients(operation) || operation === 2 || !zero(b, at + 53, at + 64)) return false;
+    if (!fromClients(operation) || operation === 2 || !zero(b, at + 53, at + 56)) return false;
+    if (!windowHolds(b, at + 56, operation, u32(b, at + 40))) return false;
     if (zero(b, at + 16, at + 32) || u64(b, at + 32) === 0n) return false;
     if (u32(b, at + 40) === 0 || u32(b, at + 44) === 0 || u32(b, at + 48) % 4 !== 0) return false;
     bodies += u32(b, at + 48);

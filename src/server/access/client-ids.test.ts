@@ -12,21 +12,23 @@ function blank(): Message {
   return { bytes, words: new Uint32Array(bytes.buffer), size: headerSize } as unknown as Message;
 }
 
-function requestOf(operation: number, request: number): Message {
+function requestOf(operation: number, request: number, lane: number): Message {
   const message = blank();
-  const fields = Object.assign(new RequestFields(), { operation, request });
+  const fields = Object.assign(new RequestFields(), { operation, request, lane });
   fields.client[0] = 7;
   writeRequest(message.bytes, message.words, 0, fields);
   return message;
 }
 
 test.each(["bindRequest", "noteForwarded"] as const)(
-  "a write and the read that passes it both get their replies after %s",
+  "the writes and reads of all lanes get their replies after %s",
   (pass) => {
-    const requests = [
-      requestOf(Operation.createTransfers, 1),
-      requestOf(Operation.lookupAccounts, 2),
-    ].reverse();
+    const requests = [0, 2, 3, 4, 5, 6, 7, 8]
+      .flatMap((lane) => [
+        requestOf(Operation.createTransfers, 2 * lane + 1, lane),
+        requestOf(Operation.lookupAccounts, 2 * lane + 2, lane),
+      ])
+      .reverse();
     const checksums = requests.map(({ words }) => words.slice(0, 4));
     const { client } = requestHeader.word;
     const binding = new Binding("shop", requests[0]!.words, client);

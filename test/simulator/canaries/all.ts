@@ -44,6 +44,7 @@ import { tieCanaries } from "./ties.ts";
 import { viewRuleCanaries } from "./view-rules.ts";
 import { forgetView, volatileView } from "./views.ts";
 import { wideNumberCanaries } from "./wide-numbers.ts";
+import { windowCanaries } from "./windows.ts";
 
 export const canaries: readonly Canary[] = [
   ackBeforeDurable,
@@ -84,6 +85,7 @@ export const canaries: readonly Canary[] = [
   ...amnesiaCanaries,
   ...shortcutCanaries,
   ...readCanaries,
+  ...windowCanaries,
   ...promiseCanaries,
   ...fitnessCanaries,
   ...roomCanaries,

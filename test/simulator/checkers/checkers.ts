@@ -2,10 +2,11 @@
  * Routes the ops and replies of one seed to all checkers. No checker uses the code under test: they read messages by
  * their layouts, and execute the history on the reference ledger.
  *
- *   executed op ─▶ history ─ first time ─▶ checkpoints named, timestamps, sessions
- *                                         ─▶ replay ─▶ money, deadlines ─▶ requests and waiting replies
+ *   executed op ─▶ history ─ first time ─▶ checkpoints named, timestamps
+ *                                         ─▶ replay ─▶ sessions, money, deadlines ─▶ requests and waiting replies
  *   reply ─▶ replies ─▶ replay's answer          durable checkpoint ─▶ checkpoints
  */
+
 import { checksumMatches } from "../../../src/native/checksum.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
@@ -21,6 +22,7 @@ import { Replies } from "./replies.ts";
 import { type SessionTable, SessionTables } from "./session-table.ts";
 import { Sessions } from "./sessions.ts";
 import { type ClockRange, Timestamps } from "./timestamps.ts";
+import { Windows } from "./windows.ts";
 
 export interface CheckersOptions {
   readonly clientsMax: number;
@@ -63,7 +65,8 @@ export class Checkers {
     const { fail } = options;
     this.fail = fail;
     this.history = new History(fail);
-    this.replay = new Replay(fail, options.pulseEntriesMax);
+    const windows = new Windows((client) => this.sessions.knows(client));
+    this.replay = new Replay(fail, options.pulseEntriesMax, windows);
     this.deadlines = options.hasEarlyRelease ? null : new Deadlines(this.ledger.books, fail);
     this.replies = new Replies(this.replay, fail, this.deadlines);
     this.sessions = new Sessions(options.clientsMax, fail);
@@ -92,8 +95,7 @@ export class Checkers {
     this.history.executed(replica, prepare);
     this.checkpoints.executed(prepare);
     this.checkTimestamps(prepare, nowUs);
-    this.sessions.execute(prepare);
-    this.replay.execute(prepare);
+    this.sessions.execute(this.replay.execute(prepare));
     this.followMoney(op);
     this.deadlines?.executed(prepare);
     this.replies.executed(prepare);

@@ -23,6 +23,9 @@ export interface ObservedRequest {
   /** As the group's table says; null in a plain prepare, which does not say. */
   readonly session: number | null;
   readonly request: number;
+  /** As in its request; null outside a window. */
+  readonly answered: number | null;
+  readonly previous: number;
   /** Hexadecimal. */
   readonly checksum: string;
   readonly release: number;
@@ -106,11 +109,17 @@ function deltaOf(operation: number, body: Uint8Array): bigint {
 
 type Unstamped = Omit<ObservedRequest, "timestamp">;
 
+function windowAt(view: DataView, at: number): Pick<ObservedRequest, "answered" | "previous"> {
+  const keepFrom = view.getUint32(at, true);
+  return { answered: keepFrom === 0 ? null : keepFrom - 1, previous: view.getUint32(at + 4, true) };
+}
+
 function plainRequest(bytes: Uint8Array, view: DataView): Unstamped {
   const client = hex(bytes, prepareHeader.at.client);
   return {
     client: client === zeros ? "" : client,
     session: null,
+    ...windowAt(view, prepareHeader.at.keepFrom),
     request: view.getUint32(prepareHeader.at.request, true),
     checksum: hex(bytes, prepareHeader.at.requestChecksum),
     release: view.getUint32(frame.at.release, true),
@@ -135,13 +144,14 @@ function groupRequests(bytes: Uint8Array, view: DataView): Unstamped[] | string 
     if (operation === operationGroup || operation === Operation.register) {
       return `a group holds operation ${operation}`;
     }
-    for (let rest = 0; rest < 11; rest += 1) {
+    for (let rest = 0; rest < 3; rest += 1) {
       if (bytes[at + groupEntry.at.reserved + rest] !== 0) return "reserved bytes are not zero";
     }
     const client = hex(bytes, at + groupEntry.at.client);
     if (client === zeros) return "a request of a group has no client";
     requests.push({
       client,
+      ...windowAt(view, at + groupEntry.at.keepFrom),
       session: Number(view.getBigUint64(at + groupEntry.at.session, true)),
       request: view.getUint32(at + groupEntry.at.request, true),
       checksum: hex(bytes, at + groupEntry.at.requestChecksum),

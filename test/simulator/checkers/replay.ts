@@ -8,6 +8,7 @@
  * that was acknowledged before the request was first sent (checkers/replies.ts), so that no answer
  * shows an older state.
  */
+
 import { BundleOperation, readBundleFault } from "../../reference/books/bundles.ts";
 import { readFault } from "../../reference/books/reads.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
@@ -18,6 +19,7 @@ import { differenceText } from "./difference.ts";
 import type { Fail } from "./history.ts";
 import { PastStates } from "./past-ledger.ts";
 import { type ObservedPrepare, type ObservedRequest, operationUpgrade } from "./prepare.ts";
+import { Windows } from "./windows.ts";
 
 /** A request as the history has executed it. */
 export interface Executed {
@@ -27,6 +29,7 @@ export interface Executed {
   readonly request: ObservedRequest;
   /** Body of the reply. */
   readonly reply: Uint8Array;
+  readonly stops: boolean;
 }
 
 /** Operations whose replies are not kept, since they change nothing. */
@@ -51,6 +54,7 @@ export class Replay {
   constructor(
     private readonly fail: Fail,
     private readonly pulseEntriesMax?: number,
+    readonly windows = new Windows(() => true),
   ) {}
 
   /** The op executed last. */
@@ -72,23 +76,35 @@ export class Replay {
     return this.executed.get(checksum) ?? [];
   }
 
-  execute(prepare: ObservedPrepare): void {
+  /** Returns the prepare without the writes that are skipped. */
+  execute(prepare: ObservedPrepare): ObservedPrepare {
     const { op, view, author, requests } = prepare;
     if (op !== this.op + 1) this.fail(`op ${op} follows op ${this.op} in the replay`);
     if (requests.length > 1) {
       this.counts.groups += 1;
       this.counts.grouped += requests.length;
     }
+    const unskipped: ObservedRequest[] = [];
     for (const request of requests) {
+      if (this.windows.skips(request)) continue;
+      unskipped.push(request);
       const reply = this.run(op, request);
       if (request.client === "") continue;
-      const one = { op, view, author, request, reply };
+      const one = {
+        op,
+        view,
+        author,
+        request,
+        reply,
+        stops: this.windows.execute(op, request, reply),
+      };
       const before = this.executed.get(request.checksum);
       if (before === undefined) this.executed.set(request.checksum, [one]);
       else before.push(one);
     }
     this.past.mark();
     this.moments.set(op, this.ledger.books.moment);
+    return { ...prepare, requests: unskipped };
   }
 
   private run(op: number, request: ObservedRequest): Uint8Array {

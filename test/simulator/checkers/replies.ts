@@ -37,6 +37,9 @@ export interface Sent {
   readonly release: number;
   readonly body: Uint8Array;
   readonly parent: string;
+  /** Null outside a window. */
+  readonly answered: number | null;
+  readonly previous: number;
   readonly sentUs: number;
   /** The highest op that had been acknowledged to any client by then. */
   readonly after: number;
@@ -76,6 +79,11 @@ export class Replies {
       release: view.getUint32(frame.at.release, true),
       body: request.slice(headerSize),
       parent: hex(request, requestHeader.at.parent),
+      answered:
+        request[requestHeader.at.lane] === 0
+          ? null
+          : view.getUint32(requestHeader.at.answered, true),
+      previous: view.getUint32(requestHeader.at.previous, true),
       sentUs: nowUs,
       after: this.acknowledged,
       context: "",
@@ -107,6 +115,8 @@ export class Replies {
             `${nameOf(sent)}, session ${session}, release ${release}`,
         );
       }
+      if (sent.answered !== request.answered || sent.previous !== request.previous)
+        this.fail(`${name()} has another place in its window than was sent`);
       if (sent.context === sent.parent) this.fail(`${name()} was answered without the log before`);
       // The primary writes its limit and its victims into a registration.
       const written = prepare.readsSkipLog ? 128 : 4;
@@ -158,6 +168,8 @@ export class Replies {
     const name = `${nameOf(sent)}, after op ${op}`;
     this.counts.unlogged += 1;
     if (replay.find(checksum).length > 0) this.fail(`${name}: it is in the log too`);
+    if (sent.previous !== 0 && !replay.windows.hasReached(sent.client, sent.previous, op))
+      this.fail(`${name}: it has not waited for request ${sent.previous}`);
     const timestamp = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(
       replyHeader.at.timestamp,
       true,
@@ -227,6 +239,8 @@ export class Replies {
     if (timestamp !== executed.request.timestamp) {
       this.fail(`${name()}: timestamp ${timestamp}, not ${executed.request.timestamp}`);
     }
+    if (bytes[replyHeader.at.stops] !== Number(executed.stops))
+      this.fail(`${name()}: the reply must ${executed.stops ? "stop" : "not stop"} its window`);
     const author = bytes[frame.at.replica];
     if (author !== executed.author) {
       this.fail(`${name()}: by replica ${author}, prepared by ${executed.author}`);

@@ -16,6 +16,8 @@ export interface SessionTable {
   readonly count: number;
   /** Stored replies, `replySlotSize` bytes each. */
   readonly replies: { readonly bytes: Uint8Array };
+  /** Releases up to 0.4.0 have none. */
+  readonly windows?: { of(slot: number): Uint32Array };
   /** The slot of the client in four words at `at`, or −1. */
   find(words: Uint32Array, at: number): number;
   session(slot: number): number;
@@ -62,6 +64,8 @@ export class SessionTables {
     expect("session", table.session(slot), session.session);
     expect("request", table.request(slot), session.request);
     expect("op of the last reply", table.replyOp(slot), session.replyOp);
+    const windowSize = this.replay.windows.sizeOf(session.client);
+    expect("size of the window", table.windows?.of(slot).byteLength ?? 0, windowSize);
     if (!table.replyStored(slot) || table.replyMissing(slot)) return;
     const executed = this.replay
       .find(session.checksum)

@@ -114,6 +114,10 @@ export class Sessions {
     session.checksum = request.checksum;
   }
 
+  knows(client: string): boolean {
+    return this.table.has(client);
+  }
+
   /** Whether the client's session with this number is in the table. */
   has(client: string, session: number): boolean {
     return this.table.get(client)?.session === session;

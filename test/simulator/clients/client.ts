@@ -9,9 +9,12 @@
  *
  * It sends to the primary of the view that it knows, learns views from replies and pongs, and tries each replica in
  * turn if it gets no answer.
+ *
+ * In place of one request it may send a *flurry*, which keeps its window as full as it can (window.ts).
  */
 
 import type { Prng } from "../../../src/core/prng.ts";
+import { Command, frame, requestHeader } from "../../../src/wire/header.ts";
 import { Operation } from "../../reference/operations.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { reads } from "../checkers/replay.ts";
@@ -21,6 +24,7 @@ import { reasonName, requestText } from "../words.ts";
 import type { Workload } from "../workload/workload.ts";
 import { drawRelease, type Manners, offence, stray } from "./mischief.ts";
 import { ClientSession, Heard } from "./session.ts";
+import { ClientWindow } from "./window.ts";
 
 /** The state that all clients of a seed share. */
 export interface Household {
@@ -29,6 +33,8 @@ export interface Household {
   readonly checkers: Checkers;
   readonly manners: Manners;
   readonly counts: ClientCounts;
+  /** Draws the number of requests in a flurry, or 0 for a single request. */
+  readonly flurrySize: () => number;
 }
 
 export class ClientCounts {
@@ -58,6 +64,9 @@ const digestHeard = 2;
 
 export class Client {
   private session: ClientSession | null = null;
+  /** Null between flurries. */
+  private window: ClientWindow | null = null;
+  private flurryLeft = 0;
   private repeats = 0;
   /** Timers of before are void: each carries the number that was current when it was set. */
   private timer = 0;
@@ -133,9 +142,42 @@ export class Client {
       this.offend(session);
       return;
     }
+    this.flurryLeft = this.role === undefined ? this.house.flurrySize() : 0;
+    if (this.flurryLeft > 0) {
+      this.window = new ClientWindow(session);
+      this.repeats = 0;
+      this.fill(this.window);
+      return;
+    }
     const only = this.role === "reader" ? Operation.lookupAccounts : undefined;
     const { operation, body } = workload.next(session.bodySizeMax, only);
     this.send(session.begin(operation, body));
+  }
+
+  /** Sends requests until one finds no room. Ends the flurry if none is in flight then. */
+  private fill(window: ClientWindow): void {
+    const { world, workload, checkers } = this.house;
+    const requests: Uint8Array[] = [];
+    while (this.flurryLeft > 0 && !world.enough) {
+      this.flurryLeft -= 1;
+      const { operation, body } = workload.next(this.session!.bodySizeMax);
+      const request = window.begin(operation, body, this.random.chance(0.3));
+      if (request === null) break;
+      checkers.replies.onSent(request, world.nowUs);
+      world.note(this.name, "send", () => requestText(request));
+      requests.push(request);
+    }
+    const oldest = window.flights[0];
+    if (oldest === undefined) {
+      this.window = null;
+      this.afterDelay(this.thinkUs(), () => this.next());
+      return;
+    }
+    checkers.liveness.began(this.endpoint, () => requestText(oldest.bytes), world.nowUs);
+    // A client that has needed the followers' help to get a reply goes on asking them.
+    this.repeats = Math.min(this.repeats, 4);
+    for (const request of requests) this.route(request);
+    this.repeatLater(oldest.bytes, 0);
   }
 
   /** See `Prompts`. */
@@ -158,6 +200,7 @@ export class Client {
   private stopThinking(operation: number): boolean {
     const { session } = this;
     if (session === null || session.inFlight !== null || this.evictionDue !== 0) return false;
+    if (this.window !== null) return false;
     const { body } = this.house.workload.next(session.bodySizeMax, operation);
     this.send(session.begin(operation, body));
     return true;
@@ -191,12 +234,19 @@ export class Client {
 
   /** Sends what waits for an answer, and sets the timer for the next time. */
   private transmit(request: Uint8Array): void {
+    for (const { bytes } of this.window?.flights ?? [{ bytes: request }]) this.route(bytes);
+    this.repeatLater(request, this.role === undefined ? Math.min(this.repeats, 10) : 0);
+  }
+
+  private route(request: Uint8Array): void {
     const { world, manners } = this.house;
     const { random, repeats } = this;
     const { replicaCount } = world;
     const primary = this.session!.view % replicaCount;
     const { readsAnywhere, inFlight } = this.session!;
-    if (repeats === 0 && readsAnywhere && replicaCount > 1 && reads.has(inFlight?.operation ?? 0)) {
+    const operation =
+      this.window === null ? inFlight?.operation : request[requestHeader.at.operation];
+    if (repeats === 0 && readsAnywhere && replicaCount > 1 && reads.has(operation ?? 0)) {
       // A deposed primary or a lagging member would be the first to answer wrongly, so all of them get the read.
       for (let member = 0; member < world.replicaTotal; member += 1) this.sendTo(member, request);
     } else if (repeats >= 4) {
@@ -207,7 +257,11 @@ export class Client {
         this.sendTo((primary + random.range(1, replicaCount - 1)) % replicaCount, request);
       }
     }
-    const doublings = this.role === undefined ? Math.min(repeats, 10) : 0;
+  }
+
+  private repeatLater(request: Uint8Array, doublings: number): void {
+    const { world } = this.house;
+    const { random } = this;
     const doubled = Math.min(world.options.retryUs * 2 ** doublings, backoffUsMax);
     this.afterDelay(doubled + random.below(doubled + 1), () => this.repeat(request));
   }
@@ -238,7 +292,7 @@ export class Client {
   private pingLater(): void {
     const { world, manners } = this.house;
     world.after(this.random.range(manners.pingUs >>> 1, manners.pingUs), () => {
-      if (world.enough && this.session?.inFlight === null) return;
+      if (world.enough && this.session?.inFlight === null && this.window === null) return;
       this.pingAll();
       this.pingLater();
     });
@@ -291,6 +345,21 @@ export class Client {
     }
     if (heard === Heard.answered) this.onAnswer(request!);
     else if (heard === Heard.evicted) this.onEviction(session);
+    else if (this.window !== null && message[frame.at.command] === Command.reply)
+      this.onWindowReply(this.window, message);
+  }
+
+  private onWindowReply(window: ClientWindow, reply: Uint8Array): void {
+    const { world, manners, checkers, counts } = this.house;
+    // Even on a sound network, some replies must be asked for again after later writes have executed.
+    if (this.repeats === 0 && this.random.chance(0.03)) return;
+    const ended = window.hear(reply);
+    if (ended.length === 0) return;
+    counts.answered += 1;
+    checkers.liveness.ended(this.endpoint, world.nowUs);
+    for (const request of ended) this.remember(request);
+    if (this.random.chance(manners.echoShare)) this.echo();
+    this.fill(window);
   }
 
   private onAnswer(request: Uint8Array): void {
@@ -341,6 +410,7 @@ export class Client {
     world.note(this.name, "end", () => `${this.session!.name.slice(0, 8)} ${why}`);
     checkers.liveness.ended(this.endpoint, world.nowUs);
     this.session = null;
+    this.window = null;
     this.evictionDue = 0;
     this.pause(4 * world.options.thinkUs + world.options.retryUs);
   }

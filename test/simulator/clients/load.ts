@@ -68,7 +68,7 @@ class SimulatedLoad implements Load {
       this.checkers.ledger,
     );
     const { workload, checkers, counts } = this;
-    const house = { world, workload, checkers, manners, counts };
+    const house = { world, workload, checkers, manners, counts, flurrySize: this.flurrySizes() };
     for (let endpoint = 0; endpoint < clients - programs; endpoint += 1) {
       this.clients.push(new Client(endpoint, house, world.random(`load.client.${endpoint}`)));
     }
@@ -77,6 +77,15 @@ class SimulatedLoad implements Load {
       const random = world.random(`load.program.${endpoint}`);
       this.programs.push(new Program(endpoint, programHouse, random));
     }
+  }
+
+  private flurrySizes(): () => number {
+    const random = this.world.random("load.windows");
+    const share = [0, 0.03, 0.1, 0.5][random.below(4)]!;
+    return () =>
+      this.checkers.ledger.books.level >= 7 && this.keepsBooks && random.chance(share)
+        ? random.range(2, 24)
+        : 0;
   }
 
   private bookRequests(): (bodySizeMax: number) => GeneratedRequest | null {
@@ -231,6 +240,9 @@ class SimulatedLoad implements Load {
       "requests to be dropped": counts.strays,
       "requests to be evicted for": counts.offences,
       "requests in groups": replay.counts.grouped,
+      "writes behind an unanswered one": replay.windows.counts.followed,
+      "writes skipped in a window": replay.windows.counts.skipped,
+      "writes that filled a window": replay.windows.counts.full,
       "replies judged": replies.counts.replies,
       "replies ahead of their op": replies.counts.early,
       "queries judged": replay.counts.queries,

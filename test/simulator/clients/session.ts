@@ -1,6 +1,6 @@
 /**
  * One client session as docs/protocol/wire.md §5 has it: its messages, and what may be believed of the
- * answers. At most one request is in flight; its bytes are fixed when it is first sent, and every
+ * answers. Outside a window (window.ts), one request is in flight. Its bytes are fixed when it is first sent, and every
  * repetition is the same. A client whose session has ended is dead: its id is never used again.
  *
  * A reply to the request in flight must match it; where the official client would stop its process,
@@ -38,8 +38,9 @@ export class ClientSession {
   readonly name: string;
   /** The op of its registration, once that was answered. */
   session = 0;
-  /** Number of the request answered last. */
+  /** The highest request number that is used up, and that of the last reply with a new context. */
   number = 0;
+  answered = 0;
   /** The highest view that a replica has reported. */
   view = 0;
   /** Why it was evicted, or 0. */
@@ -86,12 +87,14 @@ export class ClientSession {
     session: number,
     parent: Uint32Array,
     release = this.release,
+    place = { lane: 0, answered: 0, previous: 0 },
   ): Uint8Array {
     const bytes = new Uint8Array(Math.ceil((headerSize + body.length) / 4) * 4);
     bytes.set(body, headerSize);
     const { fields } = this;
     fields.cluster.set(this.cluster);
     fields.client.set(this.id);
+    Object.assign(fields, place);
     fields.release = release;
     fields.operation = operation;
     fields.request = request;
@@ -153,12 +156,21 @@ export class ClientSession {
       this.bodySizeMax = view.getUint32(headerSize, true);
     }
     this.number = inFlight.request;
-    const context = replyHeader.at.context;
-    for (let word = 0; word < 4; word += 1) {
-      this.parent[word] = view.getUint32(context + 4 * word, true);
-    }
+    this.takeContext(bytes);
     this.inFlight = null;
     return Heard.answered;
+  }
+
+  takeContext(reply: Uint8Array): void {
+    const view = viewOf(reply);
+    const context = this.parent.map((_, word) =>
+      view.getUint32(replyHeader.at.context + 4 * word, true),
+    );
+    this.learnView(reply);
+    // A read that skips the log repeats its parent.
+    if (context.every((word, index) => word === this.parent[index])) return;
+    this.parent.set(context);
+    this.answered = view.getUint32(replyHeader.at.request, true);
   }
 
   private mismatch(bytes: Uint8Array, view: DataView, inFlight: InFlight): string | null {
