@@ -41,6 +41,7 @@ import { ownPrepareSizeMax, writeOwnPrepare } from "./log/own-prepares.ts";
 import { Pipeline } from "./log/pipeline.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
 import { FollowerPace } from "./pacing/follower-pace.ts";
+import { Spacing } from "./pacing/spacing.ts";
 import { SyncPace } from "./pacing/sync-pace.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
@@ -105,6 +106,8 @@ export class Primary {
   private readonly requests: PrepareRequests;
   readonly clientsInFlight: ClientsInFlight;
   private readonly pace: FollowerPace;
+  /** Times each op from its prepare to its commit. */
+  private readonly spacing: Spacing;
   /** For replicas that are moving to a checkpoint. */
   readonly syncPace = new SyncPace();
   /** Why the last `flush` left requests in the queue, or null. Only the metrics depend on it. */
@@ -142,6 +145,7 @@ export class Primary {
     this.clientsInFlight = new ClientsInFlight(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
     this.pace = new FollowerPace(parts.state, options.checkpointInterval);
+    this.spacing = new Spacing(options.time, gatherAlwaysAboveInFlight);
     this.repeat = new Timer({ ticks: 20, ticksMax: 160, jitterPercent: 20 }, parts.prng);
     this.fields = {
       cluster: this.state.cluster,
@@ -171,6 +175,7 @@ export class Primary {
       assert(message !== null, "the log was loaded");
       const entry = this.pipeline.push(op, journal.headers, at);
       assert(journal.hasPrepare(op), "the primary counts its own copy only if that is durable");
+      this.spacing.began(op);
       entry.ackBits = 1 << state.replica;
       this.noteClients(message);
       if (this.postsEntries(message)) entry.deadlineNsMin = 0;
@@ -369,24 +374,18 @@ export class Primary {
       : "checkpoint";
   }
 
+  /** Whether the item waits for more requests (docs/decisions/003-request-grouping.md). */
   private gathers(item: PendingPrepare): boolean {
-    return (
-      this.queue.grouping &&
-      !item.closed &&
-      this.queue.length === 1 &&
-      item.bodySize < groupableSizeMax &&
-      this.pipeline.length >= gatherAboveInFlight &&
-      (this.pipeline.length >= gatherAlwaysAboveInFlight || !this.waitsOnlyForNetwork)
-    );
-  }
-
-  /**
-   * A tick has passed since the last prepare, and this replica has nothing left to write or execute. Gathering then
-   * saves no work that matters, and between distant replicas it would add up to a round trip to each request.
-   */
-  private get waitsOnlyForNetwork(): boolean {
+    const { pipeline, queue } = this;
     const { commitMin, commitMax, journal, op } = this.state;
-    return this.ticksSincePrepare > 0 && commitMin === commitMax && journal.hasPrepare(op);
+    const mayGrow = !item.closed && queue.length === 1 && item.bodySize < groupableSizeMax;
+    if (!mayGrow || pipeline.length === 0) return false;
+    // As a prepare it would wait just as long, and the requests behind it for two more writes.
+    if (journal.wouldHold(op + 1)) return true;
+    if (pipeline.length < gatherAboveInFlight) return false;
+    // With nothing left to write or execute here, gathering would only add up to a round trip to each request.
+    const waitsOnlyForPeers = commitMin === commitMax && journal.hasPrepare(op);
+    return !waitsOnlyForPeers || !this.spacing.allows(commitMax, op);
   }
 
   /** Sets `fields` for the next op. Its timestamp is base + span, where base = max(last + gap, clock). */
@@ -437,6 +436,7 @@ export class Primary {
     this.ticksSincePrepare = 0;
     if (this.pipeline.length === 0) this.repeat.start();
     this.counters.prepares += 1;
+    this.spacing.began(op);
     this.pipeline.push(op, message.words, frame.word.checksum);
     this.parts.cache.put(op, message, state.commitMin);
     this.parts.appender.append(message);
@@ -488,6 +488,7 @@ export class Primary {
       const next = this.pipeline.find(state.commitMax + 1);
       if (next === null || next.acks < state.quorums.replication) break;
       state.commitNext(next.acks);
+      this.spacing.ended(next.op);
       advanced = true;
     }
     if (!advanced) return;

@@ -112,9 +112,15 @@ export class JournalWrites {
     write.stage = Stage.held;
     this.active.push(write);
     this.starts[write.slot] = this.starts[write.slot]! + 1;
-    if (!this.single && this.headerRing.isBusy(write.sector)) return;
+    if (!this.holds(write.slot)) this.writePrepare(write);
+  }
+
+  /** Whether a prepare for this slot has to wait for its header sector. */
+  holds(slot: number): boolean {
+    if (this.single) return false;
+    const sector = Math.floor(slot / headersPerSector);
     // It also waits while a header only waits to be written. A steady stream of prepares would starve that header.
-    if (this.first(write.sector, Stage.proving) === null) this.writePrepare(write);
+    return this.headerRing.isBusy(sector) || this.first(sector, Stage.proving) !== null;
   }
 
   /** Rises with every write to this slot. */

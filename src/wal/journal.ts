@@ -281,6 +281,11 @@ export class Journal {
     return this.writing[op % this.slotCount] === 0 && this.writes.canStart;
   }
 
+  /** True while the write of this op would first wait for a neighbour's header. */
+  wouldHold(op: number): boolean {
+    return this.writes.holds(op % this.slotCount);
+  }
+
   /** True while this op's slot is being written. */
   isWriting(op: number): boolean {
     return this.writing[op % this.slotCount] === 1;

@@ -75,7 +75,7 @@ export class RequestQueue {
   private readonly waiting: RingQueue<PendingPrepare>;
   private readonly free: PendingPrepare[] = [];
   private readonly pool: MessagePool;
-  readonly grouping: boolean;
+  private readonly grouping: boolean;
 
   constructor(pool: MessagePool, capacity: number, grouping: boolean) {
     this.pool = pool;

@@ -1,5 +1,5 @@
 /**
- * Decides when an exchange with peers, such as a round of reads, may begin while earlier ones are open. Only a few may
+ * Decides when an exchange with peers, a prepare or a round of reads, may begin while earlier ones are open. Few may
  * be open. If a burst took all places, whatever arrived next would wait for a whole round trip. So the gap between two
  * beginnings grows with the number of open exchanges, until they are spread evenly over the time that one takes.
  *
