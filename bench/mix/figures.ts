@@ -11,6 +11,8 @@ const headings = {
   replicasUs: "replicas µs",
   callsPerRequest: "calls/request",
   writtenBytes: "bytes/call",
+  /** Of one replica. */
+  writesPerSecond: "writes/s",
 } as const;
 type Column = keyof typeof headings;
 const columns = Object.keys(headings) as Column[];

@@ -1,15 +1,13 @@
 /**
- * One round of one build, on new files. It is a process of its own, so that two builds share neither a heap nor compiled
- * code. It takes `RoundOptions` as JSON, and its last message to the parent is `Figures[]`.
- *
- * Invariant: it makes calls only during its turn. It ends a turn with the message "waiting", and any message begins the
- * next. What its replicas still have to merge or write then falls into the other build's turn, and is not counted.
+ * One round of one build, on new files (turns.ts). Its last message is `Figures[]`. What its replicas still have to merge
+ * or write after a turn falls into the other build's turn, and is not counted.
  */
-import { once } from "node:events";
 import { processUsage, processWrittenBytes } from "../../src/tools/benchmark/process-usage.ts";
 import type { Figures, Phase } from "./figures.ts";
 import { type Caller, type Load, loads } from "./loads.ts";
 import { Site } from "./site.ts";
+import { nextTurn } from "./turns.ts";
+import type { VolumeLimits } from "./volume.ts";
 
 export interface RoundOptions {
   readonly folder: string;
@@ -19,17 +17,13 @@ export interface RoundOptions {
   readonly seconds: number;
   /** Of the warm phase. */
   readonly turns: number;
+  readonly volumes: VolumeLimits | undefined;
 }
 
-const { folder, names, cold, seconds, turns }: RoundOptions = JSON.parse(process.argv[2]!);
-const site = new Site(folder, ["--cache-grid=512MiB"]);
+const { folder, names, cold, seconds, turns, volumes }: RoundOptions = JSON.parse(process.argv[2]!);
+const site = new Site(folder, ["--cache-grid=512MiB"], { volumes });
 
 process.on("disconnect", () => process.exit());
-
-async function nextTurn(): Promise<void> {
-  process.send!("waiting");
-  await once(process, "message");
-}
 
 /** Returns the number of calls. */
 async function drive(callers: readonly Caller[]): Promise<number> {
@@ -43,12 +37,13 @@ async function drive(callers: readonly Caller[]): Promise<number> {
   return calls;
 }
 
-function usage({ kind }: Load) {
+async function usage({ kind }: Load) {
   const replicas = site.replicas.map(({ pid }) => pid!);
   const sum = (pids: number[], of: (pid: number) => number | null | undefined): number =>
     pids.reduce((total, pid) => total + (of(pid) ?? Number.NaN), 0);
   const cpuUs = (pids: number[]): number => 1e6 * sum(pids, (pid) => processUsage(pid)?.cpuS);
   return {
+    writes: await site.writes(),
     seconds: performance.now() / 1000,
     requests: site.requests,
     callerUs: cpuUs([kind === "http" ? site.gateway!.pid! : process.pid]),
@@ -59,14 +54,14 @@ function usage({ kind }: Load) {
 
 async function measure(name: string, phase: Phase, callers: readonly Caller[]): Promise<Figures> {
   const load = loads[name]!;
-  type Usage = ReturnType<typeof usage>;
+  type Usage = Awaited<ReturnType<typeof usage>>;
   const spans: { before: Usage; after: Usage }[] = [];
   let calls = 0;
   while (spans.length < (phase === "warm" ? turns : 1)) {
     await nextTurn();
-    const before = usage(load);
+    const before = await usage(load);
     calls += await drive(callers);
-    spans.push({ before, after: usage(load) });
+    spans.push({ before, after: await usage(load) });
   }
   await nextTurn();
   const perCall = (field: keyof Usage): number =>
@@ -79,6 +74,7 @@ async function measure(name: string, phase: Phase, callers: readonly Caller[]): 
     replicasUs: load.kind === "embedded" ? null : perCall("replicasUs"),
     callsPerRequest: load.kind === "library" ? 1 / perCall("requests") : null,
     writtenBytes: perCall("writtenBytes"),
+    writesPerSecond: load.kind === "embedded" ? null : perCall("writes") / perCall("seconds"),
   };
 }
 

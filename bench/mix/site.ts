@@ -4,7 +4,9 @@
  *
  * Invariant: data files and shops outlast a restart. Processes, clients and connections do not.
  */
+import { once } from "node:events";
 import { createRequire } from "node:module";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,9 +14,11 @@ import type * as booksModule from "../../src/books/index.ts";
 import type * as clientModule from "../../src/client/index.ts";
 import { processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import { freePorts } from "../../test/support/ports.ts";
+import { FaultyNetwork } from "../../test/support/processes/faulty-network.ts";
 import { Connection } from "../gateway/load.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
-import { Shop, times } from "./shop.ts";
+import { random, Shop, times } from "./shop.ts";
+import type { VolumeLimits } from "./volume.ts";
 
 export interface OpenShop {
   readonly shop: Shop;
@@ -22,17 +26,26 @@ export interface OpenShop {
   readonly isNew: boolean;
 }
 
+interface Equipment {
+  /** The replicas use simulated volumes instead of the disk. */
+  volumes?: VolumeLimits | undefined;
+  /** The replicas reach each other through `network`. */
+  readonly proxies?: boolean;
+}
+
 export class Site {
   /** Of all clients in this process. */
   requests = 0;
   replicas: Program[] = [];
   gateway: Program | undefined;
+  network: FaultyNetwork | undefined;
   private readonly library: typeof booksModule & typeof clientModule;
   private readonly folder = temporaryFolder(tmpdir());
   readonly files = times(3, (replica) => join(this.folder, `replica-${replica}`));
   private readonly shops = new Map<string, Shop>();
   private local: OpenShop | undefined;
   private ports: number[] = [];
+  private volumePorts: number[] = [];
   private httpPort = 0;
   /** The first is shared by all books. */
   private readonly clients: ReturnType<typeof clientModule.createClient>[] = [];
@@ -42,6 +55,7 @@ export class Site {
   constructor(
     private readonly build: string,
     private readonly caches: readonly string[],
+    private readonly equipment: Equipment = {},
   ) {
     const require = createRequire(join(build, "package.json"));
     this.library = { ...require("pacioli/client"), ...require("pacioli/books") };
@@ -50,18 +64,49 @@ export class Site {
   async format(): Promise<void> {
     const words = ["format", "--cluster=0", `--replica-count=${this.files.length}`];
     await Promise.all(
-      this.files.map((file, at) => this.run(...words, `--replica=${at}`, file).output()),
+      this.files.map((file, at) => this.run([...words, `--replica=${at}`, file]).output()),
     );
   }
 
   async start(): Promise<void> {
-    this.ports = await freePorts(this.files.length + 1);
+    this.ports = await freePorts(2 * this.files.length + 1);
     this.httpPort = this.ports.pop()!;
-    this.replicas = await Promise.all(
-      this.files.map((file) => this.serve("start", ...this.caches, file)),
-    );
+    this.volumePorts = this.ports.splice(this.files.length);
+    const { proxies, volumes } = this.equipment;
+    if (proxies) this.network = await FaultyNetwork.open(this.ports, random);
+    this.replicas = await Promise.all(this.files.map((_, replica) => this.startReplica(replica)));
+    if (volumes !== undefined) await this.limitVolumes(volumes);
     // A replica listens before the cluster has a primary.
     await this.newClient().lookupAccounts([1n]);
+  }
+
+  private startReplica(replica: number): Promise<Program> {
+    const addresses = this.network?.addressesOf(replica) ?? this.ports;
+    const words = ["start", `--addresses=${addresses}`, ...this.caches, this.files[replica]!];
+    if (this.equipment.volumes === undefined) return this.serve(words);
+    const preload = new URL("on-volume.js", import.meta.url);
+    return this.serve([...words, "--backend=portable", "--direct-io=off"], {
+      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${preload}`,
+      VOLUME_PORT: `${this.volumePorts[replica]}`,
+      // So that the volume gets many calls at once, as it would through io_uring.
+      UV_THREADPOOL_SIZE: "64",
+    });
+  }
+
+  /** Returns the mean of the replicas' writes since their start. */
+  async limitVolumes(limits: VolumeLimits): Promise<number> {
+    this.equipment.volumes = limits;
+    const counts = this.volumePorts.map(async (port) => {
+      const socket = connect(port, "127.0.0.1").end(JSON.stringify(limits));
+      return Number(`${await once(socket, "data")}`);
+    });
+    return (await Promise.all(counts)).reduce((sum, count) => sum + count) / counts.length;
+  }
+
+  /** The same mean, or NaN on a real disk. */
+  async writes(): Promise<number> {
+    const { volumes } = this.equipment;
+    return volumes === undefined ? Number.NaN : await this.limitVolumes(volumes);
   }
 
   async restart(): Promise<void> {
@@ -85,6 +130,7 @@ export class Site {
     for (const each of [...this.connections.splice(0), ...this.clients.splice(0)]) each.destroy();
     await Promise.all([this.gateway, ...this.replicas].map((each) => each?.stop("SIGTERM")));
     this.gateway = undefined;
+    await this.network?.close();
   }
 
   /** Checks every book, and stops for good. */
@@ -97,10 +143,10 @@ export class Site {
     await this.stop();
   }
 
-  newClient() {
+  newClient(ports = this.ports) {
     const client = this.library.createClient({
       cluster_id: 0n,
-      replica_addresses: this.ports,
+      replica_addresses: ports,
       timeoutMs: 120_000,
       onRequest: () => {
         this.requests += 1;
@@ -132,18 +178,20 @@ export class Site {
   }
 
   async connect(count: number): Promise<Connection[]> {
-    this.gateway ??= await this.serve("gateway", `--listen=${this.httpPort}`, "--timeout=30");
+    const words = [`--addresses=${this.ports}`, `--listen=${this.httpPort}`, "--timeout=30"];
+    this.gateway ??= await this.serve(["gateway", ...words]);
     const connections = times(count, () => new Connection(this.httpPort));
     this.connections.push(...connections);
     return connections;
   }
 
-  private run(...words: string[]): Program {
-    return new Program([process.execPath, join(this.build, "scripts", "pacioli.mjs"), ...words]);
+  private run(words: readonly string[], variables: NodeJS.ProcessEnv = {}): Program {
+    const command = [process.execPath, join(this.build, "scripts", "pacioli.mjs"), ...words];
+    return new Program(command, { env: { ...process.env, ...variables } });
   }
 
-  private async serve(command: string, ...words: string[]): Promise<Program> {
-    const program = this.run(command, `--addresses=${this.ports}`, ...words);
+  private async serve(words: readonly string[], variables?: NodeJS.ProcessEnv): Promise<Program> {
+    const program = this.run(words, variables);
     await program.printed("listening on");
     // A crash is an unhandled rejection, which ends the benchmark.
     void program.output();

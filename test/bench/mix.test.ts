@@ -19,7 +19,7 @@ test("a shop notices a purchase that was not booked", async () => {
 test("the table has the medians of each phase, and the median of the ratios to the other build", () => {
   const others = { callerUs: 7, replicasUs: null, callsPerRequest: null, writtenBytes: null };
   const rounds = (phase: Phase, ...rates: number[]): Figures[] =>
-    rates.map((perSecond) => ({ load: "a", phase, perSecond, ...others }));
+    rates.map((perSecond) => ({ load: "a", phase, perSecond, writesPerSecond: null, ...others }));
   const table = tableOf(
     [...rounds("warm", 90, 10, 30), ...rounds("cold", 1)],
     [...rounds("cold", 2), ...rounds("warm", 20, 5, 21)],

@@ -70,14 +70,16 @@ class Lane {
     if (faults.held) return;
     let budget = faults.slowBytes === 0 ? Number.POSITIVE_INFINITY : faults.slowBytes;
     const now = performance.now();
-    while (this.waiting.length > 0 && budget > 0 && this.waiting[0]!.dueMs <= now) {
+    // Timers take whole milliseconds, so a delay is rounded.
+    while (this.waiting.length > 0 && budget > 0 && this.waiting[0]!.dueMs < now + 0.5) {
       budget -= this.pass(budget);
     }
     if (this.waiting.length > 0) {
+      const waitMs = faults.slowBytes === 0 ? Math.round(this.waiting[0]!.dueMs - now) : stepMs;
       this.timer = setTimeout(() => {
         this.timer = null;
         this.pump();
-      }, stepMs);
+      }, waitMs);
     } else if (this.sourceEnded) {
       this.done = true;
       this.sink.destroy();
