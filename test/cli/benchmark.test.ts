@@ -146,6 +146,20 @@ describe("a load", () => {
   });
 });
 
+test("at a fixed rate, a stall counts in the latency of every batch that fell due during it", async () => {
+  const load = { rate: 10_000, batch: 10, transfers: 95, pendingShare: 20 };
+  const { options } = await prepare({ dropEvery: 7 }, load);
+  const fromMs: number[] = [];
+  const result = await new Runner(options, { ...hooks, onBatch: (_, ms) => fromMs.push(ms) }).run();
+  // The last batches waited for a retry, and still count from their places in the schedule.
+  expect(fromMs[9]! - fromMs[0]!).toBeCloseTo(9, 3);
+  const report = { options, result, server: undefined };
+  expect(reportText(report)).toMatch(
+    /^offered +10,000 transfers\/s; [1-9] batches waited for a free client$/m,
+  );
+  expect(JSON.parse(reportJson(report))).toMatchObject({ rate: 10_000, batches: 10, ok: true });
+});
+
 test("the longest gap is the longest time between replies, or before the first", async () => {
   for (const clients of [1, 3]) {
     const { options } = await prepare({ dropEvery: 7 }, { clients, batch: 50 });

@@ -32,6 +32,7 @@ const batchMax = eventMax(Operation.createTransfers, messageBodySizeMax);
 const smallBatch = 100;
 const transfersDefault = 1_000_000;
 const transfersDefaultSmall = 50_000;
+const rateSecondsDefault = 10;
 
 const options = {
   accounts: integer({ help: "Accounts", min: 2, max: 100_000_000, initial: 10_000 }),
@@ -39,9 +40,20 @@ const options = {
     help: "Transfers",
     min: 1,
     max: 10_000_000_000,
-    defaultText: "1000000, or 50000 with a --batch below 100",
+    defaultText: "1000000, or 50000 with a --batch below 100, or 10 seconds of --rate",
   }),
-  batch: integer({ help: "Transfers in one request", min: 1, max: batchMax, initial: batchMax }),
+  batch: integer({
+    help: "Transfers in one request",
+    min: 1,
+    max: batchMax,
+    defaultText: `${batchMax}, or 1 with --rate`,
+  }),
+  rate: integer({
+    help: "Offer this many transfers a second, and measure latency from when each batch was due",
+    min: 1,
+    max: 100_000_000,
+    defaultText: "as fast as the server answers",
+  }),
   clients: integer({
     help: "Clients, each with a session, a connection and one request in flight",
     min: 1,
@@ -108,8 +120,8 @@ export const benchmarkCommand = defineCommand({
   name: "benchmark",
   summary: "Measure throughput and latency",
   description:
-    "Creates accounts and transfers over TCP as fast as the server answers, checks that every " +
-    "event was created and that debits equal credits, and prints throughput and the latency of " +
+    "Creates accounts and transfers over TCP as fast as the server answers or at --rate, " +
+    "checks that every event was created and that debits equal credits, and prints throughput and the latency of " +
     "batches. Without --addresses it formats and starts its own server on a temporary data " +
     "file and removes it afterwards.",
   options,
@@ -120,6 +132,7 @@ export const benchmarkCommand = defineCommand({
     "pacioli benchmark --batch=1 --clients=32 --request-grouping=off",
     "pacioli benchmark --addresses=3001 --pending-share=50 --id-order=random",
     "pacioli benchmark --addresses=3001,3002,3003",
+    "pacioli benchmark --addresses=3001,3002,3003 --rate=500 --clients=16",
     "pacioli benchmark --addresses=3001 --tls-ca=ca.pem --tls-cert=client.pem --tls-key=client.key",
   ],
   async run(values, _positionals, terminal, parsed) {
@@ -128,13 +141,16 @@ export const benchmarkCommand = defineCommand({
         `--hot-accounts=${values["hot-accounts"]} is more than --accounts=${values.accounts}.`,
       );
     }
+    const { rate, batch = rate === undefined ? batchMax : 1 } = values;
+    const unpaced = batch < smallBatch ? transfersDefaultSmall : transfersDefault;
     const transfers =
-      values.transfers ?? (values.batch < smallBatch ? transfersDefaultSmall : transfersDefault);
+      values.transfers ?? (rate === undefined ? unpaced : rate * rateSecondsDefault);
     const load = {
       cluster: values.cluster,
       accounts: values.accounts,
       transfers,
-      batch: values.batch,
+      batch,
+      rate,
       clients: values.clients,
       idOrder: values["id-order"],
       pendingShare: values["pending-share"],

@@ -24,8 +24,10 @@ export interface Report {
   readonly server: ServerFigures | undefined;
 }
 
-function transfersPerSecond(report: Report): number {
-  return report.options.transfers / (report.result.transfersMs / 1000);
+function transfersPerSecond({ options, result }: Report): number {
+  const reached = options.transfers / (result.transfersMs / 1000);
+  // A run at a fixed rate can end before the interval of its last batch does.
+  return Math.min(reached, options.rate ?? reached);
 }
 
 /** An error message if the run's results were not all correct. */
@@ -71,6 +73,10 @@ export function reportText(report: Report): string {
       `${formatMilliseconds(result.transfersMs)} (accounts: ${formatMilliseconds(result.accountsMs)})`,
     ],
   ];
+  if (options.rate !== undefined) {
+    const delayed = `${plural(result.batchesDelayed, "batch", "batches")} waited for a free client`;
+    facts.splice(1, 0, ["offered", `${count(options.rate)} transfers/s; ${delayed}`]);
+  }
   if (server !== undefined) {
     facts.push([
       "server",
@@ -102,6 +108,7 @@ export function reportJson(report: Report): string {
     accounts: options.accounts,
     clients: options.clients,
     batch: options.batch,
+    rate: options.rate ?? null,
     idOrder: options.idOrder,
     pendingShare: options.pendingShare,
     hotAccounts: options.hotAccounts,
@@ -110,6 +117,7 @@ export function reportJson(report: Report): string {
     transfersMs: result.transfersMs,
     accountsMs: result.accountsMs,
     batches: result.batches,
+    batchesDelayed: result.batchesDelayed,
     latencyMs: { p50: result.latencyP50Ms, p99: result.latencyP99Ms, max: result.latencyMaxMs },
     longestGap: { ms: result.gapMs, atMs: result.gapAtMs },
     generatorCpuS: result.generatorCpuS,

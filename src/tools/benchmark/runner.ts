@@ -1,6 +1,6 @@
 /**
  * One run of the benchmark against a server that listens: registers the clients, creates the
- * accounts, drives the transfers with every client always having one request in flight, and
+ * accounts, drives the transfers with every client always having one request in flight or at a fixed rate, and
  * compares the balances with the totals that the workload kept.
  */
 import { headerSize } from "../../core/limits.ts";
@@ -9,6 +9,7 @@ import { eventMax, Operation, operationResultSize } from "../../protocol/operati
 import { statusCreated } from "../../protocol/status.ts";
 import { Latencies } from "./latencies.ts";
 import { RequestBuffer } from "./request-buffer.ts";
+import { Schedule } from "./schedule.ts";
 import { LoadSession, type SessionEvents, type Target } from "./session.ts";
 import { PendingBatch, Workload, type WorkloadOptions } from "./workload.ts";
 
@@ -27,6 +28,8 @@ const registeringMax = 32;
 export interface RunOptions extends WorkloadOptions, Target {
   readonly clients: number;
   readonly batch: number;
+  /** Transfers a second. Default: as many as the server takes. */
+  readonly rate?: number | undefined;
 }
 
 type Phase = "accounts" | "transfers" | "balances";
@@ -38,7 +41,7 @@ interface RunHooks {
   onProgress(phase: Phase, done: number, all: number): void;
   /**
    * Called for each batch of transfers when its reply arrives. Milliseconds.
-   * @param sentMs - Since the first batch was sent.
+   * @param sentMs - Since the first batch was sent. With a rate, a late batch counts as sent when it was due.
    */
   onBatch(client: number, sentMs: number, latencyMs: number, events: number): void;
   /**
@@ -60,6 +63,8 @@ export interface RunResult {
   readonly accountsMs: number;
   readonly transfersMs: number;
   readonly batches: number;
+  /** With a rate: those that had to wait for a free client. */
+  readonly batchesDelayed: number;
   /** Of whole batches, in milliseconds. */
   readonly latencyP50Ms: number;
   readonly latencyP99Ms: number;
@@ -86,6 +91,8 @@ interface Client {
   current: 0 | 1;
   /** The other buffer holds a batch that waits to be sent. */
   filled: boolean;
+  /** How long after it was due the batch in flight was sent. */
+  lateMs: number;
 }
 
 export class Runner {
@@ -93,6 +100,7 @@ export class Runner {
   private readonly sessions: LoadSession[] = [];
   private readonly refused = new Map<number, number>();
   private readonly latencies = new Latencies();
+  private schedule: Schedule<Client> | null = null;
   /** What `onReply` does in the present phase. */
   private handleReply: (session: LoadSession) => void = () => {};
   private handleFailure: (error: Error) => void = () => {};
@@ -125,6 +133,7 @@ export class Runner {
       });
     } finally {
       clearInterval(timer);
+      this.schedule?.stop();
       for (const session of this.sessions) session.close();
     }
   }
@@ -158,6 +167,7 @@ export class Runner {
       accountsMs,
       transfersMs,
       batches: this.latencies.count,
+      batchesDelayed: this.schedule?.delayed ?? 0,
       latencyP50Ms: p50,
       latencyP99Ms: p99,
       latencyMaxMs: max,
@@ -252,7 +262,7 @@ export class Runner {
   }
 
   private createTransfers(startMs: number): Promise<void> {
-    const { batch } = this.options;
+    const { batch, rate } = this.options;
     const clients = this.sessions.map(
       (session): Client => ({
         session,
@@ -263,6 +273,7 @@ export class Runner {
         pending: new PendingBatch(batch),
         current: 0,
         filled: false,
+        lateMs: 0,
       }),
     );
     return new Promise((resolve) => {
@@ -271,25 +282,33 @@ export class Runner {
       this.handleReply = (session) => {
         const client = clients[session.index]!;
         const events = client.buffers[client.current].events;
-        const { latencyMs } = session;
+        const sentAtMs = session.sentAtMs - client.lateMs;
+        const latencyMs = session.latencyMs + client.lateMs;
         this.latencies.add(latencyMs);
-        this.noteReply(session.sentAtMs + latencyMs);
-        this.hooks.onBatch(session.index, session.sentAtMs - startMs, latencyMs, events);
+        this.noteReply(sentAtMs + latencyMs);
+        this.hooks.onBatch(session.index, sentAtMs - startMs, latencyMs, events);
         this.checkResults(session, events);
         this.done += events;
         if (client.filled) {
-          this.sendFilled(client);
+          if (this.schedule === null) this.sendFilled(client);
+          else this.schedule.release(client);
         } else {
           busy -= 1;
           if (busy === 0) resolve();
         }
       };
       for (const client of clients) this.fillNext(client);
-      for (const client of clients) {
-        if (!client.filled) break; // Fewer batches than clients.
-        busy += 1;
-        this.sendFilled(client);
+      // There may be fewer batches than clients.
+      const senders = clients.filter(({ filled }) => filled);
+      busy = senders.length;
+      if (rate === undefined) {
+        for (const client of senders) this.sendFilled(client);
+        return;
       }
+      this.schedule = new Schedule(senders, (1000 * batch) / rate, (client, dueMs) => {
+        this.sendFilled(client);
+        client.lateMs = Math.max(0, client.session.sentAtMs - dueMs);
+      });
     });
   }
 
