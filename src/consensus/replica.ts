@@ -597,6 +597,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
     if (!this.stateOpen) this.tickOpening();
     this.reads.tick();
+    const { waitReason } = this.reads;
+    if (waitReason !== null) this.counters.readWaitTicks[waitReason] += 1;
     // Resume work that waited for a free message or read slot.
     this.execution.drain();
     if (this.isNormalPrimary) this.primary.tick();

@@ -117,6 +117,18 @@ export class Counters {
     overdue_holds: 0,
   };
 
+  /** Ticks that found the oldest read waiting, by the answer of `WaitingReads.waitReason`. */
+  readonly readWaitTicks = {
+    view_change: 0,
+    primary: 0,
+    quorum: 0,
+    overdue_holds: 0,
+    commit: 0,
+    execution: 0,
+    replies: 0,
+    session: 0,
+  };
+
   readonly logRepair = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
 
   /** Damage that the scrubber found outside the grid: copies, sectors, prepares and slots. */

@@ -384,3 +384,25 @@ test("reads that follow each other closely share the next round", () => {
   expect(world.questionsOf(leader)).toHaveLength(4);
   expect(readers.map(({ inFlight }) => inFlight)).toEqual([null, null]);
 });
+
+test("each tick counts why a member's oldest read waits", () => {
+  const { world, member, leader, first, second } = withLagging("follower");
+  const counted = ({ replica }: Node): string[] => {
+    const before: Record<string, number> = { ...replica.counters.readWaitTicks };
+    world.tick();
+    const after = Object.entries(replica.counters.readWaitTicks);
+    return after.flatMap(([reason, ticks]) => (ticks > before[reason]! ? reason : []));
+  };
+  world.write();
+  world.delays = ({ isAnswer }) => isAnswer;
+  world.read(first, leader);
+  world.read(second, member);
+  expect([counted(leader), counted(member)]).toEqual([["quorum"], ["primary"]]);
+  world.delays = () => false;
+  world.wait(repeatSeconds);
+  expect([counted(leader), counted(member)]).toEqual([[], ["execution"]]);
+  world.lost.add(Command.prepareOk);
+  leader.replica.pulses.fillTo(leader.replica.op + 1);
+  world.read(first, leader);
+  expect(counted(leader)).toEqual(["commit"]);
+});

@@ -56,14 +56,18 @@ test("the manual lists every metric with its labels", () => {
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(labels));
 });
 
-test("the manual explains every reason to wait, and the metric shows its ticks as seconds", () => {
-  const section = page.split("### ").find((text) => text.startsWith("Why requests wait"))!;
+test.each([
+  ["requests", "pacioli_queue_wait_seconds_total", "clock"],
+  ["reads", "pacioli_read_wait_seconds_total", "quorum"],
+])("the manual explains why %s wait, and %s shows ticks as seconds", (what, metric, counted) => {
+  const section = page.split("### ").find((text) => text.startsWith(`Why ${what} wait`))!;
   const reasons = [...section.matchAll(/^\| `(\w+)`/gm)].map(([, reason]) => reason);
   const counters = new Counters();
   counters.waitTicks.clock = 150;
-  const figure = counterFigures.find(({ name }) => name === "pacioli_queue_wait_seconds_total")!;
+  counters.readWaitTicks.quorum = 150;
+  const figure = counterFigures.find(({ name }) => name === metric)!;
   expect(figure.read({ counters, io: createStats(), blocksLost: 0 })).toEqual(
-    reasons.map((reason) => [{ reason }, reason === "clock" ? 1.5 : 0]),
+    reasons.map((reason) => [{ reason }, reason === counted ? 1.5 : 0]),
   );
 });
 

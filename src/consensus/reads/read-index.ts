@@ -18,6 +18,7 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import type { Counters } from "../../core/counters.ts";
 import { formatLevel } from "../../core/format-level.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
 import { frame } from "../../wire/header.ts";
@@ -30,9 +31,12 @@ import { Timer } from "../timers.ts";
 
 type Parts = Pick<
   ConsensusParts,
-  "execution" | "peers" | "primary" | "reads" | "repair" | "state" | "watch"
+  "execution" | "peers" | "primary" | "progress" | "reads" | "repair" | "state" | "watch"
 >;
 type Options = Pick<ReplicaOptions, "seed" | "sessions" | "time">;
+
+/** docs/operating/monitoring.md explains each. */
+export type ReadWaitReason = keyof Counters["readWaitTicks"];
 
 const { word } = readIndexHeader;
 
@@ -105,6 +109,14 @@ export class ReadIndex {
   private get isOpen(): boolean {
     const { view, status } = this.state;
     return this.closed < this.begun && this.view === view && status === Status.normal;
+  }
+
+  /** Why a read has no index yet, or null if its round is only about to begin. */
+  get waitReason(): ReadWaitReason | null {
+    if (!this.state.isPrimary) return "primary";
+    if (!this.isOpen) return this.parts.progress.isCutOff ? "quorum" : null;
+    if (!this.hasQuorum) return "quorum";
+    return this.round(this.closed + 1).awaitsHolds ? "overdue_holds" : "commit";
   }
 
   /** Once per loop turn, so that the reads of a turn share a round. */

@@ -25,6 +25,7 @@ import { isExtra, laneIndex, lanesMax } from "../../wire/window.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { Status } from "../replica-state.ts";
+import type { ReadWaitReason } from "./read-index.ts";
 
 /** Reads pause this long while messages for replies are scarce. After that, slow clients lose theirs: 50 ms. */
 const scarceTicksMax = 5;
@@ -180,6 +181,16 @@ export class WaitingReads {
     const { state } = this.parts;
     if (this.end.next.op > state.commitMin || state.status !== Status.normal) return false;
     return !this.repliesAreScarce || this.scarceTicks >= scarceTicksMax;
+  }
+
+  /** Of the oldest read, or null. Only the metrics depend on it. */
+  get waitReason(): ReadWaitReason | null {
+    const { state, readIndex } = this.parts;
+    const { op } = this.end.next;
+    if (this.length === 0) return this.parked > 0 ? "session" : null;
+    if (state.status !== Status.normal) return "view_change";
+    if (op === unknown) return readIndex.waitReason;
+    return op > state.commitMin || this.isReady ? "execution" : "replies";
   }
 
   /** One round can release more reads than there are messages for replies. Sends give them back within a loop turn. */

@@ -68,11 +68,13 @@ export const counterFigures: readonly Figure<Counts>[] = [
     name: "pacioli_queue_wait_seconds_total",
     help: "Time for which the first request in the primary's queue has waited, sampled every 10 ms.",
     labels: ["reason"],
-    read: ({ counters }) =>
-      Object.entries(counters.waitTicks).map(([reason, ticks]) => [
-        { reason },
-        (ticks * tickMs) / 1000,
-      ]),
+    read: ({ counters }) => secondsByReason(counters.waitTicks),
+  },
+  {
+    name: "pacioli_read_wait_seconds_total",
+    help: "Time for which the oldest read on this member has waited, sampled every 10 ms.",
+    labels: ["reason"],
+    read: ({ counters }) => secondsByReason(counters.readWaitTicks),
   },
   {
     name: "pacioli_refusals_total",
@@ -279,3 +281,7 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     read: ({ parts }) => parts.scrubSchedule.ageSeconds,
   },
 ];
+
+function secondsByReason(ticks: Readonly<Record<string, number>>): [{ reason: string }, number][] {
+  return Object.entries(ticks).map(([reason, count]) => [{ reason }, (count * tickMs) / 1000]);
+}
