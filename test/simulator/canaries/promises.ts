@@ -50,15 +50,9 @@ const headerBesidePrepare: Canary = {
   replicasMin: 2,
   install({ journal }) {
     const writes = journal["writes"];
-    const start = writes.start.bind(writes);
+    writes.holds = () => false;
     // The assertion shares the bug, so that a checker has to find it.
     writes.headerRing.isBusy = () => false;
-    const first = writes["first"];
-    writes.start = (buffer, onDurable) => {
-      writes["first"] = () => null;
-      start(buffer, onDurable);
-      writes["first"] = first;
-    };
   },
 };
 
