@@ -1,7 +1,7 @@
 /**
  * Executes prepares in op order, one at a time. For each request in a prepare it prefetches (which may wait for the
  * disk), commits, builds the reply, records it in the session table and delivers it. `register` and `noop` execute
- * here; the state machine executes ledger operations and the pulse.
+ * here; the state machine executes ledger operations, the pulse, and before them the op's expiry step (wire/expiry.ts).
  *
  * A prepare may execute ahead of its commit if it is certain to commit unless this process ends. Its first request
  * changes the ledger, but every visible effect waits for `release`.
@@ -36,6 +36,7 @@ import {
   registerReplyBodySize,
 } from "../protocol/operations.ts";
 import { beginReply, ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
+import { expiryRows, isExpiryPulse, noExpiry } from "../wire/expiry.ts";
 import { frame, prepareHeader, replyHeader, requestHeader } from "../wire/header.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { OpenQueries } from "./clients/open-queries.ts";
@@ -75,13 +76,14 @@ export class Executor {
   private onDone: (() => void) | null = null;
   private readonly fields = new ReplyFields();
   private readonly readTime = new Uint32Array(2);
+  private readonly cutoff = new Uint32Array(2);
   /** A read runs between two ops. The header of its reply is in place. */
   private reading = false;
   /** The prepare under way is committed: what its requests did may be seen. */
   private committed = true;
   /** A request has changed the ledger, and its reply waits for `release`. */
   private withheld = false;
-  /** The request does not reach the ledger: it is skipped, or a query whose reply this replica would not send. */
+  /** The request does not reach the ledger: it is skipped, a query that gets no reply here, or a pulse with a step. */
   private passedOver = false;
   /** The request is a write that its window does not let execute. */
   private skipped = false;
@@ -120,10 +122,24 @@ export class Executor {
     this.prepare = prepare;
     this.committed = committed;
     this.onDone = onDone;
-    if (!this.run()) return false;
+    if (!this.endHolds(prepare) || !this.run()) return false;
     this.onDone = null;
     return true;
   }
+
+  /** The op's expiry step. Returns false if it waits for the disk. */
+  private endHolds({ bytes, words }: Message): boolean {
+    const { stateMachine } = this.options;
+    const rows = expiryRows(bytes);
+    const end = prepareHeader.word.timestamp;
+    stateMachine.beginOp();
+    // Finding the cutoff reads the whole body.
+    if (rows === noExpiry || !stateMachine.holdDue(words[end]!, words[end + 1]!)) return true;
+    this.requests.copyCutoff(this.cutoff);
+    return stateMachine.endHolds(this.cutoff, rows, this.onHoldsEnded);
+  }
+
+  private readonly onHoldsEnded = (): void => this.goOn();
 
   /** The prepare that is being executed ahead is committed: `onDone` may be called synchronously. */
   release(): void {
@@ -152,8 +168,9 @@ export class Executor {
     const { words, clientAt, previous } = requests;
     this.skipped = previous !== 0 && sessions.skips(sessions.find(words, clientAt), previous);
     this.passedOver = this.skipped || (isRead(requests.operation) && !this.options.answers());
-    if (this.passedOver || !ofStateMachine(requests.operation)) return true;
     assert(this.prepare !== null, "a prepare is being executed");
+    this.passedOver ||= isExpiryPulse(this.prepare.bytes);
+    if (this.passedOver || !ofStateMachine(requests.operation)) return true;
     return this.options.stateMachine.prefetch(
       requests.operation,
       requests.timestamp[0]!,

@@ -21,9 +21,10 @@ import { headerSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { opGapNs } from "../protocol/books/format.ts";
-import { mayPostEntries, Operation, pulseExpiryMax } from "../protocol/operations.ts";
+import { eventsMax, mayPostEntries, Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
+import { expiryLeadNs, isExpiryPulse, noExpiry, writeExpiryRows } from "../wire/expiry.ts";
 import { FitnessFlag } from "../wire/fitness-message.ts";
 import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
@@ -36,6 +37,7 @@ import {
   RequestQueue,
   writePrepare,
 } from "./clients/request-queue.ts";
+import { DueHolds } from "./due-holds.ts";
 import { HoldGate } from "./hold-gate.ts";
 import { ownPrepareSizeMax, writeOwnPrepare } from "./log/own-prepares.ts";
 import { Pipeline } from "./log/pipeline.ts";
@@ -102,6 +104,7 @@ export class Primary {
   private readonly state: ReplicaState;
   private readonly pipeline = new Pipeline();
   private readonly queue: RequestQueue;
+  private readonly holds: DueHolds;
   private readonly gate: HoldGate;
   private readonly requests: PrepareRequests;
   readonly clientsInFlight: ClientsInFlight;
@@ -130,6 +133,8 @@ export class Primary {
   private queuedBeforeUpgrade = 0;
   private readonly wall = new Uint32Array(2);
   private readonly fields;
+  /** Where the op of `fields` begins. */
+  private readonly base = new Uint32Array(2);
   private readonly heartbeat = new Timer({ ticks: heartbeatTicks });
   private readonly repeat: Timer;
 
@@ -140,7 +145,8 @@ export class Primary {
     this.state = parts.state;
     this.counters = options.counters.primary;
     this.queue = new RequestQueue(options.pool, options.requestQueueMax, options.grouping);
-    this.gate = new HoldGate(this.state, this.queue, this.pipeline, options.stateMachine);
+    this.holds = new DueHolds(this.state, this.pipeline, options.stateMachine);
+    this.gate = new HoldGate(this.holds, this.queue, options.stateMachine);
     const prepares = options.requestQueueMax + pipelinePrepareMax;
     this.clientsInFlight = new ClientsInFlight(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
@@ -225,6 +231,7 @@ export class Primary {
       this.queue.recycle(item);
     }
     this.clientsInFlight.clear();
+    this.holds.reset();
     this.gate.waiting = 0;
     this.waitsFor = null;
     this.pulseInFlight = false;
@@ -291,15 +298,17 @@ export class Primary {
     return Math.max(this.state.commitMax, this.readFloor, pulse);
   }
 
-  /** Whether a read with this index must wait for overdue holds of books. @param since - See `HoldGate.delaysRead`. */
+  /** Whether a read with this index must wait for overdue holds of books. @param since - See `DueHolds.delayRead`. */
   delaysRead(op: number, since: Uint32Array): boolean {
     const { wall } = this;
     const isClusterTime = this.parts.clock.wallNs(wall, 0);
     // The own clock is good enough to decide whether to wait for the cluster's.
     if (!isClusterTime) this.options.time.wallNs(wall, 0);
     if (this.parts.pulses.paused) return false;
-    if (!this.gate.delaysRead(op, wall, since, isClusterTime)) return false;
-    if (this.parts.clock.wallNs(wall, 0)) this.pulseAt(wall);
+    if (!this.holds.delayRead(op, wall, since, isClusterTime)) return false;
+    if (!this.parts.clock.wallNs(wall, 0)) return true;
+    this.pulseAt(wall);
+    if (this.expiresInOps && this.holds.needPulseForRead(since)) this.pulseForHolds();
     return true;
   }
 
@@ -314,20 +323,55 @@ export class Primary {
       const meetsHolds = reason === "overdue_holds";
       // While pulses are paused, no hold ends, so waiting for that would block the queue.
       if (reason !== null && !(meetsHolds && this.parts.pulses.paused)) {
+        if (meetsHolds && this.pulseBefore(this.queue.peek()!)) continue;
         this.waitsFor = reason;
-        if (meetsHolds && !this.pulseInFlight && this.gate.needsPulse(this.wall))
-          this.pulseForGate();
         return;
       }
       const item = this.queue.shift();
       this.gate.onShifted();
       if (meetsHolds && item.postsEntries) this.drop(item);
       else this.prepare(item);
+      this.holds.followsPulse = false;
       this.queue.recycle(item);
       if (this.queuedBeforeUpgrade === 0) continue;
       this.queuedBeforeUpgrade -= 1;
       this.readFloor = this.state.op;
     }
+  }
+
+  private get expiresInOps(): boolean {
+    return formatLevel(this.state.headLevel)!.expiresInOps;
+  }
+
+  /** Whether the queue's first item needs a pulse before it. */
+  private meetsHolds(item: PendingPrepare): boolean {
+    const { holds, wall } = this;
+    if (!this.expiresInOps) return !this.gate.admits(wall);
+    if (!item.postsEntries) return false;
+    if (this.parts.pulses.paused) return holds.meetNextOp(wall);
+    // The ledger would skip its entries again and again, and client libraries give up after 100 such replies.
+    return this.options.stateMachine.leftOverdueHolds || holds.needPulseBefore(item, wall);
+  }
+
+  /** Logs that pulse, unless it is under way. Returns true if the item need not wait for its commit. */
+  private pulseBefore(item: PendingPrepare): boolean {
+    if (!this.expiresInOps) {
+      if (!this.pulseInFlight && this.gate.needsPulse(this.wall)) this.pulseForGate();
+      return false;
+    }
+    if (this.options.stateMachine.leftOverdueHolds) {
+      this.pulseIfDue();
+      return false;
+    }
+    // A request that joined it would get a time before its arrival.
+    item.closed = true;
+    this.holds.followsPulse = this.pulseForHolds();
+    return this.holds.followsPulse;
+  }
+
+  /** Prepares a pulse that only ends the holds that are due at `wall`. Any other pads the indexes if it finds none. */
+  private pulseForHolds(): boolean {
+    return this.prepareOwn(null, true, eventsMax);
   }
 
   /**
@@ -359,7 +403,7 @@ export class Primary {
     if (reason !== null) return reason;
     if (this.gathers(item)) return "gathering";
     if (!this.parts.clock.wallNs(this.wall, 0)) return "clock";
-    return this.gate.admits(this.wall) ? null : "overdue_holds";
+    return this.meetsHolds(item) ? "overdue_holds" : null;
   }
 
   /** The rules that delay the primary's own ops too. After null, the next op's checkpoint id is in `fields`. */
@@ -404,17 +448,24 @@ export class Primary {
       target[0] = wall[0]!;
       target[1] = wall[1]!;
     }
+    this.base.set(target);
     u64AddNumber(target, 0, target[0]!, target[1]!, span);
     assert(target[1]! < 0x8000_0000, "timestamps stay below 2^63");
   }
 
   /** `waitReason` has read the clock and the checkpoint's id. */
   private prepare(item: PendingPrepare): void {
-    this.spanOwedMs += item.timestampSpan / 1e6;
-    this.assignFields(item.timestampSpan, true);
+    const { holds } = this;
+    const stepRows =
+      item.postsEntries && this.expiresInOps ? holds.rowsFor(item, this.wall) : noExpiry;
+    const span = item.timestampSpan + (stepRows > 0 ? expiryLeadNs : 0);
+    this.spanOwedMs += span / 1e6;
+    this.assignFields(span, !holds.followsPulse);
+    if (stepRows > 0) holds.onEnding(this.base, true);
     const message = item.message;
     assert(message !== null, "a queued item has a message");
     const bodyUnchanged = writePrepare(item, this.fields);
+    writeExpiryRows(message.bytes, stepRows);
     const words = message.words;
     if (message.bytes[prepareHeader.at.operation] === Operation.register) {
       writeRegisterLimits(message, this.state.headLevel, this.options);
@@ -425,7 +476,7 @@ export class Primary {
       sealHeader(message.bytes, words, 0);
     }
     this.replicate(message);
-    if (item.postsEntries) this.gate.onEntries(item.timestampSpan);
+    if (item.postsEntries) holds.onEntries(item.timestampSpan);
   }
 
   /** Journals and sends the sealed prepare of the next op; takes over the caller's reference. */
@@ -588,7 +639,9 @@ export class Primary {
     const { stateMachine } = this.options;
     // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
     const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
-    return (stateMachine.hasBacklog && hasTurn) || stateMachine.pulseDue(time[0]!, time[1]!);
+    if ((stateMachine.hasBacklog && hasTurn) || stateMachine.transferDue(time[0]!, time[1]!))
+      return true;
+    return !this.holds.areEnding && stateMachine.holdDue(time[0]!, time[1]!);
   }
 
   /** Prepares the ops of the primary's own that are due: an upgrade, and a pulse to expire pending transfers. */
@@ -598,8 +651,9 @@ export class Primary {
     if (upgrade !== null) this.prepareOwn(upgrade);
     if (!this.pulseWanted(this.state.lastTimestamp)) return;
     // The pulses of a backlog can follow each other for minutes. Without the clock, no hold would fall due meanwhile.
-    const useClock = this.options.stateMachine.hasBacklog && this.parts.clock.wallNs(this.wall, 0);
-    this.prepareOwn(null, useClock);
+    const { hasBacklog, leftOverdueHolds } = this.options.stateMachine;
+    const isBehind = hasBacklog || (leftOverdueHolds && this.expiresInOps);
+    this.prepareOwn(null, isBehind && this.parts.clock.wallNs(this.wall, 0));
   }
 
   get hasQueued(): boolean {
@@ -624,24 +678,32 @@ export class Primary {
   }
 
   /** Prepares an upgrade to these settings, or a pulse. Returns false if there is no room; the timer asks again. */
-  private prepareOwn(upgrade: FormatSettings | null, useClock = false): boolean {
+  private prepareOwn(
+    upgrade: FormatSettings | null,
+    useClock = false,
+    stepRows = noExpiry,
+  ): boolean {
     const message = this.opWaitReason() === null ? this.options.pool.get(ownPrepareSizeMax) : null;
     if (message === null) return false;
     this.assignFields(upgrade === null ? pulseExpiryMax : 0, useClock);
-    writeOwnPrepare(message, this.fields, upgrade);
+    writeOwnPrepare(message, this.fields, upgrade, stepRows);
+    if (upgrade === null) this.holds.onEnding(this.base, stepRows > 0);
     const raises = upgrade !== null && upgrade.level.number > this.state.headLevel;
     this.noteOwn(message, true);
     this.replicate(message);
     if (!raises) {
-      this.pulseFloor = this.state.op;
+      if (stepRows === noExpiry) this.pulseFloor = this.state.op;
       return true;
     }
     this.readFloor = this.state.op;
     this.queuedBeforeUpgrade = this.queue.length;
+    if (this.expiresInOps) this.gate.waiting = 0;
     return true;
   }
 
   private noteOwn(prepare: Message, inFlight: boolean): void {
+    // It expires no plain transfer, so it must not keep back the pulses that do.
+    if (isExpiryPulse(prepare.bytes)) return;
     const operation = prepare.bytes[prepareHeader.at.operation];
     if (operation === Operation.pulse) this.pulseInFlight = inFlight;
     else if (operation === Operation.upgrade) this.upgradeInFlight = inFlight;

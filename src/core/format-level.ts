@@ -63,6 +63,8 @@ export interface FormatLevel {
   readonly statesSides: boolean;
   /** Guards and `upTo` count every hold that moves towards their bound. */
   readonly countsAllHolds: boolean;
+  /** An op may begin with a step that ends the overdue holds of books. If one stays open, it executes no entry. */
+  readonly expiresInOps: boolean;
   /** No replica acknowledges the op that frees the blocks of its checkpoint, and each denies a reply that it lacks. */
   readonly keepsLastCopies: boolean;
 }
@@ -97,6 +99,7 @@ const level1: FormatLevel = Object.freeze({
   takesWindows: false,
   statesSides: false,
   countsAllHolds: false,
+  expiresInOps: false,
   keepsLastCopies: false,
 });
 
@@ -130,6 +133,7 @@ const level2: FormatLevel = Object.freeze({
   takesWindows: false,
   statesSides: false,
   countsAllHolds: false,
+  expiresInOps: false,
   keepsLastCopies: false,
 });
 
@@ -179,6 +183,7 @@ const level7: FormatLevel = Object.freeze({
   takesWindows: true,
   statesSides: true,
   countsAllHolds: true,
+  expiresInOps: true,
   keepsLastCopies: true,
 });
 

@@ -19,7 +19,7 @@ import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
-import { u64Compare, u64WriteNumber } from "../core/u128.ts";
+import { u64AddNumber, u64Compare, u64WriteNumber } from "../core/u128.ts";
 import {
   framingOf,
   subBatchCount,
@@ -36,6 +36,7 @@ import {
   Operation,
   operationEventSize,
   operationMutates,
+  pulseExpiryMax,
 } from "../protocol/operations.ts";
 import {
   AccountFlag,
@@ -116,6 +117,7 @@ const Status = {
   prefetched: 4,
   /** A query that left the line is visiting it. */
   visited: 5,
+  endingHolds: 6,
 } as const;
 
 export class StateMachine {
@@ -325,11 +327,13 @@ export class StateMachine {
 
   /** True when pending transfers may have expired by the given time: a pulse is due. */
   pulseDue(timeLow: number, timeHigh: number): boolean {
+    return this.transferDue(timeLow, timeHigh) || this.holdDue(timeLow, timeHigh);
+  }
+
+  /** The same without the holds of books. */
+  transferDue(timeLow: number, timeHigh: number): boolean {
     const { pulseNext, awaitsCopies } = this.state;
-    return (
-      (!awaitsCopies && u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0) ||
-      this.holdDue(timeLow, timeHigh)
-    );
+    return !awaitsCopies && u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0;
   }
 
   /** The totals of groups lag behind the books. Pulses work that off, whatever their time. */
@@ -342,10 +346,43 @@ export class StateMachine {
     return this.state.awaitsCopies;
   }
 
-  /** A hold of a book may have reached its deadline by this time, and no pulse has ended it. */
+  /** A hold of a book may have reached its deadline by this time, and no op has ended it. */
   holdDue(timeLow: number, timeHigh: number): boolean {
     const { nextDeadline } = this.state.bookTimes;
     return u64Compare(nextDeadline[0]!, nextDeadline[1]!, timeLow, timeHigh) <= 0;
+  }
+
+  /** The last pulse or expiry step could not end all overdue holds. A start forgets this, so it decides no result. */
+  get leftOverdueHolds(): boolean {
+    return this.madeBooks?.expiry.fellShort ?? false;
+  }
+
+  /** A guess: see `ExpireHolds.expects`. */
+  expectsDeadline(after: Uint32Array, through: Uint32Array): boolean {
+    return this.madeBooks?.expiry.expects(after, through) ?? false;
+  }
+
+  /** Forgets the expiry step of the last op. */
+  beginOp(): void {
+    if (this.madeBooks !== null) this.madeBooks.skipsEntries = false;
+  }
+
+  /**
+   * The expiry step, right after `beginOp`: ends the holds of books that are due at `cutoff`, with the timestamps of a
+   * pulse that begins then. If they need more than these rows, the op executes no entry.
+   * @returns True when done at once; otherwise `onDone` is called later.
+   */
+  endHolds(cutoff: Uint32Array, rows: number, onDone: () => void): boolean {
+    assert(this.status === Status.idle, "the step precedes the op's requests");
+    assert(this.store.settings.level.expiresInOps, "the level has expiry steps");
+    if (!this.holdDue(cutoff[0]!, cutoff[1]!)) return true;
+    const { timestamp } = this.request;
+    u64AddNumber(timestamp, 0, cutoff[0]!, cutoff[1]!, pulseExpiryMax);
+    this.status = Status.endingHolds;
+    this.onDone = onDone;
+    this.beginWork();
+    this.books.startExpiry(timestamp, rows);
+    return this.run();
   }
 
   /**
@@ -562,6 +599,11 @@ export class StateMachine {
     if (this.status === Status.opening) {
       if (this.madeBooks?.busy && !this.madeBooks.step()) return false;
       if (!this.rebuild.step()) return false;
+      this.status = Status.idle;
+      return true;
+    }
+    if (this.status === Status.endingHolds) {
+      if (!this.books.step()) return false;
       this.status = Status.idle;
       return true;
     }

@@ -160,7 +160,8 @@ export const prepareHeader = defineLayout(
     ["requests", 1],
     /** The format level, or 0 at level 1 (upgrade.ts). */
     ["level", 1],
-    ["reserved", 1],
+    /** The rows of the op's expiry step, or 0 without one (expiry.ts). */
+    ["expiry", 1],
   ],
   128,
 );

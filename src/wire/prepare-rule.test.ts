@@ -46,6 +46,22 @@ describe("prepares", () => {
     expect(known).toEqual([...expected, 240, 241, 242, 243, 244, 245, 246, 247]);
   });
 
+  test.each([
+    [7, Operation.postEntries, 131, true],
+    [7, Operation.writeBundle, 1, true],
+    [200, Operation.postEntries, 1, true],
+    [7, Operation.postEntries, 132, false],
+    [7, Operation.changeBook, 1, false],
+    [6, Operation.postEntries, 1, false],
+    [0, Operation.postEntries, 1, false],
+  ])(
+    "at level %i, operation %i may have the expiry byte %i: %s",
+    (level, operation, expiry, may) => {
+      const change = ({ bytes }: Frame) => bytes.set([operation, 1, level, expiry], at.operation);
+      expect(prepareHolds(change)).toBe(may);
+    },
+  );
+
   test("the root is never sent", () => {
     const root = rootPrepare();
     expect(holds(root)).toBe(false);

@@ -8,12 +8,14 @@ import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../co
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
 import {
+  mayPostEntries,
   Operation,
   operationFromClients,
   operationMutates,
   registerBodySize,
 } from "../protocol/operations.ts";
 import { timestampHighMax } from "../protocol/records.ts";
+import { expiryByteMax } from "./expiry.ts";
 import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
 import { prepareLevel, readUpgrade, upgradeBody } from "./upgrade.ts";
@@ -62,10 +64,10 @@ function fieldsHold(bytes: Uint8Array, words: Uint32Array, at: number): boolean 
   if (!u128IsZero(words, word + prepareHeader.word.parentPadding)) return false;
   if (!zeroWords(words, word + prepareHeader.word.requestChecksumPadding, 2)) return false;
   if (!windowHolds(words, word, word, prepareHeader.word)) return false;
-  if (bytes[at + prepareHeader.at.reserved] !== 0) return false;
   const level = bytes[at + prepareHeader.at.level]!;
   if (level === levelFirst.number) return false;
   const operation = bytes[at + prepareHeader.at.operation]!;
+  if (!expiryHolds(bytes[at + prepareHeader.at.expiry]!, level, operation)) return false;
   if (operation === Operation.root) return level === 0 && rootHolds(bytes, words, at);
 
   const op = u64ReadNumber(words, word + prepareHeader.word.op);
@@ -109,6 +111,16 @@ function windowHolds(
   if (formatLevel(prepareLevel(words, word))?.takesWindows === false) return false;
   if (operationMutates[words[at + field.operation]! & 0xff] !== 1) return false;
   return previous === 0 ? keepFrom <= request : keepFrom <= previous && previous < request;
+}
+
+function expiryHolds(expiry: number, level: number, operation: number): boolean {
+  if (expiry === 0) return true;
+  // An unknown level passes, so that the replica can stop and name it.
+  if (level === 0 || formatLevel(level)?.expiresInOps === false) return false;
+  if (expiry > expiryByteMax) return false;
+  return (
+    operation === Operation.pulse || operation === Operation.group || mayPostEntries(operation)
+  );
 }
 
 /** Op 0. What its body says enters the cluster's format id, which pings compare. */

@@ -21,6 +21,7 @@ import { SpooledLog } from "../../src/tools/restore/undo/spooled-log.ts";
 import { WatchedLedger } from "../../src/tools/restore/undo/watched-ledger.ts";
 import { headerMessageSize, scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
+import { expiryLeadNs, noExpiry } from "../../src/wire/expiry.ts";
 import { frame, groupEntry, prepareHeader } from "../../src/wire/header.ts";
 import { timestampDelta } from "../reference/operations.ts";
 import { temporaryFolder } from "../support/processes/server.ts";
@@ -47,9 +48,9 @@ export class LogWriter {
     return this.ledger.wantsPulse(this.clock);
   }
 
-  pulse(): Promise<void> {
+  pulse(stepRows = noExpiry): Promise<void> {
     this.clock += BigInt(1 + pulseExpiryMax);
-    this.begin(null);
+    this.begin(null, stepRows);
     return this.append();
   }
 
@@ -61,13 +62,14 @@ export class LogWriter {
   }
 
   /** One op. Returns the timestamp of each request. */
-  async submit(requests: readonly Request[]): Promise<bigint[]> {
+  async submit(requests: readonly Request[], stepRows = noExpiry): Promise<bigint[]> {
+    if (stepRows > 0) this.clock += BigInt(expiryLeadNs);
     const { bytes, words } = this.memory;
     const times = requests.map(({ operation, body }) => {
       this.clock += BigInt(1 + timestampDelta(operation, body));
       return this.clock;
     });
-    this.begin(null);
+    this.begin(null, stepRows);
     let size = headerSize;
     for (const { body } of requests) {
       bytes.set(body, size);
@@ -101,7 +103,7 @@ export class LogWriter {
     return times;
   }
 
-  private begin(upgrade: FormatSettings | null): void {
+  private begin(upgrade: FormatSettings | null, stepRows = noExpiry): void {
     const { op, checksum } = this.log.last;
     const fields = {
       ...{ cluster: new Uint32Array(4), view: 0, replica: 0, op: op + 1, commit: op },
@@ -110,7 +112,7 @@ export class LogWriter {
       parent: checksum,
       checkpointId: this.ledger.replay.nextCheckpointId(),
     };
-    writeOwnPrepare(this.memory, fields, upgrade);
+    writeOwnPrepare(this.memory, fields, upgrade, stepRows);
   }
 
   private append(): Promise<void> {

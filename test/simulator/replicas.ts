@@ -13,6 +13,7 @@ import { watchScrubbing } from "./checkers/scrubbing.ts";
 import { watchStoredReplies } from "./checkers/synced-replies.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";
 import { Witness } from "./checkers/witness.ts";
+import { strainSteps } from "./expiry-steps.ts";
 import { RaiseWatch } from "./levels/raise-watch.ts";
 import { launchText, thisRelease } from "./levels/release.ts";
 import type { Listeners } from "./listeners.ts";
@@ -185,6 +186,7 @@ export class Replicas {
     faults.fullDisks.onComposed(place, parts);
     watchRoom(place, parts);
     this.watchPausedOps(parts);
+    strainSteps(parts, simulation);
     slowDownSync(faults, place, parts);
     simulation.trials?.onComposed(parts);
     this.canary?.install(parts, { place, simulation });

@@ -43,8 +43,10 @@ function prepareHeaderHolds(b: Uint8Array, inBody: boolean): boolean {
   const operation = b[252]!;
   const requests = b[253]!;
   if (!frameHolds(b) || size < 256 || size > 2 ** 20 || b[115]! > 5) return false;
-  if (!zero(b, 144, 160) || !zero(b, 184, 192) || b[254] === 1 || b[255] !== 0) return false;
+  if (!zero(b, 144, 160) || !zero(b, 184, 192) || b[254] === 1) return false;
   if (!windowHolds(b, 176, operation, u32(b, 248))) return false;
+  const mayHaveStep = b[254]! >= 7 && [4, 8, 240, 246].includes(b[252]!);
+  if (b[255]! > (mayHaveStep ? 131 : 0)) return false;
   const nobody = zero(b, 108, 112) && zero(b, 160, 176) && zero(b, 208, 224) && zero(b, 248, 252);
   if (operation === 1) {
     if (!inBody || !nobody) return false;

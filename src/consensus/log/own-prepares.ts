@@ -7,6 +7,7 @@ import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import { Operation } from "../../protocol/operations.ts";
 import type { Memory } from "../../wal/headers.ts";
 import { beginHeader, sealHeader } from "../../wire/build.ts";
+import { noExpiry, writeExpiryRows } from "../../wire/expiry.ts";
 import { Command, frame, prepareHeader } from "../../wire/header.ts";
 import { upgradeBody, writePrepareLevel, writeUpgrade } from "../../wire/upgrade.ts";
 import type { PrepareFields } from "../clients/request-queue.ts";
@@ -14,11 +15,15 @@ import type { PrepareFields } from "../clients/request-queue.ts";
 /** Bytes of the largest. */
 export const ownPrepareSizeMax = headerSize + upgradeBody.size;
 
-/** Writes a sealed `upgrade` op that sets these settings, or a pulse if there are none. */
+/**
+ * Writes a sealed `upgrade` op that sets these settings, or a pulse if there are none.
+ * @param stepRows - For a pulse that only ends holds of books.
+ */
 export function writeOwnPrepare(
   { bytes, words }: Memory,
   fields: PrepareFields,
   upgrade: FormatSettings | null,
+  stepRows = noExpiry,
 ): void {
   const level = upgrade === null ? fields.level : upgrade.level.number;
   assert(level >= fields.level, "levels never fall along a log");
@@ -35,6 +40,7 @@ export function writeOwnPrepare(
   bytes[prepareHeader.at.operation] = upgrade === null ? Operation.pulse : Operation.upgrade;
   bytes[prepareHeader.at.requests] = 1;
   writePrepareLevel(bytes, level);
-  if (upgrade !== null) writeUpgrade(words, upgrade);
+  if (upgrade === null) writeExpiryRows(bytes, stepRows);
+  else writeUpgrade(words, upgrade);
   sealHeader(bytes, words, 0);
 }

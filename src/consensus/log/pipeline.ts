@@ -15,7 +15,7 @@ class PipelineEntry {
   readonly checksum = new Uint32Array(4);
   /** Bit r: replica r has the prepare on disk. A repeated acknowledgement is harmless. */
   ackBits = 0;
-  /** No hold of a book that the op creates ends earlier (hold-gate.ts). */
+  /** No hold of a book that the op creates ends earlier (due-holds.ts). */
   deadlineNsMin = Number.POSITIVE_INFINITY;
 
   get acks(): number {

@@ -15,6 +15,7 @@ import {
   registerVictimsWord,
 } from "../../protocol/operations.ts";
 import type { Memory } from "../../wal/headers.ts";
+import { expiryLeadNs } from "../../wire/expiry.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
 /** How far a request moves the log's timestamp: its number of events (docs/protocol/semantics.md §1.1). */
@@ -145,6 +146,20 @@ export class PrepareRequests {
     this.timestamp[0] = lowBefore;
     this.timestamp[1] = highBefore;
     return highBefore >= 0;
+  }
+
+  /** Before the first `next`: copies the cutoff of the op's expiry step (wire/expiry.ts). */
+  copyCutoff(target: Uint32Array): void {
+    assert(this.prepare !== null && this.index === -1, "the cursor is before the first request");
+    const { words, bytes } = this.prepare;
+    const operation = bytes[prepareHeader.at.operation]!;
+    const bodySize = words[frame.word.size]! - headerSize;
+    const sinceBase = this.group
+      ? -1
+      : this.deltas.timestampDelta(operation, words, bytes, headerSize, bodySize);
+    const low = this.timestamp[0]! - sinceBase - (operation === Operation.pulse ? 0 : expiryLeadNs);
+    target[0] = low;
+    target[1] = this.timestamp[1]! - (low < 0 ? 1 : 0);
   }
 
   /** Moves to the next request; false when there is none. */

@@ -32,11 +32,13 @@ interface Feed {
 export class Books {
   /** After a request: the length of its reply's body in bytes. */
   replyLength = 0;
+  /** The expiry step of this op has left overdue holds, which no entry may count. */
+  skipsEntries = false;
+  readonly expiry: ExpireHolds;
   private readonly parts: BookParts;
   private readonly posts: PostEntries;
   private readonly changes: ChangeBook;
   private readonly reads: ReadBook;
-  private readonly expiry: ExpireHolds;
   private readonly upkeep: Upkeep;
   private madeFeed: Feed | null = null;
   private work: Work | null = null;
@@ -104,9 +106,19 @@ export class Books {
   }
 
   private *pulse(time: Uint32Array, plainExpiries: number, holdDue: boolean): Work {
-    if (holdDue) yield* this.expiry.run(time, plainExpiries);
+    if (holdDue) yield* this.expiry.run(time, plainExpiries, roomMax);
     else this.parts.room.begin(0);
     yield* this.upkeep.pulse();
+  }
+
+  /** @param end - The last of the step's nanoseconds. */
+  startExpiry(end: Uint32Array, rows: number): void {
+    this.start(this.expire(end, rows), true);
+  }
+
+  private *expire(end: Uint32Array, rows: number): Work {
+    yield* this.upkeep.after(this.expiry.run(end, 0, rows));
+    this.skipsEntries = this.expiry.fellShort;
   }
 
   private start(work: Work, writes: boolean): void {
@@ -151,9 +163,8 @@ export class Books {
     else if (operation === Operation.readFeed) yield* this.feed.run();
     else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
     else if (book === null) this.refuseAll();
-    else if (operation === Operation.postEntries)
-      yield* this.upkeep.after(this.posts.run(book, timestamp));
-    else yield* this.reads.run(book);
+    else if (operation !== Operation.postEntries) yield* this.reads.run(book);
+    else if (!this.skipsEntries) yield* this.upkeep.after(this.posts.run(book, timestamp));
     this.replyLength = reply.finish();
     if (this.writes) this.bundleWork += writeWorkPerRow * envelope.rows - room.workLeft;
   }

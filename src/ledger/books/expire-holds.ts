@@ -1,6 +1,6 @@
 /**
- * The part of a pulse that ends the holds of books. Each ends as a whole, by a record that releases it. Its transfers
- * have no timeout of their own, because the plain pulse would expire them one by one.
+ * Ends the holds of books, in a pulse or in the expiry step of an op. Each ends as a whole, by a record that releases it.
+ * Its transfers have no timeout of their own, because the plain pulse would expire them one by one.
  *
  * Deadlines stay in their index when a hold is settled. `bookTimes` has the position of the walk: no open hold's
  * deadline is before it.
@@ -9,7 +9,6 @@
 import { assert } from "../../core/assert.ts";
 import { u64CompareAt } from "../../core/u128.ts";
 import { movedAccountsMax, writeEmptyEntry } from "../../protocol/books/entry.ts";
-import { roomMax } from "../../protocol/books/envelope.ts";
 import {
   bookLimits,
   EntryFlag,
@@ -28,7 +27,7 @@ import type { BookParts } from "./parts.ts";
 import { writeTime } from "./plain-rows.ts";
 import { TermWalk } from "./term-walk.ts";
 
-/** Deadlines that one pulse examines. */
+/** Deadlines that one run examines. */
 const deadlinesMax = 4096;
 /** Of those, the ones in the future. Passing settled holds early saves a pulse for each. */
 const aheadMax = 64;
@@ -36,6 +35,11 @@ const aheadMax = 64;
 const noPoster = new Uint32Array(1);
 
 export class ExpireHolds {
+  /** The last run has stopped before a deadline that had passed. */
+  fellShort = false;
+  /** The deadlines that it has listed and not passed are from `next` to before `listed`. Both are 0 during a run. */
+  private next = 0;
+  private listed = 0;
   private readonly walk: TermWalk;
   private readonly rows = new Float64Array(deadlinesMax + 1);
   private readonly deadlines = new Uint32Array(2 * (deadlinesMax + 1));
@@ -43,7 +47,7 @@ export class ExpireHolds {
   private readonly followers = new Float64Array(deadlinesMax);
   private readonly content = allocateWords(16 + bookLimits.keyBytes / 4);
   private readonly writer = new WordWriter();
-  /** The time before the pulse's first nanosecond. */
+  /** The time before the run's first nanosecond. */
   private readonly now = new Uint32Array(2);
 
   constructor(
@@ -56,11 +60,12 @@ export class ExpireHolds {
   }
 
   /** @param reserved - The pulse's last nanoseconds, which plain expiries take. */
-  *run(end: Uint32Array, reserved: number): Work {
+  *run(end: Uint32Array, reserved: number, rowsMax: number): Work {
     const { rows, deadlines, draft } = this;
     const { index, room, disk } = this.parts;
     writeTime(this.now, 0, end, pulseExpiryMax);
-    room.begin(roomMax);
+    room.begin(rowsMax);
+    this.next = this.listed = 0;
     const count = yield* this.gather();
     yield* index.findAll(this.keys, count, this.followers);
     let next = 0;
@@ -75,6 +80,24 @@ export class ExpireHolds {
     }
     disk.state.bookTimes.nextDeadline.set(deadlines.subarray(2 * next, 2 * next + 2));
     disk.state.bookTimes.nextRow = rows[next]!;
+    this.fellShort = u64CompareAt(deadlines, 2 * next, this.now, 0) <= 0;
+    this.next = next;
+    this.listed = count;
+  }
+
+  /**
+   * Whether a run at `through` would probably get further than one at `after`. It knows only the deadlines that the last
+   * run has listed, so it decides no result.
+   */
+  expects(after: Uint32Array, through: Uint32Array): boolean {
+    const { deadlines, listed } = this;
+    if (this.fellShort || listed === 0 || u64CompareAt(through, 0, after, 0) <= 0) return false;
+    for (let next = this.next; u64CompareAt(deadlines, 2 * next, through, 0) <= 0; next += 1) {
+      if (next === listed) return true;
+      if (this.followers[next] === none && u64CompareAt(deadlines, 2 * next, after, 0) > 0)
+        return true;
+    }
+    return false;
   }
 
   /** Lists the next deadlines, and after them the position at which the walk goes on. */
@@ -97,7 +120,7 @@ export class ExpireHolds {
     }
   }
 
-  /** Returns false if the hold has to wait for the next pulse. */
+  /** Returns false if the hold has to wait for the next run. */
   private *expire(): Work<boolean> {
     const { draft, booking, links } = this;
     const { accounts, disk, directory } = this.parts;

@@ -181,6 +181,8 @@ export class ReferenceBooks {
   readonly seen = new Map<string, number>();
   /** The format level. Set it when the ledger's is raised, or is not the latest. */
   level = 7;
+  /** The expiry step of this op has left an overdue hold. */
+  skipsEntries = false;
   /** The time of the newest record. */
   moment = 0n;
   cells = 0;

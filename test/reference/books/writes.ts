@@ -24,8 +24,13 @@ import {
 } from "./wire.ts";
 
 /** Exact while fewer than 4,096 deadlines pass between two pulses. @param reserved - Nanoseconds of plain expiries. */
-export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number): void {
-  const room = new Room(books, rowsMax);
+export function expireHolds(
+  books: ReferenceBooks,
+  end: bigint,
+  reserved: number,
+  rows = rowsMax,
+): void {
+  const room = new Room(books, rows);
   let time = end - 8190n;
   const due = [...books.openHolds].filter((hold) => deadlineOf(hold) <= time);
   for (const hold of due.sort((a, b) => Number(deadlineOf(a) - deadlineOf(b)))) {
@@ -38,6 +43,18 @@ export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number
     room.read(hold.parts.at(-1));
     books.book(plan, time);
   }
+}
+
+export interface ExpiryStep {
+  readonly cutoff: bigint;
+  readonly rows: number;
+}
+
+export function beginOp(books: ReferenceBooks, step: ExpiryStep | null): void {
+  books.skipsEntries = false;
+  if (step === null) return;
+  expireHolds(books, step.cutoff + 8190n, 0, step.rows);
+  books.skipsEntries = [...books.openHolds].some((hold) => deadlineOf(hold) <= step.cutoff);
 }
 
 /** One request. A method returns null if the request ends before the item. */
@@ -63,6 +80,7 @@ export class Write {
     if (operation !== BookOperation.post)
       results = this.answerEach((item) => this.change(books.byName.get(request.book), item));
     else if (book === undefined) results = this.answerEach(() => "unknown_book");
+    else if (books.skipsEntries) results = [];
     else results = new Posts(books, book, request, room, this.time).run();
     for (const { status } of results) books.count(status);
     if (results.length < request.items.length) books.count("cut short");

@@ -21,6 +21,7 @@ import {
   unsyncedReplies,
 } from "./durability.ts";
 import { equalTimeCanaries } from "./equal-times.ts";
+import { expiryCanaries } from "./expiry.ts";
 import { fitnessCanaries } from "./fitness.ts";
 import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
@@ -60,6 +61,7 @@ export const canaries: readonly Canary[] = [
   endUnknownSessions,
   ...ledgerCanaries,
   ...bookCanaries,
+  ...expiryCanaries,
   ...markCanaries,
   ...bundleCanaries,
   ...copyCanaries,

@@ -1,6 +1,7 @@
 /**
- * No request meets a hold of a book beyond its deadline. An op with requests begins before the deadline of every open
- * hold. A read shows no hold that was due at the newest op that any client had seen before the read was sent.
+ * No entry meets a hold of a book beyond its deadline. From format level 7, an op with entries has an expiry step, whose
+ * effect the replay checks. Below it, an op with requests begins before the deadline of every open hold. A read shows no
+ * hold that was due at the newest op that any client had seen before the read was sent.
  *
  * No hold ends while a full disk pauses pulses. Reads and ops that post no entries may then meet it.
  */
@@ -24,10 +25,12 @@ export class Deadlines {
   ) {}
 
   /** After the model has executed the op. */
-  executed({ op, base, timestamp, requests }: ObservedPrepare): void {
+  executed({ op, base, timestamp, requests, expiresInOps, step }: ObservedPrepare): void {
     const before = this.ops[op - 1]!.deadline;
-    const isExcused =
-      this.pausedOps.has(op) && !requests.some(({ operation }) => mayPostEntries(operation));
+    const posts = requests.some(({ operation }) => mayPostEntries(operation));
+    if (expiresInOps && posts && step === null)
+      this.fail(`op ${op} posts entries, and has no expiry step`);
+    const isExcused = expiresInOps || (this.pausedOps.has(op) && !posts);
     if (before <= base && requests[0]!.client !== "" && !isExcused)
       this.fail(`op ${op} begins at time ${base}, and meets a hold that was due at ${before}`);
     let deadline = never;

@@ -9,6 +9,7 @@
  */
 import { checksumMatches } from "../../../src/native/checksum.ts";
 import { Command, frame, groupEntry, prepareHeader } from "../../../src/wire/header.ts";
+import type { ExpiryStep } from "../../reference/books/writes.ts";
 import { Operation, timestampDelta } from "../../reference/operations.ts";
 
 const headerSize = 256;
@@ -48,7 +49,10 @@ export interface ObservedPrepare {
   readonly checkpointId: string;
   /** Its format level is 4 or higher. */
   readonly readsSkipLog: boolean;
-  /** The time that its requests' timestamps start from: below all of them. */
+  /** Its format level is 7 or higher. */
+  readonly expiresInOps: boolean;
+  readonly step: ExpiryStep | null;
+  /** The time that its timestamps start from, with those of its step: below all of them. */
   readonly base: bigint;
   readonly timestamp: bigint;
   readonly requests: readonly ObservedRequest[];
@@ -88,6 +92,8 @@ export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
     last += 1n + deltaOf(request.operation, request.body);
     return { ...request, timestamp: last };
   });
+  const rows = 63 * (bytes[prepareHeader.at.expiry]! - 1);
+  const cutoff = operation === Operation.pulse ? base : base - 9190n;
   return {
     op: Number(view.getBigUint64(prepareHeader.at.op, true)),
     view: view.getUint32(frame.at.view, true),
@@ -97,7 +103,9 @@ export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
     commit: Number(view.getBigUint64(prepareHeader.at.commit, true)),
     checkpointId: hex(bytes, prepareHeader.at.checkpointId),
     readsSkipLog: bytes[prepareHeader.at.level]! >= 4,
-    base,
+    expiresInOps: bytes[prepareHeader.at.level]! >= 7,
+    step: rows < 0 ? null : { cutoff, rows },
+    base: rows > 0 ? cutoff : base,
     timestamp,
     requests: stamped,
   };

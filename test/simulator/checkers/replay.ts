@@ -12,6 +12,7 @@
 import { BundleOperation, readBundleFault } from "../../reference/books/bundles.ts";
 import { readFault } from "../../reference/books/reads.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
+import { beginOp } from "../../reference/books/writes.ts";
 import { feedFault, readFeed } from "../../reference/feed.ts";
 import { ReferenceLedger } from "../../reference/ledger.ts";
 import { executeRequest, Operation } from "../../reference/operations.ts";
@@ -78,16 +79,18 @@ export class Replay {
 
   /** Returns the prepare without the writes that are skipped. */
   execute(prepare: ObservedPrepare): ObservedPrepare {
-    const { op, view, author, requests } = prepare;
+    const { op, view, author, requests, step } = prepare;
     if (op !== this.op + 1) this.fail(`op ${op} follows op ${this.op} in the replay`);
     if (requests.length > 1) {
       this.counts.groups += 1;
       this.counts.grouped += requests.length;
     }
+    beginOp(this.ledger.books, step);
     const unskipped: ObservedRequest[] = [];
     for (const request of requests) {
       if (this.windows.skips(request)) continue;
       unskipped.push(request);
+      if (step !== null && request.operation === Operation.pulse) continue;
       const reply = this.run(op, request);
       if (request.client === "") continue;
       const one = {

@@ -2,10 +2,12 @@
  * The load of one seed: its clients, what they ask for, and the checkers that judge the answers.
  * Made once per seed by the world, which tells it what replicas do.
  */
+
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { CopyOperation } from "../../reference/copies.ts";
 import { Checkers } from "../checkers/checkers.ts";
 import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
+import { strainsSteps } from "../expiry-steps.ts";
 import type { CreateLoad, Load, Pause, Prompts, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
@@ -94,8 +96,11 @@ class SimulatedLoad implements Load {
     const random = this.world.random("load.books");
     const options = { names: 2, itemsMax: 12, now: () => timestamps.last };
     const books = new BookWorkload(random, ledger.books, options);
-    return (bodySizeMax) =>
-      this.keepsBooks && random.chance(bookShare) ? books.nextOrBundle(bodySizeMax) : null;
+    return (bodySizeMax) => {
+      if (!this.keepsBooks || !random.chance(bookShare)) return null;
+      const holds = strainsSteps(this.world) && ledger.books.level >= 7 && random.chance(0.25);
+      return holds ? books.shortHolds(bodySizeMax) : books.nextOrBundle(bodySizeMax);
+    };
   }
 
   /** Copies come in runs, because any ordinary transfer finishes a copy, and overtakes the copies on their way. */

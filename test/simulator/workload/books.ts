@@ -145,6 +145,25 @@ export class BookWorkload {
     return body.length <= bodySizeMax ? { operation, body } : this.next(bodySizeMax);
   }
 
+  /** Holds that end within seconds. Together they may have more lines than the smallest expiry step has rows. */
+  shortHolds(bodySizeMax: number): GeneratedRequest {
+    const operation = BookOperation.post;
+    const items = this.some(2, 5, () => {
+      this.keys += 1;
+      const line: Line = { debit: "0 bank", credit: `0 wallets:${this.keys % 2}`, amount: 1n };
+      const lines = this.some(1, this.pick([1, 40]), () => line);
+      const hold = {
+        hold: true,
+        seconds: this.pick([1, 1, 2, 5]),
+        lines,
+        accounts: accountsOf(lines),
+      };
+      return this.frame({ ...blankEntry, key: `k${this.keys}`, ...hold }, 0);
+    });
+    const body = encodeBookRequest({ ...this.request(operation, "main", 1), rows: 200, items });
+    return body.length <= bodySizeMax ? { operation, body } : this.next(bodySizeMax);
+  }
+
   private section(writes: boolean, writeRowsMax: number): Section {
     const { post, change, read } = BookOperation;
     const name = this.pick(["main", "side"]);

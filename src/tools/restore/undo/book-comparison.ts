@@ -118,11 +118,11 @@ export class BookComparison {
     this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));
   }
 
-  /** After a pulse: the holds that one of the ledgers has expired. */
+  /** After a pulse or an expiry step: the holds that one of the ledgers has expired. */
   async expired(change: "now_expires" | "no_longer_expires"): Promise<Change[]> {
     const books = change === "now_expires" ? this.after : this.before;
     const rows: Change[] = [];
-    for (const timestamp of books.records.keys()) {
+    for (const timestamp of books.expiries) {
       const { book, key } = await books.holdOf(timestamp);
       if (books === this.before) this.list.dropped.addExpiry(book, key, momentText(timestamp));
       rows.push({ change, timestamp, book, key });

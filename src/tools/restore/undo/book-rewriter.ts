@@ -131,7 +131,7 @@ export class BookRewriter {
   /** Notes the named entries for `adjust`. Returns how many of the ids and keys the op has. */
   async findNamed(): Promise<number> {
     const { before } = this.ledgers;
-    const { items, records } = before.books;
+    const { items, records, expiries } = before.books;
     this.removedTimes.clear();
     if (records.size === 0) return 0;
     const times = new Set<bigint>();
@@ -142,7 +142,7 @@ export class BookRewriter {
       named.push({ id: readU128(lines, at), time: readU64(lines, at + userData64Word) });
     }
     for (const { id, time } of named) {
-      if (items.length === 0) await this.checkExpiry(id, time);
+      if (expiries.has(time)) await this.checkExpiry(id, time);
       times.add(time);
     }
     let found = named.length;

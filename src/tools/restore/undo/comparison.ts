@@ -124,7 +124,7 @@ export class Comparison {
     });
   }
 
-  /** After a pulse. @param isAdded - Only the new log has it. */
+  /** After a pulse or an expiry step. @param isAdded - Only the new log has it. */
   async compareExpiries(time: bigint, isAdded: boolean): Promise<void> {
     const { before, after } = this.ledgers;
     if (!isAdded) await this.match("no_longer_expires", await before.expired());

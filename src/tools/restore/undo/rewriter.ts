@@ -12,7 +12,8 @@
  * Invariants:
  * - Up to the first named transfer, the log is unchanged. So the result does not depend on the base.
  * - With `keepsRejections`, `after` creates only what `before` has created, with the same timestamps.
- * - A pulse is added only where `before` has no hold that is due, so it expires no other hold early.
+ * - A pulse is added only where `before` has no hold that is due, or in place of an expiry step. So it expires no other
+ *   hold early.
  */
 
 import { type Position, positionOf, readU64 } from "../../../backup/prepares.ts";
@@ -34,6 +35,7 @@ import {
 } from "../../../protocol/status.ts";
 import { headerMessageSize, headerOp, type Memory, scratchMemory } from "../../../wal/headers.ts";
 import { sealHeader } from "../../../wire/build.ts";
+import { expiryRows, isExpiryPulse, noExpiry, writeExpiryRows } from "../../../wire/expiry.ts";
 import { frame, prepareHeader } from "../../../wire/header.ts";
 import { prepareLevel } from "../../../wire/upgrade.ts";
 import { BookRewriter, isRefusal, type RemovedEntries } from "./book-rewriter.ts";
@@ -141,6 +143,7 @@ export class Rewriter {
   private async appendInParts(logged: Memory): Promise<void> {
     const { after, findings } = this.options;
     const { books, memory } = this;
+    await this.detachStep(logged);
     const itemsMax = findings.itemsMax.get(headerOp(logged.words, 0)) ?? Number.POSITIVE_INFINITY;
     await books.beforePart(logged, itemsMax);
     const { openers } = books;
@@ -158,6 +161,27 @@ export class Rewriter {
       await books.afterPart(logged, first);
       await books.beforePart(logged, itemsMax);
     }
+  }
+
+  /**
+   * Moves the op's expiry step into a pulse with the same times and rows. The op then has all rows for its requests, and
+   * an overdue hold that only `after` has cannot make it skip entries that were booked.
+   */
+  private async detachStep(logged: Memory): Promise<void> {
+    if (isExpiryPulse(logged.bytes)) return;
+    writeExpiryRows(this.memory.bytes, noExpiry);
+    const rows = expiryRows(logged.bytes);
+    if (rows <= 0) return;
+    const cutoff = this.cutoffOf(logged);
+    if (this.options.after.wantsPulse(cutoff))
+      await this.appendPulse(cutoff + BigInt(pulseExpiryMax), rows);
+  }
+
+  private cutoffOf(prepare: Memory): bigint {
+    const cutoff = new Uint32Array(2);
+    assert(this.requests.open(prepare), "a committed prepare has a sound table");
+    this.requests.copyCutoff(cutoff);
+    return readU64(cutoff, 0);
   }
 
   private markRemovals({ ofTransfers, at, first, count }: Batch): void {
@@ -216,9 +240,8 @@ export class Rewriter {
         else time = middle + 1n;
       }
       if (time > latest || before.wantsPulse(time)) return;
-      this.writePulse(time);
       after.beginOp();
-      await this.append(this.memory);
+      await this.appendPulse(time, noExpiry);
       await onPulseAdded(time);
     }
   }
@@ -226,6 +249,7 @@ export class Rewriter {
   /** The latest timestamp that the op before this prepare may have. */
   private timeBefore(prepare: Memory): bigint {
     const { requests } = this;
+    if (expiryRows(prepare.bytes) > 0) return this.cutoffOf(prepare) - 1n;
     assert(requests.open(prepare) && requests.next(), "a committed prepare has a request");
     const { operation, bodyAt, bodySize, timestamp } = requests;
     return (
@@ -233,7 +257,7 @@ export class Rewriter {
     );
   }
 
-  private writePulse(time: bigint): void {
+  private appendPulse(time: bigint, stepRows: number): Promise<void> {
     const { bytes, words } = this.head;
     const fields = {
       cluster: words.subarray(frame.word.cluster),
@@ -246,7 +270,8 @@ export class Rewriter {
       parent: words,
       checkpointId: words.subarray(word.checkpointId),
     };
-    writeOwnPrepare(this.memory, fields, null);
+    writeOwnPrepare(this.part, fields, null, stepRows);
+    return this.append(this.part);
   }
 
   /** Links a prepare to the new log and its checkpoints, and executes it. */

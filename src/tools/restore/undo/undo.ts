@@ -28,6 +28,7 @@ import { recordConstants } from "../../../ledger/record-constants.ts";
 import { isBookRowAt } from "../../../protocol/books/plain-ids.ts";
 import { eventsMax, Operation } from "../../../protocol/operations.ts";
 import type { Memory } from "../../../wal/headers.ts";
+import { expiryRows } from "../../../wire/expiry.ts";
 import { prepareHeader } from "../../../wire/header.ts";
 import { ChangeList } from "./change-list.ts";
 import { Comparison } from "./comparison.ts";
@@ -188,10 +189,12 @@ class Undoing {
     const rewriter = new Rewriter({
       ...{ ...ledgers, start, ids, findings, keepsRejections: true },
       onWritten: (written) => log.append(written),
-      onExecuted: (logged, removals) =>
-        logged.bytes[prepareHeader.at.operation] === Operation.pulse
-          ? comparison.compareExpiries(momentOf(logged.words).time, false)
-          : comparison.compareEvents(logged, removals),
+      onExecuted: async (logged, removals) => {
+        const isPulse = logged.bytes[prepareHeader.at.operation] === Operation.pulse;
+        if (isPulse || expiryRows(logged.bytes) > 0)
+          await comparison.compareExpiries(momentOf(logged.words).time, false);
+        if (!isPulse) await comparison.compareEvents(logged, removals);
+      },
       onPulseAdded: (time) => comparison.compareExpiries(time, true),
     });
     await this.walk("comparing", (prepare) => rewriter.rewrite(prepare));

@@ -108,6 +108,8 @@ export class WatchedBooks {
   private cellsEnd = 0;
   /** By its time: where an entry or an expiry begins in `cells`. */
   readonly records = new Map<bigint, number>();
+  /** The times of the expiries among them. */
+  readonly expiries = new Set<bigint>();
   /** By the time of an entry: where the records of the accounts that it has opened begin. */
   private readonly openings = new Map<bigint, number[]>();
   private readonly sides = new Map<string, GuardSides>();
@@ -122,6 +124,7 @@ export class WatchedBooks {
     this.tableRows = 0;
     this.items.length = 0;
     this.records.clear();
+    this.expiries.clear();
     this.openings.clear();
     this.cellsEnd = 0;
   }
@@ -178,6 +181,7 @@ export class WatchedBooks {
       const kind = words[at + head.kind];
       if (kind === RecordKind.entry || kind === RecordKind.expiry)
         this.records.set(readU64(words, at + head.time), at);
+      if (kind === RecordKind.expiry) this.expiries.add(readU64(words, at + head.time));
       if (kind !== RecordKind.account) continue;
       const time = readU64(words, at + head.time);
       if (!this.openings.has(time)) this.openings.set(time, []);
