@@ -21,7 +21,7 @@ export function strainSteps({ replica, stateMachine }: ReplicaParts, world: Worl
   const never = () => false;
   const tickPulse = primary["tickPulse"].bind(primary);
   primary["tickPulse"] = () => {
-    if (primary["expiresInOps"] && !world.enough) stateMachine.holdDue = never;
+    if (!world.enough) stateMachine.holdDue = never;
     tickPulse();
     stateMachine.holdDue = holdDue;
   };

@@ -179,7 +179,8 @@ export const bookCanaries: readonly Canary[] = [
   ),
   {
     name: "write-meets-overdue-hold",
-    what: "a request is logged although the hold of a book is overdue",
+    what: "below level 7, a request is logged although the hold of a book is overdue",
+    overrides: { books: true },
     replicasMin: 1,
     install({ replica }) {
       replica.primary["gate"].admits = () => true;

@@ -98,7 +98,7 @@ class SimulatedLoad implements Load {
     const books = new BookWorkload(random, ledger.books, options);
     return (bodySizeMax) => {
       if (!this.keepsBooks || !random.chance(bookShare)) return null;
-      const holds = strainsSteps(this.world) && ledger.books.level >= 7 && random.chance(0.25);
+      const holds = strainsSteps(this.world) && random.chance(0.25);
       return holds ? books.shortHolds(bodySizeMax) : books.nextOrBundle(bodySizeMax);
     };
   }
