@@ -2,6 +2,13 @@
 import { expect, test } from "vitest";
 import { Volume } from "../../bench/mix/volume.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { chartItem, entryItem, one } from "../books/items.ts";
+import {
+  BookOperation,
+  decodeResults,
+  encodeBookRequest,
+  type Item,
+} from "../reference/books/wire.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, fromReplica, type Node } from "./cluster.ts";
@@ -13,9 +20,21 @@ interface Load {
   readonly iops?: number;
   /** The requests are reads at the primary (0) or at a follower (1). */
   readonly readsAt?: number;
+  /** Holds of a book expire all the time, and the writes are entries. */
+  readonly holds?: boolean;
 }
 
 const requestCount = 600;
+
+const toBook = (item: Item): Uint8Array =>
+  encodeBookRequest({
+    rows: 20,
+    chartVersion: 1,
+    today: 1,
+    book: "main",
+    poster: "",
+    items: [item],
+  });
 
 class TimedCluster extends Cluster {
   private nowMs = 0;
@@ -60,8 +79,23 @@ class TimedCluster extends Cluster {
     this.after(node.index, node, tick);
   }
 
+  /** For the next three seconds, one falls due every 20 ms. */
+  private hold(): void {
+    const book = (operation: number, item: Item): void => {
+      this.answer(this.client.request(operation, toBook(item)));
+      expect(decodeResults(this.lastReply!.body)).toMatchObject([{ status: "ok" }]);
+    };
+    book(BookOperation.change, chartItem(1, { a: { type: "asset" }, b: { type: "asset" } }));
+    for (let cart = 0; cart < 150; cart += 1)
+      book(
+        BookOperation.post,
+        entryItem(`cart ${cart}`, [one], { date: 1, hold: true, seconds: 3 }),
+      );
+  }
+
   run(load: Load): { medianMs: number; requestsPerOp: number } {
-    const { perSecond, roundTripMs, readsAt } = load;
+    const { perSecond, roundTripMs, readsAt, holds } = load;
+    if (holds) this.hold();
     const node = this.nodes[(this.primary!.index + (readsAt ?? 0)) % 3]!;
     const [beganNs, firstOp, random] = [this.time.now, node.replica.op, new Prng(1)];
     const operation = readsAt === undefined ? Operation.createAccounts : Operation.lookupAccounts;
@@ -79,7 +113,14 @@ class TimedCluster extends Cluster {
       const client = this.others.find(({ inFlight }) => inFlight === null)!;
       client.readsHere = readsAt !== undefined;
       sentMs.set(client, this.nowMs);
-      node.receive(client.request(operation, body), fromClient);
+      const request =
+        holds && readsAt === undefined
+          ? client.request(
+              BookOperation.post,
+              toBook(entryItem(`${this.nowMs}`, [one], { date: 1 })),
+            )
+          : client.request(operation, body);
+      node.receive(request, fromClient);
       this.after((-1000 * Math.log((random.u32() + 1) / 2 ** 32)) / perSecond, node, arrive);
     };
     this.after(0, node, arrive);
@@ -103,6 +144,8 @@ test.each<[string, number, Load]>([
   ["a read at the primary", 1.1, { perSecond: 200, roundTripMs: 40, readsAt: 0 }],
   ["a read at a follower", 2.2, { perSecond: 200, roundTripMs: 40, readsAt: 1 }],
   ["a write over long links", 1.15, { perSecond: 200, roundTripMs: 40 }],
+  ["an entry while holds expire", 1.15, { perSecond: 200, roundTripMs: 40, holds: true }],
+  ["a read while holds expire", 1.15, { perSecond: 200, roundTripMs: 40, readsAt: 0, holds: true }],
   ["a write over links of half a tick", 1.2, { perSecond: 1000, roundTripMs: 5, writeMs: 0.1 }],
   ["a write on disks as slow as the links", 4.2, { perSecond: 100, roundTripMs: 40, writeMs: 40 }],
   ["a write where both take 2 ms", 3.9, { perSecond: 300, roundTripMs: 2, writeMs: 2 }],
