@@ -1,6 +1,8 @@
 /** Sessions with several requests in flight: order, at most once, and replies that outlast every fault. */
+
 import { describe, expect, test } from "vitest";
 import type { Message } from "../../src/bus/message-pool.ts";
+import { pipelineRequestQueueMax } from "../../src/core/limits.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import { Command, frame, prepareHeader, replyHeader } from "../../src/wire/header.ts";
@@ -12,6 +14,7 @@ import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, Operation, splitReply } from "../reference/operations.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
+import { outliveSessions } from "../simulator/canaries/windows.ts";
 import { hex } from "../simulator/checkers/prepare.ts";
 import { ClientSession } from "../simulator/clients/session.ts";
 import { ClientWindow } from "../simulator/clients/window.ts";
@@ -161,10 +164,13 @@ describe("writes", () => {
     expect(counters.requests - before).toBe(2 * lanesMax);
   });
 
-  test("an eviction ends the window after its first write", () => {
+  test.each([false, true])("an eviction ends the window; with the canary: %s", (isPlanted) => {
     const world = new World(3, { format: { clientsMax: 1 } });
+    if (isPlanted) for (const { parts } of world.nodes) outliveSessions(parts!);
     world.primary!.receive(new TestClient(9).register(), fromClient);
-    expect(fates(world.give([world.write(), world.write()]))).toBe("stops -");
+    expect(fates(world.give([world.write(), world.write()]))).toBe(
+      isPlanted ? "stops stops" : "stops -",
+    );
   });
 
   test("a follower keeps a whole window for the next primary", () => {
@@ -175,6 +181,33 @@ describe("writes", () => {
     const writes = times(lanesMax, () => world.write());
     world.give(writes, next);
     expect(fates(world.await(writes, 30))).toBe(allOk);
+  });
+
+  test("extra requests leave half of the queue to other clients", () => {
+    const world = new World(3, { grouping: false, format: { clientsMax: 8 } });
+    const { primary } = world.primary!.replica;
+    const windows = times(5, (index) => {
+      const client = new TestClient(10 + index);
+      world.others.push(client);
+      world.primary!.receive(client.register(), fromClient);
+      reach(world, () => client.inFlight === null);
+      const session = new ClientSession(
+        Uint32Array.of(client.id, 0, 0, 0),
+        tinyFormat.cluster,
+        ownRelease,
+        0,
+      );
+      session.session = client.session;
+      session.takeContext(world.lastReply!.bytes);
+      return new ClientWindow(session);
+    });
+    const body = encodeRequest(createAccounts, [new Uint8Array(128)]);
+    const before = primary.counters.requests;
+    for (const window of windows)
+      times(lanesMax, () =>
+        world.primary!.receive(window.begin(createAccounts, body)!, fromClient),
+      );
+    expect(primary.counters.requests - before).toBe(pipelineRequestQueueMax / 2 + 1);
   });
 
   test("level 6 takes none", () => {

@@ -1,9 +1,15 @@
 /** Mistakes in sessions that have several requests in flight. */
+import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
 import type { Canary } from "./canary.ts";
 
 function canary(name: string, what: string, install: Canary["install"]): Canary {
   return { name, what, replicasMin: 1, overrides: { books: true }, install };
+}
+
+export function outliveSessions({ sessions }: ReplicaParts): void {
+  const skips = sessions.skips.bind(sessions);
+  sessions.skips = (slot, previous) => slot !== -1 && skips(slot, previous);
 }
 
 export const windowCanaries: readonly Canary[] = [
@@ -31,14 +37,13 @@ export const windowCanaries: readonly Canary[] = [
         skips(slot, slot === -1 || previous === 0 ? previous : sessions.request(slot));
     },
   ),
-  canary(
-    "window-outlives-session",
-    "the rest of a window executes after its session has ended",
-    ({ sessions }) => {
-      const skips = sessions.skips.bind(sessions);
-      sessions.skips = (slot, previous) => slot !== -1 && skips(slot, previous);
-    },
-  ),
+  {
+    name: "window-outlives-session",
+    what: "the rest of a window executes after its session has ended",
+    replicasMin: 1,
+    hasOwnTest: true,
+    install: outliveSessions,
+  },
   canary(
     "window-begins-twice",
     "a repeated write is queued again behind a stopped window",
