@@ -295,13 +295,15 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   });
   const allocate = (sizeBytes: number) => io.allocate(sizeBytes);
   const keeps = format.replicaCount > 1;
-  const reads = format.clientsMax + extraReadsMax(format.clientsMax);
+  const extras = extraReadsMax(format.clientsMax);
   const pool = new MessagePool(allocate, {
-    small: memory.messagesSmall + reads + (keeps ? keptSmallMax : 0),
+    // Every place for a waiting read has a message.
+    small: memory.messagesSmall + format.clientsMax + extras + (keeps ? keptSmallMax : 0),
     large: memory.messagesLarge + (keeps ? keptLargeMax : 0),
   });
   const replyPool = new MessagePool(allocate, {
-    small: memory.messagesSmall,
+    // After a stall, the writes of all windows are answered faster than their replies leave.
+    small: memory.messagesSmall + extras,
     large: memory.repliesLarge,
   });
   const bus = options.createBus(pool, () => replica, counters);
