@@ -105,6 +105,7 @@ export class BalanceReader {
         through: query.through,
         knownAt: moment,
         text: selection.prefix,
+        isBalance: true,
         flags: selection.isSingle ? QueryFlag.exact : 0,
         tags: [`${sumsTag}${selection.depth}`, ...query.tags],
       },

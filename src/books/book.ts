@@ -86,7 +86,7 @@ export async function openBook(
   const books = booksOver(channel, client as ExtendedClient, release);
   channels.set(books, channel);
   try {
-    await channel.findChart();
+    await channel.open();
   } catch (error) {
     await books.close();
     throw error;

@@ -12,7 +12,7 @@
  */
 
 import { readEvents } from "../client/feed/events.ts";
-import type { LastReply, SendRequest } from "../client/raw-requests.ts";
+import { type LastReply, offer, type SendRequest } from "../client/raw-requests.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Settings } from "../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
@@ -74,6 +74,8 @@ const outdated: Result = {
   end: 0,
 };
 
+const clientsWithBooks = new WeakSet<SendRequest>();
+
 const ignore = (): void => {};
 
 /** All of a channel that a call needs if it only reads. */
@@ -111,7 +113,7 @@ export class Channel implements LaneOwner {
   /** Withdraws the requests that are in no lane. */
   private unlaned = new AbortController();
   private readonly sendUnlaned: SendRequest = (request) =>
-    this.send(request, undefined, this.unlaned.signal);
+    this.send({ ...request, scope: { book: this.book } }, undefined, this.unlaned.signal);
   /** Null until the book was found. */
   chart: KnownChart | null = null;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
@@ -139,6 +141,32 @@ export class Channel implements LaneOwner {
   /** Of writes. */
   get poster(): Poster {
     return this.lastPoster;
+  }
+
+  /**
+   * Reads the chart. A client's first book also learns its poster, if that can overlap, so that the first write need not.
+   * That question shares no request, so it would slow down a program that opens many books.
+   */
+  async open(): Promise<void> {
+    let poster: Promise<void> | undefined;
+    const question = {
+      writes: false,
+      isBusy: true,
+      hasCalls: !clientsWithBooks.has(this.send),
+      supply: (): void => {
+        if (question.hasCalls) poster = this.learnPoster().catch(ignore);
+        question.hasCalls = false;
+      },
+    };
+    clientsWithBooks.add(this.send);
+    offer(this.send, question);
+    try {
+      await this.findChart();
+    } finally {
+      question.hasCalls = false;
+      offer(this.send, question);
+    }
+    await poster;
   }
 
   /** The first write does this by itself. */
@@ -370,7 +398,8 @@ export class Channel implements LaneOwner {
     const content = contentOf(bookLimits.entryBytes, (writer) => writeQuery(writer, query))!;
     const operation = Operation.readBook;
     const rows = roomMax / readsMax;
-    const item = { operation, kind, content, rows, rowsMax: roomMax, dated: false };
+    const balanceOf = query.isBalance ? query.text : undefined;
+    const item = { operation, kind, content, rows, rowsMax: roomMax, dated: false, balanceOf };
     const result = await this.resultOf(this.reads, item, limits);
     if (result.status === BookStatus.unknownBook) throw this.unknownBook();
     const { memory, at, end, reply } = result;

@@ -34,6 +34,7 @@ import { BookStatus, cellWords, ItemKind } from "../protocol/books/format.ts";
 import { allocateWords, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { CallLimits } from "./call-limits.ts";
+import { ItemScope } from "./item-scope.ts";
 import type { KnownChart } from "./known-chart.ts";
 import type { KnownLevel } from "./known-level.ts";
 import { resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
@@ -64,6 +65,8 @@ export interface Item {
   chart?: KnownChart;
   /** Of the reply that showed the version which it expects. */
   readonly epoch?: number | undefined;
+  /** Of a read whose caller learns nothing but the balances at and below this name. */
+  readonly balanceOf?: string | undefined;
   /** The entries of a list, which are sent in its place. The ledger executes all or none of them. */
   readonly parts?: readonly Item[];
 }
@@ -146,12 +149,15 @@ interface Flight {
   /** Set while the client has the request. */
   ticket: Ticket | null;
   abandoned: boolean;
+  /** Its reply has a result for each. */
+  isComplete: boolean;
   hasEnded: boolean;
 }
 
 /** What a lane must know about its book. */
 export interface LaneOwner {
   readonly send: SendRequest;
+  readonly book: string;
   readonly level: KnownLevel;
   /** Changes with each eviction. */
   readonly session: number;
@@ -294,7 +300,8 @@ export class Lane implements Source {
   }
 
   supply(): void {
-    const { owner } = this;
+    const { owner, isBusy } = this;
+    if (isBusy && !this.mayFollow) return;
     for (let open = this.take(); open.length > 0; open = this.take()) {
       const step = this.stepBefore(open);
       if (step === null) {
@@ -302,9 +309,16 @@ export class Lane implements Source {
         this.putBack(open.splice(Math.min(owner.level.sendable(open), this.sendable(open))));
         if (open.length === 0) continue;
       }
-      void this.carry(open, step);
+      if (step !== null && isBusy) this.putBack(open);
+      else void this.carry(open, step);
       return;
     }
+  }
+
+  /** The ledger keeps a request behind others only while those are in flight. After a reply, that is up to the lane. */
+  private get mayFollow(): boolean {
+    if (this.gathers || this.idleRequests > 0 || this.wasRejected) return false;
+    return this.flights.every(({ ticket }) => ticket?.isSent());
   }
 
   private stepBefore(waiters: readonly Waiter[]): (() => Promise<void>) | null {
@@ -320,7 +334,13 @@ export class Lane implements Source {
   ): Promise<void> {
     const { owner } = this;
     const { session } = owner;
-    const flight: Flight = { waiters, ticket: null, abandoned: false, hasEnded: false };
+    const flight: Flight = {
+      waiters,
+      ticket: null,
+      abandoned: false,
+      isComplete: false,
+      hasEnded: false,
+    };
     this.flights.push(flight);
     try {
       if (step !== null) {
@@ -437,12 +457,14 @@ export class Lane implements Source {
     const travelsAlone =
       sections.length === 1 &&
       (this.wasRejected || items.some(isChart) || sections[0]!.head.book === "");
+    const scope = new ItemScope(this.owner.book, this.flights.length > 1, items);
     let lastReply: LastReply | undefined;
     const reply = await this.fly(flight, {
       operation: items[0]!.operation,
       events: sections.reduce((sum, { cells }) => sum + cells, 0),
       results: sections.reduce((sum, { room }) => sum + room, 0),
       sections: travelsAlone ? undefined : sections,
+      scope,
       write: (memory, at) => {
         const writer = new WordWriter().open(memory, at);
         for (const section of sections) section.write(writer);
@@ -452,12 +474,15 @@ export class Lane implements Source {
         return memory.words.slice(at, at + count * cellWords);
       },
     });
-    if (reply === null) return [];
+    if (reply === null || (scope.follows && reply.length === 0)) return [];
+    // An earlier read is still to come, and would see a later state.
+    if (!this.writes && this.flights.find(({ isComplete }) => !isComplete) !== flight) return [];
     const results = resultsOf(
       { words: reply, bytes: new Uint8Array(reply.buffer) },
       sections,
       lastReply,
     );
+    flight.isComplete = results.length === items.length;
     this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
     if (this.idleRequests < idleRequestsMax) return hasLists ? byWaiter(waiters, results) : results;
     throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");

@@ -8,16 +8,24 @@
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import type { ErrorCodes, Outcome, Reason } from "../core/request-error.ts";
-import { multiBatchFinish, multiBatchTrailerSize, subBatchesMax } from "../protocol/multi-batch.ts";
+import {
+  multiBatchCheck,
+  multiBatchElements,
+  multiBatchFinish,
+  multiBatchTrailerSize,
+  subBatchesMax,
+} from "../protocol/multi-batch.ts";
 import {
   eventMax,
   OperationKind,
+  operationCreates,
   operationEventSize,
   operationKind,
   operationMultiBatch,
   operationResultSize,
 } from "../protocol/operations.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
+import type { Scope } from "./order.ts";
 
 const memoryMin = 4096;
 
@@ -39,6 +47,9 @@ export interface BatchCall {
   readonly results: number;
   /** Set if the call may travel in a bundle. With several, it must. */
   readonly sections?: readonly Section[] | undefined;
+  readonly scope?: Scope | undefined;
+  /** It is in flight. The queue changes this. */
+  isSent: boolean;
   /** The application already has the call's result or error. This one does change. */
   readonly settled: boolean;
   /** Delivers `count` results, starting at memory.words[at]. */
@@ -97,6 +108,8 @@ export class Batch {
   private readonly eventSize: number;
   /** An event is being read. That may run application code, which may make another call. */
   private taking = false;
+  /** Later batches may be in flight, which a new call must not overtake. */
+  private wasSent = false;
 
   /** @param memory - Memory of a finished batch, to reuse: allocating costs more than writing. */
   constructor(
@@ -110,9 +123,15 @@ export class Batch {
     return this.eventsSize / this.eventSize;
   }
 
+  /** Of its body so far. */
+  get size(): number {
+    if (operationMultiBatch[this.operation] === 0) return this.eventsSize;
+    return this.eventsSize + multiBatchTrailerSize(this.eventSize, this.calls.length);
+  }
+
   /** @param sizeLimit - Size of the largest body that the cluster accepts, in bytes. */
   hasRoom(call: BatchCall, sizeLimit: number): boolean {
-    if (this.taking) return false;
+    if (this.taking || this.wasSent) return false;
     const { operation, eventSize } = this;
     const events = this.eventsSize / eventSize + call.events;
     return fits(operation, this.calls.length + 1, events, this.results + call.results, sizeLimit);
@@ -167,8 +186,15 @@ export class Batch {
 
   /** Its open calls in new memory, because a link may still be sending from this one. */
   copy(): Batch {
-    const batch = new Batch(this.operation);
+    const batch = this.successor();
     for (const [call, write] of this.split()) if (!call.settled) batch.take(call, write);
+    return batch;
+  }
+
+  /** An empty batch for those of its calls that are sent again. */
+  successor(): Batch {
+    const batch = new Batch(this.operation);
+    batch.wasSent = true;
     batch.isSuspect = this.isSuspect;
     batch.turn = this.turn;
     return batch;
@@ -201,4 +227,30 @@ export class Batch {
     assert(larger.bytes.length >= size, "there is room now");
     this.memory = larger;
   }
+}
+
+/**
+ * Returns the number of results of each call, in order. Returns null when the reply does not match the calls: a create
+ * needs one result per event, and no call may get more results than it asked for.
+ */
+export function countResults(
+  { operation, calls }: Batch,
+  memory: Memory,
+  length: number,
+): number[] | null {
+  const { bytes } = memory;
+  const resultSize = operationResultSize[operation]!;
+  let counts: number[];
+  if (operationMultiBatch[operation] === 0) {
+    if (length % resultSize !== 0) return null;
+    counts = [length / resultSize];
+  } else {
+    if (multiBatchCheck(bytes, headerSize, length, resultSize) !== calls.length) return null;
+    counts = calls.map((_, index) => multiBatchElements(bytes, headerSize, length, index));
+  }
+  const creates = operationCreates[operation] === 1;
+  const sound = calls.every(({ events, results }, index) =>
+    creates ? counts[index] === events : counts[index]! <= results,
+  );
+  return sound ? counts : null;
 }

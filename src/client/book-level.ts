@@ -28,6 +28,12 @@ const firstRelease = {
   max: levelFirst.number,
 };
 
+export function levelsIn(pong: Uint32Array): typeof firstRelease {
+  const count = pong[pongClientHeader.word.pingTimestampMonotonic]!;
+  // A server that does not know the question echoes the ping.
+  return count === 0 || count > replicasMax ? firstRelease : readPongLevels(pong);
+}
+
 interface BookLevelOwner {
   /** The ledger is in this process. */
   readonly embedded: boolean;
@@ -114,9 +120,9 @@ export class BookLevel {
 
   onPong({ bytes, words }: Memory): void {
     const count = words[pongClientHeader.word.pingTimestampMonotonic]!;
-    // A server that does not know the question echoes the ping.
-    const echoes = count === 0 || count > replicasMax;
-    const { level, supported, max } = echoes ? firstRelease : readPongLevels(words);
+    const levels = levelsIn(words);
+    const { level, supported, max } = levels;
+    const echoes = levels === firstRelease;
     this.highest = this.isStale ? level : Math.max(this.highest, level);
     this.isStale = false;
     if (level >= levelOfBundles.number) this.bundlesView = words[frame.word.view]!;

@@ -1,6 +1,6 @@
 /**
- * Requests to books that travel as one (protocol/books/bundle.ts). Each waits in a batch of its own until the session is
- * free, and keeps it, so that it can be sent again in other company.
+ * Requests to books that travel as one (protocol/books/bundle.ts). Each waits in a batch of its own until the session has
+ * room, and keeps it, so that it can be sent again in other company.
  *
  * Invariants:
  * - A bundle begins with the oldest batch. Later ones may pass a batch that does not fit, which then is the next to go.
@@ -33,8 +33,8 @@ export const mayShare = (batch: Batch): boolean =>
 export const ownTableCells = ({ sections }: BatchCall): number =>
   sections === undefined || sections.length === 1 ? 0 : tableCells(sections.length);
 
-/** Removes those of `waiting` that can travel with `first`, and returns them behind it. */
-export function gather(first: Batch, waiting: Batch[], sizeLimit: number): Batch[] {
+/** Returns `first`, and behind it those of `waiting` that can travel with it. */
+export function gather(first: Batch, waiting: readonly Batch[], sizeLimit: number): Batch[] {
   const operation = bundleFor(first.operation);
   let [count, cells, rows] = [0, 0, 0];
   const admits = (batch: Batch): boolean => {
@@ -49,16 +49,21 @@ export function gather(first: Batch, waiting: Batch[], sizeLimit: number): Batch
     rows = allRows;
     return true;
   };
-  const members = [first];
-  if (!admits(first)) return members;
-  let kept = 0;
-  for (const batch of waiting) {
-    if (admits(batch)) members.push(batch);
-    else waiting[kept++] = batch;
-  }
-  waiting.length = kept;
-  return members;
+  if (!admits(first)) return [first];
+  return [first, ...waiting.filter((batch) => batch !== first && admits(batch))];
 }
+
+/** The size of the message for these batches, or a little more. */
+export function packedSize(members: readonly Batch[]): number {
+  const sections = members.reduce((sum, { calls }) => sum + (calls[0]!.sections?.length ?? 0), 0);
+  return members.reduce(
+    (sum, { size }) => sum + size,
+    headerSize + cellSize * tableCells(sections),
+  );
+}
+
+export const membersOf = (request: Batch | Bundle): readonly Batch[] =>
+  request instanceof Bundle ? request.members : [request];
 
 /** The message for these batches, which were gathered. */
 export function pack(members: readonly Batch[]): Batch | Bundle {

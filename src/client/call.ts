@@ -84,6 +84,7 @@ function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): Reques
 /** Keeps no reference to the application's objects, which may change as soon as the call has returned. */
 class Call<Result> implements BatchCall {
   settled = false;
+  isSent = false;
   private deadline: Deadline | null = null;
   private stopListening: (() => void) | null = null;
 
@@ -95,6 +96,7 @@ class Call<Result> implements BatchCall {
     readonly events: number,
     readonly results: number,
     readonly sections: BatchCall["sections"],
+    readonly scope: BatchCall["scope"],
     private readonly read: ReadResults<Result>,
     private readonly resolve: (result: Result) => void,
     private readonly reject: (error: Error) => void,
@@ -149,12 +151,14 @@ class Call<Result> implements BatchCall {
  */
 export function begin<Result>(
   queue: Queue,
-  { operation, events, results, sections, write, read }: Request<Result>,
+  { operation, events, results, sections, scope, write, read }: Request<Result>,
   limits: Limits,
   resolve: (result: Result) => void,
   reject: (error: Error) => void,
 ): BatchCall {
-  const call = new Call(events, results, sections, read, resolve, reject, () => queue.settled());
+  const call = new Call(events, results, sections, scope, read, resolve, reject, () =>
+    queue.settled(),
+  );
   queue.add(call, operation, write);
   call.limit(limits, queue);
   return call;

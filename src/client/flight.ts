@@ -1,4 +1,5 @@
 /** A request that a session has sent, with all that it takes to repeat it until its reply arrives. */
+import { isRead } from "../protocol/operations.ts";
 import { CopyAccount } from "./copies.ts";
 import type { Memory } from "./fields.ts";
 import type { Link } from "./link.ts";
@@ -21,7 +22,20 @@ export class Flight {
   linkOffset = 0;
   /** Bit per replica that was sent a copy over its current connection. */
   copies = 0;
+  /** Those of them that have been silent since. */
+  unheard = 0;
   readonly account: CopyAccount;
+  /** See wire/window.ts. */
+  lane = 0;
+  /** Requests in flight that it must not overtake. */
+  after: readonly Flight[] = [];
+  /** Of a read: its reply, which has arrived before theirs. */
+  earlyReply: Memory | null = null;
+  /** The highest op and view in their replies. A read that has seen less is sent anew. */
+  opMin = 0;
+  viewMin = 0;
+  /** A reply in this view opens the session's window. */
+  windowView = -1;
 
   /** @param reader - The link that read-route.ts chose for the first copy. */
   constructor(
@@ -32,6 +46,15 @@ export class Flight {
     linkCount: number,
   ) {
     this.account = new CopyAccount(linkCount);
+  }
+
+  get reads(): boolean {
+    return isRead(this.request.operation);
+  }
+
+  /** A write behind another one is repeated only together with that one, and judged only after it. */
+  get isBehindWrite(): boolean {
+    return !this.reads && this.after.length > 0;
   }
 
   isOnlyAtReader(link: Link): boolean {

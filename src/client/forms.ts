@@ -34,6 +34,7 @@ import {
 } from "./codec.ts";
 import { type Memory, shown, valueError } from "./fields.ts";
 import { fillTransfer } from "./fill-transfer.ts";
+import type { Scope } from "./order.ts";
 import {
   type Account,
   type AccountBalance,
@@ -63,6 +64,7 @@ export interface Request<Result> {
   readonly results: number;
   /** See `BatchCall`. */
   readonly sections?: readonly Section[] | undefined;
+  readonly scope?: Scope | undefined;
   readonly write: WriteEvents;
   readonly read: ReadResults<Result>;
 }

@@ -1,30 +1,42 @@
 /**
- * Turns calls into requests. One request is in flight at a time. Calls made meanwhile collect in batches, one operation
- * per batch, and batches are sent in the order they were started. Concurrent calls with different operations may
- * therefore execute out of order. An application that needs an order must await each call. Requests to books
- * have a batch each, and those that wait together are sent as one bundle (bundle.ts).
+ * Schedules a client's calls. Only the queue decides their order, which of them share a request, and when it is sent.
  *
- * While a write waits for disk space, the session takes a second request: the oldest reads, which pass all writes.
+ *     plain calls ──────────────┐
+ *     sources (lanes of books) ─┴─▶ batches ─▶ order.ts, pace.ts, bundle.ts ─▶ session
+ *
+ * Plain calls collect in batches, one operation per batch, and batches take their turns in the order they were started.
+ * Concurrent calls with different operations may therefore execute out of order. A source keeps its calls until the
+ * queue asks for them: at once if it is idle, and otherwise when a request can leave. They then are a batch of their own,
+ * and such batches that wait together are sent as one bundle.
+ *
+ * A session with a window takes several reads and writes. Any other takes one request, and while that waits for disk
+ * space, the oldest reads too.
+ *
+ * Invariants:
+ * - `batches` is in the order of turns. A batch that was sent in vain returns to its place, and takes no more calls.
+ * - When a write leaves a rest or fails, every write that `follows` returns to its source, which sends the rest first.
  *
  * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
  * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { ErrorCodes, type Outcome, type Reason, RequestError } from "../core/request-error.ts";
-import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
 import {
   needsBookLevel,
   operationCreates,
   operationMultiBatch,
-  operationMutates,
   operationResultSize,
 } from "../protocol/operations.ts";
-import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
+import { extraRequestSizeMax, lanesMax, stopsWindow, windowBytesMax } from "../wire/window.ts";
+import { Batch, type BatchCall, countResults, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
-import { Bundle, gather, mayShare, ownTableCells, pack } from "./bundle.ts";
+import { Bundle, gather, mayShare, membersOf, ownTableCells, pack, packedSize } from "./bundle.ts";
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
+import type { Request } from "./flight.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
+import { BatchSet, follows, isAwaited, isWrite, type ReadRule, unblocked } from "./order.ts";
+import { Pace } from "./pace.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { type FollowerReads, Session, type SessionOwner } from "./session.ts";
 import { WakingClock, wakingMsMax } from "./waking-clock.ts";
@@ -75,9 +87,7 @@ interface QueueOptions {
 }
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
-const isWrite = ({ operation }: Batch | Bundle): boolean => operationMutates[operation] === 1;
-const onlyReads = (batch: Batch): boolean => !isWrite(batch);
-const isAwaited = ({ calls }: Batch): boolean => calls.some(({ settled }) => !settled);
+const isFollowingWrite = (batch: Batch): boolean => isWrite(batch) && follows(batch);
 
 /** Calls of one client. */
 export class Queue implements SessionOwner {
@@ -86,9 +96,15 @@ export class Queue implements SessionOwner {
   private open = 0;
   private batches: Batch[] = [];
   private turns = 0;
-  private sent: Batch | Bundle | null = null;
-  /** Reads that were sent beside it. */
-  private passing: Batch | Bundle | null = null;
+  /** Requests in flight, oldest first. */
+  private sent: (Batch | Bundle)[] = [];
+  /** Busy sources that have more calls. */
+  private readonly offers = new Set<Source>();
+  /** Of reads, and of writes. */
+  private readonly paces = [new Pace(), new Pace()] as const;
+  private alarm: { readonly timer: Timer; readonly atMs: number } | null = null;
+  /** Nothing is sent while above 0: a batch is being written, or more are about to come. */
+  private filling = 0;
   /** Memory of the last request. */
   private spare: Memory | undefined;
   private ready = false;
@@ -146,8 +162,17 @@ export class Queue implements SessionOwner {
       const detail = tooMuch(operation, events, results, this.sizeLimit);
       throw new RequestError(ErrorCodes.ERR_TOO_MUCH_DATA, "none", detail);
     }
-    this.options.callClock?.onCall(call, operationMutates[operation] === 1);
-    this.place(call, operation, write);
+    this.options.callClock?.onCall(call, isWrite({ operation }));
+    this.filling += 1;
+    try {
+      this.place(call, operation, write);
+    } catch (error) {
+      // Reading an event may have made other calls.
+      if (this.batches.length > 0) this.wakeAt(0);
+      throw error;
+    } finally {
+      this.filling -= 1;
+    }
     // Reading an event may run application code that closes the client. A closed queue never sends its batches.
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
     this.open += 1;
@@ -159,6 +184,17 @@ export class Queue implements SessionOwner {
   /** A source has new calls, or some have ended. Those of an idle one get their place in the order at once. */
   offer(source: Source): void {
     if (!source.isBusy) source.supply();
+    if (source.hasCalls && this.wantsWindow) {
+      this.offers.add(source);
+      this.sendNext();
+    } else {
+      this.offers.delete(source);
+    }
+  }
+
+  /** A ledger in this process has no round trips to save. */
+  get wantsWindow(): boolean {
+    return !this.options.embedded;
   }
 
   private hasClosed(): boolean {
@@ -174,13 +210,11 @@ export class Queue implements SessionOwner {
     return this.session.disksAreFull ? "disk_full" : undefined;
   }
 
-  hasSent(call: BatchCall): boolean {
-    return this.sent?.calls.includes(call) === true || this.passing?.calls.includes(call) === true;
-  }
-
   /** Withdraws a call that is no longer wanted, unless it was already sent. */
   remove(call: BatchCall): Outcome {
-    if (this.hasSent(call)) return "unknown";
+    // Others may have waited for it. Those that end at the same moment must not be sent first.
+    if (this.session.hasWindow && this.batches.length > 0) this.wakeAt(0);
+    if (call.isSent) return "unknown";
     for (const batch of this.batches) if (batch.remove(call)) break;
     this.batches = this.batches.filter(({ calls }) => calls.length > 0);
     if (this.batches.length === 0) this.stopWaiting();
@@ -191,6 +225,7 @@ export class Queue implements SessionOwner {
     this.open -= 1;
     if (this.open > 0) return;
     this.comeback?.rest();
+    this.stopAlarm();
     if (this.closedBy === null) this.session.hold(false);
   }
 
@@ -200,8 +235,9 @@ export class Queue implements SessionOwner {
     this.closedBy = code;
     this.session.close();
     this.bookLevel.stop();
-    const sent = this.land(false);
-    if (sent !== null) for (const call of sent.calls) call.fail(code, "unknown");
+    this.ready = false;
+    for (const { calls } of this.land(() => true))
+      for (const call of calls) call.fail(code, "unknown");
     this.failUnsent(code, "");
   }
 
@@ -219,9 +255,12 @@ export class Queue implements SessionOwner {
   }
 
   private place(call: BatchCall, operation: number, write: WriteEvents): void {
-    for (const batch of operationMultiBatch[operation] === 1 ? this.batches : []) {
-      if (batch.operation !== operation || !batch.hasRoom(call, this.sizeLimit)) continue;
-      batch.take(call, write);
+    const last =
+      operationMultiBatch[operation] === 1
+        ? this.batches.findLast((batch) => batch.operation === operation)
+        : undefined;
+    if (last?.hasRoom(call, this.sizeLimit)) {
+      last.take(call, write);
       return;
     }
     const batch = new Batch(operation, this.spare);
@@ -238,23 +277,24 @@ export class Queue implements SessionOwner {
     this.batches.sort((a, b) => a.turn - b.turn);
   }
 
-  /** Takes out a request that has ended. Reads beside it end with it, and return to their places. */
-  private land(passed: boolean): Batch | Bundle | null {
-    const { sent, passing } = this;
-    if (passed) {
-      this.passing = null;
-      return passing;
-    }
-    this.recallPassing();
-    this.sent = null;
-    return sent;
+  /** Takes out requests that have ended. */
+  private land(hasEnded: (request: Batch | Bundle) => boolean): (Batch | Bundle)[] {
+    const ended = this.sent.filter(hasEnded);
+    if (ended.length > 0) this.sent = this.sent.filter((request) => !ended.includes(request));
+    for (const { calls } of ended) for (const call of calls) call.isSent = false;
+    return ended;
   }
 
-  private recallPassing(): void {
-    const { passing } = this;
-    if (passing === null) return;
-    this.passing = null;
-    this.putBack(passing instanceof Bundle ? passing.members : [passing.copy()]);
+  /** Requests that have ended without an effect return to their places. */
+  private recall(hasEnded = (request: Request) => !this.session.carries(request)): void {
+    for (const request of this.land(hasEnded))
+      this.putBack(request instanceof Bundle ? request.members : [request.copy()]);
+  }
+
+  private handBackFollowers(): void {
+    const followers = this.batches.filter(isFollowingWrite);
+    this.batches = this.batches.filter((batch) => !isFollowingWrite(batch));
+    for (const { calls, memory } of followers) calls[0]!.answer(memory, 0, 0);
   }
 
   private waitForSession(call: BatchCall): void {
@@ -297,47 +337,131 @@ export class Queue implements SessionOwner {
     this.waiting = [];
   }
 
-  private get maySend(): boolean {
-    return this.ready && (this.sent === null || this.session.letsReadPass);
-  }
-
-  readMayPass(): void {
+  dropped(): void {
+    this.recall();
     this.sendNext();
   }
 
   private sendNext(): void {
-    if (!this.maySend) return;
-    const batch = this.sent === null ? this.takeBatch() : this.takeFirst(onlyReads);
-    if (batch === undefined) return;
-    const shares = mayShare(batch) && this.batches.some(mayShare) && this.takesBundles();
-    this.send(shares ? gather(batch, this.batches, this.sizeLimit) : [batch]);
+    while (this.ready && this.filling === 0 && this.batches.length + this.offers.size > 0) {
+      const hasSent = this.session.hasWindow
+        ? this.sendInWindow(true) || this.sendInWindow(false)
+        : this.sendAlone();
+      if (!hasSent) return;
+    }
   }
 
-  private send(batches: readonly Batch[]): void {
-    const request = pack(batches);
-    if (this.sent === null) this.sent = request;
-    else this.passing = request;
+  private sendAlone(): boolean {
+    const { batches, bookLevel } = this;
+    if (this.sent.length > 0 && !this.session.letsReadPass) return false;
+    let free = this.sent.length > 0 ? batches.filter((batch) => !isWrite(batch)) : batches;
+    // Other batches pass those that wait for the format level.
+    if (!bookLevel.reached && free.some(isForBooks)) {
+      bookLevel.inquire();
+      free = free.filter((batch) => !isForBooks(batch));
+    }
+    return free.length > 0 && this.send(this.companyOf(free));
+  }
+
+  private sendInWindow(writes: boolean): boolean {
+    const isOfKind = (batch: Batch): boolean => isWrite(batch) === writes;
+    const atMs = this.roomAtMs(writes);
+    if (atMs === Number.POSITIVE_INFINITY) return false;
+    const sources = [...this.offers].filter((source) => source.writes === writes);
+    if (sources.length === 0 && !this.batches.some(isOfKind)) return false;
+    // Timers count whole milliseconds.
+    if (atMs > 0 && atMs > this.platform.nowMs() + 0.5) {
+      this.wakeAt(atMs);
+      return false;
+    }
+    this.filling += 1;
+    for (const source of sources) {
+      source.supply();
+      if (!source.hasCalls) this.offers.delete(source);
+    }
+    this.filling -= 1;
+    const { batches, sent } = this;
+    const isAlone = batches.length === 1 && sent.length === 0;
+    const free = isAlone ? batches : unblocked(batches, sent.flatMap(membersOf), this.readRule);
+    return free.some(isOfKind) && this.send(this.companyOf(free.filter(isOfKind)));
+  }
+
+  /** When the window takes another read or write. Infinity: not before a reply. */
+  private roomAtMs(writes: boolean): number {
+    const { session } = this;
+    const pace = this.paces[writes ? 1 : 0];
+    let [count, bytes] = [0, 0];
+    for (const request of this.sent) {
+      if (isWrite(request) !== writes) continue;
+      count += 1;
+      bytes += headerSize + request.bodySize;
+    }
+    if (this.sent.length > 0 && !session.hasNumbers) return Number.POSITIVE_INFINITY;
+    if (count === 0) return 0;
+    // The replies to writes are seldom larger than these, and must fit the session table.
+    if (count === lanesMax || bytes >= windowBytesMax || !session.isSmooth)
+      return Number.POSITIVE_INFINITY;
+    // A new client has two questions about its book.
+    return pace.isNew && !writes && count === 1 ? 0 : pace.nextAtMs;
+  }
+
+  /** A follower learns of a commit too late to hold a read for it. */
+  private get readRule(): ReadRule {
+    if (this.session.letsReadPass) return "passes";
+    return this.options.followerReads === undefined ? "names" : "waits";
+  }
+
+  private wakeAt(atMs: number): void {
+    if (this.alarm !== null && this.alarm.atMs <= atMs) return;
+    this.stopAlarm();
+    const wake = (): void => {
+      this.alarm = null;
+      this.sendNext();
+    };
+    const timer = this.platform.setTimer(wake, Math.round(atMs - this.platform.nowMs()));
+    this.alarm = { timer, atMs };
+  }
+
+  private stopAlarm(): void {
+    if (this.alarm !== null) this.platform.clearTimer(this.alarm.timer);
+    this.alarm = null;
+  }
+
+  /** The first batch, and those that share its request. */
+  private companyOf(free: readonly Batch[]): Batch[] {
+    const first = free[0]!;
+    const shares = mayShare(first) && free.some((batch) => batch !== first && mayShare(batch));
+    return shares && this.takesBundles() ? gather(first, free, this.sizeLimit) : [first];
+  }
+
+  /** The requests in flight that these reads must not overtake. */
+  private requestsBefore(reads: readonly Batch[]): Request[] {
+    return this.sent.filter((request) => {
+      if (isWrite(request) && this.session.letsReadPass) return false;
+      const earlier = new BatchSet(membersOf(request));
+      return reads.some((batch) => earlier.precedes(batch));
+    });
+  }
+
+  /** Returns false if the request is too large to overlap. Dividing it would cost more than waiting does. */
+  private send(members: readonly Batch[]): boolean {
+    const writes = isWrite(members[0]!);
+    const after = writes ? [] : this.requestsBefore(members);
+    const isExtra = after.length > 0 || this.sent.some((other) => isWrite(other) === writes);
+    if (isExtra && packedSize(members) > extraRequestSizeMax) return false;
+    const request = pack(members);
+    for (const call of request.calls) call.isSent = true;
+    this.batches = this.batches.filter(({ calls }) => !calls[0]!.isSent);
+    this.sent.push(request);
+    this.paces[writes ? 1 : 0].onSend(this.platform.nowMs());
     this.options.callClock?.onSend(request.calls.at(-1)!);
-    this.session.send(request);
+    this.session.send(request, after);
+    return true;
   }
 
   /** A ledger in memory gets none, because it executes each request at the time of its own call. */
   takesBundles(): boolean {
     return this.options.callClock === undefined && this.bookLevel.takesBundles();
-  }
-
-  /** Other batches pass those that wait for the format level. */
-  private takeBatch(): Batch | undefined {
-    const { batches, bookLevel } = this;
-    if (bookLevel.reached || batches.length === 0 || !isForBooks(batches[0]!))
-      return batches.shift();
-    bookLevel.inquire();
-    return this.takeFirst((batch) => !isForBooks(batch));
-  }
-
-  private takeFirst(matches: (batch: Batch) => boolean): Batch | undefined {
-    const index = this.batches.findIndex(matches);
-    return index === -1 ? undefined : this.batches.splice(index, 1)[0];
   }
 
   get levelSeen(): number {
@@ -380,8 +504,8 @@ export class Queue implements SessionOwner {
     }
   }
 
-  replied(memory: Memory, size: number, passed: boolean): void {
-    const batch = this.land(passed)!;
+  replied(memory: Memory, size: number, request: Request): void {
+    const batch = this.land((other) => other === request)[0]!;
     const { operation, calls, events } = batch;
     const { latencyMs, sends } = this.session;
     const isBundle = batch instanceof Bundle;
@@ -393,6 +517,10 @@ export class Queue implements SessionOwner {
     // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
     if (isBundle) this.putBack(batch.members.filter((_, index) => counts?.[index] === 0));
+    this.recall();
+    if (isWrite(batch) && (counts === null || stopsWindow(memory.bytes))) this.handBackFollowers();
+    if (sends === 1)
+      this.paces[isWrite(batch) ? 1 : 0].onReply(latencyMs, Math.max(batch.bodySize, length));
     // The cluster works on the next request while the client reads these results.
     this.sendNext();
     if (counts === null) {
@@ -409,8 +537,12 @@ export class Queue implements SessionOwner {
   }
 
   /** Fails the calls that are not allowed. The others go first in the next request, unless they could execute twice. */
-  rejected(rejection: Rejection, mayExecute: boolean, passed: boolean): void {
-    const sent = this.land(passed)!;
+  rejected(rejection: Rejection, mayExecute: boolean, request: Request): void {
+    const sent = this.land((other) => other === request)[0]!;
+    for (const call of mayExecute ? this.land(isWrite).flatMap(({ calls }) => calls) : [])
+      call.fail(ErrorCodes.ERR_FORBIDDEN, "unknown", "the request before it was rejected");
+    this.recall();
+    if (isWrite(sent)) this.handBackFollowers();
     this.ready = this.session.established;
     if (sent instanceof Bundle) this.divideRejectedBundle(sent, rejection, mayExecute);
     else this.divideRejected(sent, rejection, mayExecute);
@@ -428,10 +560,11 @@ export class Queue implements SessionOwner {
     }
     bundle.markSuspects(rejection);
     const allowed = members.filter(isAwaited).filter(mayShare);
-    this.putBack(members.filter(({ isSuspect }) => isSuspect));
+    this.putBack(members);
+    const { hasWindow, hasNumbers, letsReadPass } = this.session;
+    const hasRoom = this.sent.length === 0 || letsReadPass || (hasWindow && hasNumbers);
     // No other call joins them, or new rejections could delay them forever.
-    if (this.maySend && allowed.length > 0) this.send(allowed);
-    else this.putBack(allowed);
+    if (this.ready && hasRoom && allowed.length > 0) this.send(allowed);
   }
 
   private divideRejected(batch: Batch, rejection: Rejection, mayExecute: boolean): void {
@@ -440,7 +573,7 @@ export class Queue implements SessionOwner {
     // If no call failed, the same request would be rejected forever.
     const marksAny = calls.some((_, index) => rejection.marks(index));
     // New memory: a link may still be sending from the old one.
-    const rest = new Batch(operation);
+    const rest = batch.successor();
     for (const [index, [call, write]] of [...batch.split()].entries()) {
       if (!marksAny || rejection.marks(index)) {
         call.fail(ErrorCodes.ERR_FORBIDDEN, mayExecute ? "unknown" : "none", text);
@@ -451,7 +584,7 @@ export class Queue implements SessionOwner {
         rest.take(call, write);
       }
     }
-    if (rest.calls.length > 0) this.batches.unshift(rest);
+    this.putBack([rest]);
   }
 
   /**
@@ -459,20 +592,17 @@ export class Queue implements SessionOwner {
    * number, so it executes at most once, and before any later call.
    */
   refused(code: ErrorCodes, detail: string): void {
-    const { sent, session } = this;
-    if (sent !== null) {
-      this.recallPassing();
-      const outcome = session.withdraw() ? "none" : "unknown";
-      if (outcome === "none") this.sent = null;
-      for (const call of sent.calls) call.fail(code, outcome, detail);
-    }
+    const { session } = this;
+    session.withdraw();
+    this.recall();
+    for (const { calls } of this.sent) for (const call of calls) call.fail(code, "unknown", detail);
     this.ready = session.established;
     this.failUnsent(code, detail);
   }
 
   evicted(code: ErrorCodes, isCurable = false): void {
     // A ledger that was restored to a lower level refuses a bundle before it looks for the session.
-    const hasBundle = this.sent instanceof Bundle || this.passing instanceof Bundle;
+    const hasBundle = this.sent.some((request) => request instanceof Bundle);
     if ((isCurable || hasBundle) && this.comeback !== null) this.reconnect(this.comeback);
     else this.close(code);
   }
@@ -482,48 +612,19 @@ export class Queue implements SessionOwner {
    * write to a book depends on its chart and poster, so it goes back to the library, which makes it again.
    */
   private reconnect(comeback: Comeback): void {
-    const sent = this.land(false);
+    const lost = this.land(isWrite).flatMap(({ calls }) => calls);
+    this.recall(() => true);
     this.ready = false;
     this.firstEpoch = this.session.epoch + 1;
     this.bookLevel.forget();
     comeback.onEvicted();
-    const lost = sent !== null && isWrite(sent) ? sent : null;
-    if (sent !== null && lost === null)
-      this.batches.unshift(...(sent instanceof Bundle ? sent.members : [sent]));
     const isStale = (batch: Batch): boolean => isForBooks(batch) && isWrite(batch);
     const stale = this.batches.filter(isStale).flatMap(({ calls }) => calls);
     this.batches = this.batches.filter((batch) => !isStale(batch));
     this.remake((call) => !call.settled);
     for (const { calls } of this.batches) for (const call of calls) this.waitForSession(call);
     const detail = "it reconnects, so repeat the call with the same ids or keys";
-    for (const call of lost?.calls ?? [])
-      call.fail(ErrorCodes.ERR_CLIENT_EVICTED, "unknown", detail);
+    for (const call of lost) call.fail(ErrorCodes.ERR_CLIENT_EVICTED, "unknown", detail);
     for (const call of stale) call.fail(ErrorCodes.ERR_CLIENT_EVICTED, "none", detail);
   }
-}
-
-/**
- * Returns the number of results of each call, in order. Returns null when the reply does not match the calls: a create
- * needs one result per event, and no call may get more results than it asked for.
- */
-function countResults(
-  { operation, calls }: Batch,
-  memory: Memory,
-  length: number,
-): number[] | null {
-  const { bytes } = memory;
-  const resultSize = operationResultSize[operation]!;
-  let counts: number[];
-  if (operationMultiBatch[operation] === 0) {
-    if (length % resultSize !== 0) return null;
-    counts = [length / resultSize];
-  } else {
-    if (multiBatchCheck(bytes, headerSize, length, resultSize) !== calls.length) return null;
-    counts = calls.map((_, index) => multiBatchElements(bytes, headerSize, length, index));
-  }
-  const creates = operationCreates[operation] === 1;
-  const sound = calls.every(({ events, results }, index) =>
-    creates ? counts[index] === events : counts[index]! <= results,
-  );
-  return sound ? counts : null;
 }

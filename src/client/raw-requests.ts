@@ -68,7 +68,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
       };
       const call = begin(queue, request, limits, resolve, reject);
       onQueued?.({
-        isSent: () => queue.hasSent(call),
+        isSent: () => call.isSent,
         abandon: () =>
           call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call), queue.trouble, queue.reason),
       });

@@ -1,7 +1,8 @@
 /**
- * A client's session with a cluster: a session number assigned by the cluster, and one request in flight at a time. The
- * session resends the identical request until the reply arrives, so the request executes once however often it is sent.
- * Source: docs/protocol/wire.md §5.
+ * A client's session with a cluster: a session number assigned by the cluster, and the requests in flight. The session
+ * resends the identical request until the reply arrives, so the request executes once however often it is sent. Its
+ * owner decides what is sent when: one request at a time, or several once `hasWindow`.
+ * Source: docs/protocol/wire.md §5 and §7.6.
  *
  * The session finds the primary from the views that replicas report. While a reply is late, it pings the replicas
  * several times a second and sends the request to a new primary immediately. Calls therefore resume soon after a
@@ -15,16 +16,17 @@
  * A follower or standby answers a marked read itself. Only the first copy of a read follows read-route.ts. A
  * standby may be left over from before a restore, so its evictions, refusals and pongs decide nothing for the session.
  *
- * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
- * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
+ * A replica may reject a copy of a request. If all copies are rejected, the request never executes. Otherwise it may
+ * execute at any later time, so the client id is given up.
  *
- * While replicas say that their disks are full, one read at a time may pass the write in flight
+ * Without a window, while replicas say that their disks are full, one read at a time may pass the write in flight
  * (docs/protocol/wire.md §7.5). The write keeps its bytes and its retries, because an earlier copy may still execute. The
  * read has the same parent and a higher number, so it is answered only until the write executes, and ends with it.
  */
 
 import { assert } from "../core/assert.ts";
 import { copyWords } from "../core/copy-words.ts";
+import { levelOfWindows } from "../core/format-level.ts";
 import { headerSize } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
@@ -37,10 +39,13 @@ import { clusterSizeQuestion } from "../wire/cluster-size.ts";
 import { isDiskNotice } from "../wire/disk-notice.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { readHereMark } from "../wire/read-index-message.ts";
+import { stopsWindow } from "../wire/window.ts";
 import { warnOfAddressCount } from "./address-count.ts";
+import { levelsIn } from "./book-level.ts";
 import { DiskNotices } from "./disk-notices.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import { Flight, type Request } from "./flight.ts";
+import { Flights } from "./flights.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { ReadRoute } from "./read-route.ts";
@@ -76,27 +81,30 @@ const beginAfterMs = 100;
 const otherCopiesMs = 1000;
 /** The time that a follower or standby has for a read before the primary gets it too. Milliseconds. */
 const readerMs = 1000;
+/** Ping interval while the level may rise to one with windows. Milliseconds. */
+const askForWindowEveryMs = 1000;
 /** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
 
+/**
+ * With `replied`, `rejected` and `dropped`, other requests may have ended too, which the session then no longer
+ * `carries`. They have had no effect, unless `mayExecute`.
+ */
 export interface SessionOwner {
+  readonly wantsWindow?: boolean;
   /** The owner only reads, so the session may state the release of an older server. */
   readonly readsOlderServers?: boolean;
   /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
   registered(batchSizeLimit: number): void;
+  /** The reply to a request. The callback may send the next one. `memory` is valid until it returns. */
+  replied(memory: Memory, size: number, request: Request): void;
   /**
-   * The reply to a request. The callback may send the next one. `memory` is valid until it returns.
-   * @param passed - It is the read beside a write. Otherwise such a read is no longer in flight either.
-   */
-  replied(memory: Memory, size: number, passed: boolean): void;
-  /**
-   * The request in flight is not allowed, and is no longer in flight.
+   * A request is not allowed, and is no longer in flight.
    * @param mayExecute - Another copy of it is unaccounted for. A new session follows, announced by `registered`.
-   * @param passed - As in `replied`.
    */
-  rejected(rejection: Rejection, mayExecute: boolean, passed: boolean): void;
-  /** `letsReadPass` holds. */
-  readMayPass?(): void;
+  rejected(rejection: Rejection, mayExecute: boolean, request: Request): void;
+  /** Reads should be sent anew: one was stale, or they need not wait for writes because the disks are full. */
+  dropped?(): void;
   /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
   refused(code: ErrorCodes, detail: string): void;
   /** A replica has answered a ping. `memory` is valid until it returns. */
@@ -127,17 +135,18 @@ export class Session implements LinkOwner {
   private readonly links: readonly Link[];
   private readonly allLinks: readonly Link[];
   private readonly route: ReadRoute | null = null;
+  /** `request` is the next number. */
   private readonly fields = new RequestFields();
   private readonly ping = allocateMemory(headerSize);
   private view = 0;
   /** Bit per replica that has answered, or could not be reached. */
   private heard = 0;
   private openedAtMs = 0;
-  /** Its number is `fields.request`. */
-  private inFlight: Flight | null = null;
-  /** The read beside the write in flight, and how many reads have had numbers above that write's. */
-  private passing: Flight | null = null;
-  private passed = 0;
+  private readonly flights = new Flights();
+  hasWindow = false;
+  /** The view of the last pong whose level has windows. */
+  private windowView = -1;
+  private askForWindowAtMs = Number.POSITIVE_INFINITY;
   private readonly notices = new DiskNotices();
   /** A request that waits for a new session, because the old one ran out of request numbers. */
   private next: Request | null = null;
@@ -197,23 +206,31 @@ export class Session implements LinkOwner {
   /** Whether the request in flight waits for disk space. A follower knows only its own disk, so the primary decides. */
   get disksAreFull(): boolean {
     const { notices, replicas } = this;
-    if (!notices.any || this.inFlight === null || this.closed) return false;
+    if (!notices.any || this.flights.isEmpty || this.closed) return false;
     const primary = this.likelyPrimary;
     const link = this.links.find(({ index, open }) => open && replicas[index] === primary);
     return link === undefined || notices.has(link);
   }
 
-  /** Whether a read may be sent now, although a request is in flight. */
+  /** Whether a read may be sent now, without regard to the writes in flight. */
   get letsReadPass(): boolean {
-    const { inFlight } = this;
-    if (inFlight === null || this.passing !== null || !this.disksAreFull) return false;
-    const writes = this.established && !isRead(inFlight.request.operation);
-    return writes && this.notices.readsSkipLog && inFlight.number + this.passed < requestNumberMax;
+    if (!this.disksAreFull || !this.established || !this.hasNumbers) return false;
+    const { all, writes } = this.flights;
+    return writes.length > 0 && (this.hasWindow || (all.length === 1 && this.notices.readsSkipLog));
   }
 
-  /** The write comes first. */
-  private get flights(): readonly Flight[] {
-    return [this.inFlight, this.passing].filter((flight) => flight !== null);
+  /** Otherwise the next request begins a new session, and must be the only one. */
+  get hasNumbers(): boolean {
+    return this.fields.request <= requestNumberMax;
+  }
+
+  /** Whether requests take the direct way, and none had to be repeated. */
+  get isSmooth(): boolean {
+    return this.reachesPrimary && this.flights.all.every(({ sends }) => sends === 1);
+  }
+
+  carries(request: Request): boolean {
+    return request === this.next || this.flights.of(request) !== undefined;
   }
 
   /** Why there is no reply, as far as is known; for messages. */
@@ -267,11 +284,15 @@ export class Session implements LinkOwner {
   }
 
   /**
-   * Starts a new session under a new client id. Nothing is in flight, so nothing can execute twice. Request numbers
+   * Starts a new session under a new client id. What is in flight ends, so nothing can execute twice. Request numbers
    * restart with the new session.
    */
   private renew(next: Request | null): void {
     this.next = next;
+    this.flights.drop(() => true);
+    this.hasWindow = false;
+    this.windowView = -1;
+    this.fields.answered = 0;
     this.fields.session = 0;
     this.fields.request = 0;
     this.fields.parent.fill(0);
@@ -282,26 +303,35 @@ export class Session implements LinkOwner {
   }
 
   /**
-   * The request's memory must not change until the reply. It is the only one in flight, or a read while
-   * `letsReadPass`.
+   * The request's memory must not change until the reply. Without a window, it is the only one in flight, or a read
+   * while `letsReadPass`.
+   * @param after - For a read: requests in flight whose effect or state it must see.
    */
-  send(request: Request): void {
-    const { fields } = this;
-    if (this.inFlight !== null) {
-      assert(this.letsReadPass && isRead(request.operation), "only a read passes a write");
-      this.passed += 1;
-      this.passing = this.seal(request, fields.request + this.passed);
-      this.launch(this.passing);
-    } else if (fields.request > requestNumberMax) {
+  send(request: Request, after: readonly Request[] = []): void {
+    const { flights } = this;
+    const reads = isRead(request.operation);
+    const mayJoin = this.hasWindow ? this.hasNumbers : reads && this.letsReadPass;
+    assert(flights.isEmpty || mayJoin, "the session has room for the request");
+    if (!this.hasNumbers) {
       this.renew(request);
-    } else {
-      this.notices.reset();
-      this.inFlight = this.seal(request, fields.request);
-      this.launch(this.inFlight);
+      return;
     }
+    const { writes } = flights;
+    if (writes.length === 0) this.notices.reset();
+    const earlier = reads ? flights.before(after) : writes.slice(-1);
+    const flight = this.seal(request, earlier);
+    flights.add(flight);
+    this.launch(flight);
+    if (!this.hasWindow && this.established && !reads) this.askForWindow(flight.sentAtMs);
   }
 
-  private seal(request: Request, number: number): Flight {
+  private askForWindow(nowMs: number): void {
+    if (nowMs < this.askForWindowAtMs || this.windowView === this.view) return;
+    this.askForWindowAtMs = nowMs + askForWindowEveryMs;
+    this.pingAll();
+  }
+
+  private seal(request: Request, after: readonly Flight[]): Flight {
     const { fields } = this;
     const { memory, operation, bodySize } = request;
     fields.view = this.view;
@@ -315,16 +345,19 @@ export class Session implements LinkOwner {
     const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
     // Requests that share a number differ in their checksums, so a rejection can never match a later one.
     fields.previousRequestLatencyUs = ((marked ? readHereMark : latencyUs) + this.reuses) >>> 0;
-    const first = fields.request;
-    fields.request = number;
+    fields.lane = this.hasWindow ? this.flights.freeLane(reads) : 0;
+    fields.previous = after.findLast((earlier) => !earlier.reads)?.number ?? 0;
     writeRequest(memory.bytes, memory.words, 0, fields);
-    fields.request = first;
-    return new Flight(request, number, nowMs, reader, this.allLinks.length);
+    const flight = new Flight(request, fields.request++, nowMs, reader, this.allLinks.length);
+    flight.lane = fields.lane;
+    flight.after = after;
+    flight.windowView = this.windowView;
+    return flight;
   }
 
   private launch(flight: Flight): void {
     const { reader, sentAtMs } = flight;
-    this.patienceMs = silentMs;
+    if (flight === this.flights.all[0]) this.patienceMs = silentMs;
     flight.retryWaitMs = this.firstWaitMs;
     if (reader === null) {
       this.sendCopy(flight, sentAtMs);
@@ -335,28 +368,32 @@ export class Session implements LinkOwner {
     if (this.timer === null) this.watch();
   }
 
-  /**
-   * Ends the request in flight, and with it the read beside it.
-   * @param usedNumber - Otherwise the next request takes it, unless reads have passed: a replica drops a read that is
-   * numbered below an earlier one.
-   */
-  private land(usedNumber: boolean): void {
-    if (usedNumber || this.passed > 0) this.fields.request += 1 + this.passed;
-    this.inFlight = null;
-    this.passing = null;
-    this.passed = 0;
+  /** Ends a request and those behind it. Without a window, a read that passes a write ends with it. */
+  private breakAt(flight: Flight): void {
+    this.flights.drop((other) => other === flight || (flight.lane === 0 && !flight.reads));
+  }
+
+  /** Whether the session's later requests depend on what becomes of this one. Below format level 4, reads are logged. */
+  private isInChain(flight: Flight): boolean {
+    return !flight.reads || (flight.lane === 0 && flight === this.flights.all[0]);
   }
 
   /**
-   * Takes back the owner's request, unless a copy of it may have reached a replica. A passing read is taken back
-   * anyway.
+   * Ends a request that has not executed. Without a window, the next one takes its number, unless reads have passed: a
+   * replica drops a read that is numbered below an earlier one.
    */
-  withdraw(): boolean {
-    this.passing = null;
-    if (this.next !== null) this.next = null;
-    else if ((this.inFlight?.account.unaccounted ?? 0) === 0) this.land(false);
-    else return false;
-    return true;
+  private cancel(flight: Flight): void {
+    const isLast = this.fields.request === flight.number + 1;
+    if (flight.lane === 0 && isLast && this.isInChain(flight)) this.fields.request = flight.number;
+    this.breakAt(flight);
+  }
+
+  /** Takes back the owner's requests, except those that a replica may still execute. */
+  withdraw(): void {
+    this.next = null;
+    if (!this.established) return;
+    for (const flight of this.flights.all.toReversed())
+      if (!this.isInChain(flight) || flight.account.unaccounted === 0) this.cancel(flight);
   }
 
   pingAll(): void {
@@ -393,36 +430,31 @@ export class Session implements LinkOwner {
   }
 
   private tick(nowMs: number): void {
-    const { inFlight } = this;
-    if (inFlight === null) {
+    const { flights } = this;
+    if (flights.isEmpty) {
       if (this.fields.session === 0) this.begin(nowMs);
       return;
     }
     this.watch();
-    if (this.waitsForRejections(inFlight)) return;
+    for (const { account } of flights.all) if (account.rejection !== null) account.ticks += 1;
+    this.advance();
+    const oldest = flights.all.find(({ account }) => account.rejection === null);
+    if (oldest === undefined || this.closed) return;
     for (const link of this.allLinks) this.dropIfSilent(link);
     // Round to the nearest tick: timers may fire a little early.
-    const dueMs = nowMs + tickMs / 2;
-    const { passing } = this;
-    if (passing !== null && !this.waitsForRejections(passing) && dueMs >= passing.retryAtMs) {
-      // The write may have executed, and then only its reply lets the session read again.
-      if (this.sendCopy(passing, nowMs)) inFlight.retryAtMs = 0;
-    }
-    if (dueMs >= inFlight.retryAtMs) this.sendCopy(inFlight, nowMs);
-    if (nowMs - inFlight.sentAtMs < askAfterMs) return;
+    const isDue = ({ retryAtMs }: Flight): boolean => nowMs + tickMs / 2 >= retryAtMs;
+    // The write may have executed, and then only its reply lets a session without a window read again.
+    if (!this.hasWindow && flights.all.some(isDue)) oldest.retryAtMs = 0;
+    for (const flight of this.repeatable) if (isDue(flight)) this.sendCopy(flight, nowMs);
+    if (nowMs - oldest.sentAtMs < askAfterMs) return;
     const asked = this.askedAtMs > this.copiedAtMs && nowMs - this.askedAtMs < askAloneEveryMs;
     if (this.links.length === 1 && asked) return;
     this.askedAtMs = nowMs;
     for (const link of this.links) this.askForView(link);
   }
 
-  /** Once per tick: whether a copy was rejected. The other copies then have a limited time. */
-  private waitsForRejections(flight: Flight): boolean {
-    const { account } = flight;
-    if (account.rejection === null) return false;
-    account.ticks += 1;
-    if (account.ticks * tickMs >= otherCopiesMs) this.endRejected(flight);
-    return true;
+  private get repeatable(): Flight[] {
+    return this.flights.all.filter((flight) => !flight.isBehindWrite && flight.earlyReply === null);
   }
 
   private dropIfSilent(link: Link): void {
@@ -450,13 +482,14 @@ export class Session implements LinkOwner {
       const link = links[(this.view + flight.linkOffset) % links.length]!;
       flight.linkOffset += 1;
       const bit = 1 << link.index;
-      if (!link.open || (link.owesAnswer && (flight.copies & bit) !== 0)) continue;
+      if (!link.open || (link.owesAnswer && (flight.unheard & bit) !== 0)) continue;
       if ((this.unproven & bit) !== 0) {
         // A replica that is still opening drops pings.
         this.askForView(link);
         continue;
       }
       this.sendOver(link, flight, nowMs);
+      if (!flight.reads) this.sendWritesBehind(flight, link, nowMs);
       if (!this.reachesPrimary) {
         // The pong shows that the copy has arrived, so that another one may follow.
         this.askForView(link);
@@ -475,6 +508,15 @@ export class Session implements LinkOwner {
     return false;
   }
 
+  /** Over the same link, because the primary drops a write that overtakes the one before it. */
+  private sendWritesBehind(first: Flight, link: Link, nowMs: number): void {
+    for (const flight of this.flights.all) {
+      if (flight.reads || flight.number <= first.number) continue;
+      if (flight.account.rejection !== null) return;
+      this.sendOver(link, flight, nowMs);
+    }
+  }
+
   /** Starts the retries anew. @param linkOffset - Of the first link to try, counted from the primary. */
   private sendAfresh(flight: Flight, linkOffset: number, nowMs: number): void {
     flight.linkOffset = linkOffset;
@@ -485,6 +527,7 @@ export class Session implements LinkOwner {
   private sendOver(link: Link, flight: Flight, nowMs: number): void {
     const { memory, bodySize } = flight.request;
     flight.copies |= 1 << link.index;
+    flight.unheard |= 1 << link.index;
     flight.account.sent(link.index);
     link.send(memory.bytes.subarray(0, headerSize + bodySize));
     flight.sends += 1;
@@ -493,7 +536,7 @@ export class Session implements LinkOwner {
 
   /** Registers once every replica has reported its view or the wait is over. */
   private begin(nowMs: number): void {
-    if (this.closed || this.dormant || this.inFlight !== null || this.established) return;
+    if (this.closed || this.dormant || !this.flights.isEmpty || this.established) return;
     if (!this.links.some(({ open }) => open)) return;
     const all = 2 ** this.allLinks.length - 1;
     if (this.heard !== all && nowMs - this.openedAtMs < beginAfterMs) {
@@ -508,14 +551,15 @@ export class Session implements LinkOwner {
   opened(link: Link): void {
     const nowMs = this.platform.nowMs();
     if (this.openedAtMs === 0) this.openedAtMs = nowMs;
-    for (const flight of this.flights) {
+    for (const flight of this.flights.all) {
       flight.copies &= ~(1 << link.index);
+      flight.unheard &= ~(1 << link.index);
       flight.account.reconnected(link.index);
     }
     this.replicas[link.index] = -1;
     if (link.secure) this.unproven |= 1 << link.index;
     this.askForView(link);
-    if (this.inFlight === null) this.begin(nowMs);
+    if (this.flights.isEmpty) this.begin(nowMs);
     else if (!link.secure) this.resendOver(link, nowMs);
   }
 
@@ -523,7 +567,7 @@ export class Session implements LinkOwner {
   private resendOver({ index }: Link, nowMs: number): void {
     const { length } = this.links;
     const primary = this.view % length;
-    for (const flight of index < length ? this.flights : []) {
+    for (const flight of index < length ? this.repeatable : []) {
       if ((flight.copies & (1 << index)) !== 0) continue;
       if (index === primary || flight.retryAtMs === 0)
         this.sendAfresh(flight, index + length - primary, nowMs);
@@ -532,7 +576,7 @@ export class Session implements LinkOwner {
 
   lost(link: Link): void {
     this.notices.forget(link);
-    for (const flight of this.flights) {
+    for (const flight of this.repeatable) {
       if (flight.isOnlyAtReader(link)) flight.retryAtMs = 0;
       else if (this.tookOnlyCopy(link, flight)) this.sendCopy(flight, this.platform.nowMs());
     }
@@ -548,36 +592,39 @@ export class Session implements LinkOwner {
   }
 
   rejected({ index }: Link, rejection: Rejection): void {
-    const flight = this.flights.find(({ request }) =>
+    const flight = this.flights.all.find(({ request }) =>
       u128Equal(rejection.requestChecksum, 0, request.memory.words, frame.word.checksum),
     );
-    if (flight === undefined) return;
-    const { account } = flight;
-    account.rejected(index, rejection);
-    if (account.rejection !== null && account.unaccounted === 0) this.endRejected(flight);
+    flight?.account.rejected(index, rejection);
+    this.advance();
   }
 
-  private endRejected(flight: Flight): void {
-    const { rejection, unaccounted } = flight.account;
-    assert(rejection !== null, "the request was rejected");
-    if (flight === this.passing) {
-      // It is never logged, and its number is not used again.
-      this.passing = null;
-      this.owner.rejected(rejection, false, true);
-      return;
+  /** Ends the requests whose fate is known, and which wait for no earlier one. */
+  private advance(): void {
+    for (const flight of this.flights.all) {
+      if (this.closed || flight.after.length > 0 || !this.flights.all.includes(flight)) continue;
+      const { earlyReply, account } = flight;
+      const hasWaited = account.unaccounted === 0 || account.ticks * tickMs >= otherCopiesMs;
+      if (earlyReply !== null) this.takeReply(flight, earlyReply);
+      else if (account.rejection !== null && hasWaited) this.endRejected(flight, account.rejection);
     }
-    this.land(false);
-    this.reuses += 1;
+  }
+
+  private endRejected(flight: Flight, rejection: Rejection): void {
+    const mayExecute = flight.account.unaccounted > 0 && this.isInChain(flight);
+    this.cancel(flight);
+    if (this.fields.request === flight.number) this.reuses += 1;
     this.dormant = flight.request.operation === Operation.register;
-    if (unaccounted > 0) this.renew(this.next);
+    if (mayExecute) this.renew(this.next);
     if (this.dormant) this.owner.refused(ErrorCodes.ERR_FORBIDDEN, rejection.text);
-    else this.owner.rejected(rejection, unaccounted > 0, false);
+    else this.owner.rejected(rejection, mayExecute, flight.request);
   }
 
   arrived(link: Link, memory: Memory, size: number): void {
     const { bytes, words } = memory;
     // A busy link owes the next answer again before the next tick.
     this.silentTicks[link.index] = 0;
+    for (const flight of this.flights.all) flight.unheard &= ~(1 << link.index);
     switch (bytes[frame.at.command]) {
       case Command.reply:
         this.replyArrived(link, memory, size);
@@ -592,8 +639,8 @@ export class Session implements LinkOwner {
         break;
       case Command.eviction:
         if (this.isStandby(link)) {
-          const unanswered = this.flights.find((flight) => flight.isOnlyAtReader(link));
-          if (unanswered !== undefined) this.sendCopy(unanswered, this.platform.nowMs());
+          for (const flight of this.repeatable)
+            if (flight.isOnlyAtReader(link)) this.sendCopy(flight, this.platform.nowMs());
           break;
         }
         if (words[frame.word.view]! < this.view) break;
@@ -619,7 +666,6 @@ export class Session implements LinkOwner {
     const release = words[frame.word.release]!;
     if (release < readableReleaseMin || release >= this.fields.release) return false;
     this.fields.release = release;
-    this.inFlight = null;
     this.renew(this.next);
     return true;
   }
@@ -627,7 +673,9 @@ export class Session implements LinkOwner {
   private noticeArrived(link: Link, notice: Memory): void {
     if (this.isStandby(link)) return;
     this.notices.onNotice(link, notice);
-    if (this.letsReadPass) this.owner.readMayPass?.();
+    if (!this.letsReadPass) return;
+    this.flights.drop(({ reads, after }) => reads && after.some((earlier) => !earlier.reads));
+    this.owner.dropped?.();
   }
 
   private pongArrived(link: Link, { bytes, words }: Memory): void {
@@ -640,62 +688,95 @@ export class Session implements LinkOwner {
     this.replicas[link.index] = bytes[frame.at.replica]!;
     if (!this.isStandby(link)) {
       warnOfAddressCount(this.links, words);
+      if (this.owner.wantsWindow) this.learnLevel(words);
       this.learnView(words[frame.word.view]!);
     }
     const nowMs = this.platform.nowMs();
-    if (this.inFlight === null) this.begin(nowMs);
+    if (this.flights.isEmpty) this.begin(nowMs);
     else if (proves) this.resendOver(link, nowMs);
     else if (disksAreFull && !this.disksAreFull && view === this.view)
-      this.sendAfresh(this.inFlight, 0, nowMs);
+      this.sendAfresh(this.flights.writes[0] ?? this.flights.all[0]!, 0, nowMs);
+  }
+
+  private learnLevel(pong: Uint32Array): void {
+    const { level, max } = levelsIn(pong);
+    if (level >= levelOfWindows.number)
+      this.windowView = Math.max(this.windowView, pong[frame.word.view]!);
+    if (max >= levelOfWindows.number && this.askForWindowAtMs === Number.POSITIVE_INFINITY)
+      this.askForWindowAtMs = 0;
   }
 
   private learnView(view: number): void {
     if (view <= this.view) return;
     this.view = view;
     this.primary = -1;
-    for (const flight of this.flights) this.sendAfresh(flight, 0, this.platform.nowMs());
+    for (const flight of this.repeatable) this.sendAfresh(flight, 0, this.platform.nowMs());
   }
 
   private replyArrived(link: Link, memory: Memory, size: number): void {
-    const { inFlight, passing, fields } = this;
+    const { flights, fields } = this;
     const { words, bytes } = memory;
-    if (inFlight === null || !u128Equal(words, replyHeader.word.client, fields.client, 0)) return;
+    if (flights.isEmpty || !u128Equal(words, replyHeader.word.client, fields.client, 0)) return;
     const number = words[replyHeader.word.request]!;
-    const flight = number === passing?.number ? passing : inFlight;
+    const flight = flights.all.find((each) => each.number === number);
     // The answer to a request that was sent twice may come twice.
-    if (number !== flight.number && number <= inFlight.number + this.passed) return;
-    const { request, reader } = flight;
+    if (flight === undefined && number < fields.request) return;
     const matches =
-      number === flight.number &&
+      flight !== undefined &&
       words[frame.word.release] === fields.release &&
-      bytes[replyHeader.at.operation] === request.operation &&
-      u128Equal(words, replyHeader.word.requestChecksum, request.memory.words, frame.word.checksum);
+      bytes[replyHeader.at.operation] === flight.request.operation &&
+      u128Equal(
+        words,
+        replyHeader.word.requestChecksum,
+        flight.request.memory.words,
+        frame.word.checksum,
+      );
     if (!matches) {
       link.drop("sent a reply that does not belong to its request");
       return;
     }
-    const nowMs = this.platform.nowMs();
-    if (reader !== null && link !== reader && flight.sends > 1) this.route?.avoid(reader, nowMs);
-    this.sends = flight.sends;
-    this.latencyMs = nowMs - flight.sentAtMs;
-    if (words[frame.word.view] !== this.replyView) this.epoch += 1;
-    this.replyView = words[frame.word.view]!;
-    copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
-    if (flight === passing) {
-      this.passing = null;
-      this.learnView(this.replyView);
-      this.primary = bytes[frame.at.replica]!;
-      // While reads follow each other, this is the only moment at which their link owes no answer.
-      if (nowMs >= inFlight.retryAtMs) this.sendCopy(inFlight, nowMs);
-      this.owner.replied(memory, size, true);
+    const { reader } = flight;
+    if (reader !== null && link !== reader && flight.sends > 1)
+      this.route?.avoid(reader, this.platform.nowMs());
+    if (flight.after.length === 0) {
+      this.takeReply(flight, memory);
+      this.advance();
+    } else if (flight.reads) {
+      flight.earlyReply = allocateMemory(8 * Math.ceil(size / 8));
+      flight.earlyReply.bytes.set(bytes.subarray(0, size));
+    }
+  }
+
+  private takeReply(flight: Flight, memory: Memory): void {
+    const { fields } = this;
+    const { words, bytes } = memory;
+    const { request } = flight;
+    const [view, op] = [words[frame.word.view]!, u64ReadNumber(words, replyHeader.word.op)];
+    if (flight.reads && (view < flight.viewMin || op < flight.opMin)) {
+      this.breakAt(flight);
+      this.owner.dropped?.();
       return;
     }
-    this.land(true);
-    this.view = Math.max(this.view, this.replyView);
+    this.sends = flight.sends;
+    this.latencyMs = this.platform.nowMs() - flight.sentAtMs;
+    if (view !== this.replyView) this.epoch += 1;
+    this.replyView = view;
+    copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
+    if (this.isInChain(flight)) {
+      u128Copy(fields.parent, 0, words, replyHeader.word.context);
+      this.reuses = 0;
+    }
+    if (flight.lane === 0 || stopsWindow(bytes)) this.breakAt(flight);
+    else this.flights.complete(flight, view, op);
+    if (!flight.reads) {
+      this.sessionTime.set(this.replyTime);
+      this.notices.reset();
+      // A restore to a level without windows loses this op, and so ends the session.
+      this.hasWindow ||= view === flight.windowView;
+      if (this.hasWindow) fields.answered = flight.number;
+    }
+    this.learnView(view);
     this.primary = bytes[frame.at.replica]!;
-    if (!isRead(request.operation)) this.sessionTime.set(this.replyTime);
-    u128Copy(fields.parent, 0, words, replyHeader.word.context);
-    this.reuses = 0;
     if (request.operation === Operation.register) {
       fields.session = u64ReadNumber(words, replyHeader.word.commit);
       const { next } = this;
@@ -703,7 +784,7 @@ export class Session implements LinkOwner {
       if (next === null) this.owner.registered(words[headerSize / 4]!);
       else this.send(next);
     } else {
-      this.owner.replied(memory, size, false);
+      this.owner.replied(memory, words[frame.word.size]!, request);
     }
   }
 }

@@ -83,6 +83,8 @@ export class FakeReplica {
   pongs = true;
   /** A notice precedes each pong. */
   disksFull = false;
+  /** Its replies stop the window. */
+  stops = false;
   readonly server: Server;
   private readonly refused = new WeakSet<Socket>();
   private readonly sockets = new Set<Socket>();
@@ -256,6 +258,7 @@ export class FakeReplica {
     fields.timestampLow = this.op;
     fields.request = requestWords[requestHeader.word.request]!;
     fields.operation = operation;
+    fields.stops = this.stops;
     if (body !== undefined) bytes.set(body, headerSize);
     fields.bodySize = register
       ? registerReplyBodySize

@@ -57,6 +57,11 @@ const failed = (write: Call, outcome: "none" | "unknown"): Call => ({
 });
 const hold = { flags: TransferFlag.pending, timeout: 1 };
 
+test("the writes of a burst must execute in the order of their calls", () => {
+  const calls = [pay(2, 9, 10n), pay(1, 9, 11n)].map((one) => ({ ...one, client: "bursts" }));
+  expect(() => checker.check(calls)).toThrow("wrong order");
+});
+
 test("calls that overlap may execute in any order", () => {
   checker.check([read(5, 9), pay(4, 9, 10n), read(3, 8), pay(2, 7, 11n), read(1, 6)].reverse());
   expect([...checker.model.transfers.keys()]).toEqual([10n, 11n]);

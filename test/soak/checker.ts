@@ -34,6 +34,8 @@ export class Checker {
   readonly model = new ReferenceLedger();
   /** Of the last step. */
   private timestamp = 0n;
+  /** Of the client that fills its window, by method. */
+  private readonly lastBurst = new Map<string, Call>();
 
   /**
    * Continues the history with calls that began after all earlier ones had ended. None may execute later. They must end
@@ -58,6 +60,7 @@ export class Checker {
       this.timestamp = step.timestamp;
       if ("write" in step) {
         order.placeWrite(step.write);
+        this.checkCallOrder(step.write);
         this.execute(step.write);
       } else {
         this.expire(step);
@@ -85,6 +88,15 @@ export class Checker {
       .filter((time) => time > this.timestamp && !times.has(time - 1n))
       .filter((time) => !spans.some(({ after, last }) => after < time && time <= last))
       .map((first) => first + 8189n);
+  }
+
+  /** Each write of entries opens its book anew, so only plain ones have an order. */
+  private checkCallOrder(write: Call<Write>): void {
+    if (write.client !== "bursts" || write.method === "postEntries") return;
+    const last = this.lastBurst.get(write.method);
+    this.lastBurst.set(write.method, write);
+    if (last !== undefined && last.startMs > write.startMs)
+      throw new Anomaly(`wrong order: ${nameOf(last)} executed before ${nameOf(write)}`);
   }
 
   private execute(write: Call<Write>): void {

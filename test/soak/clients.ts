@@ -5,13 +5,15 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ClientInitArgs, createClient, RequestError } from "../../src/client/index.ts";
+import { Pace } from "../../src/client/pace.ts";
+import { lanesMax } from "../../src/wire/window.ts";
 import type { ReferenceLedger } from "../reference/ledger.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { ClientProcess } from "../support/processes/client-process.ts";
 import { checkNothingLost } from "./checker.ts";
 import type { Cluster } from "./cluster.ts";
-import { deck } from "./draw.ts";
-import { defineBook, EntryWorkload, isOfBook, sendToBook } from "./entries.ts";
+import { deck, pick } from "./draw.ts";
+import { bookNames, defineBook, EntryWorkload, isOfBook, sendToBook } from "./entries.ts";
 import {
   type Call,
   isWrite,
@@ -30,6 +32,8 @@ interface Profile {
   readonly writes: number;
   /** Concurrent calls. */
   readonly lanes: number;
+  /** It starts more writes or reads at once than its window takes. */
+  readonly bursts?: true;
   /** Null for the official client. */
   readonly options: Partial<ClientInitArgs> | null;
 }
@@ -38,6 +42,7 @@ export const profiles: readonly Profile[] = [
   { name: "official", writes: 0.6, lanes: 1, options: null },
   { name: "own", writes: 0.5, lanes: 2, options: {} },
   { name: "impatient", writes: 0.7, lanes: 1, options: { timeoutMs: 1000 } },
+  { name: "bursts", writes: 0.7, lanes: 1, bursts: true, options: { timeoutMs: 3000 } },
   // No write makes it leave a deposed primary.
   { name: "reader", writes: 0, lanes: 1, options: {} },
   { name: "follower-reader", writes: 0.1, lanes: 1, options: { readFrom: "followers" } },
@@ -51,7 +56,7 @@ const pageRows = 2000;
 interface Client extends Profile {
   /** Absent for the official client. */
   readonly own?: object;
-  next(): Request;
+  next(writes?: boolean): Request;
   send(request: Request): Promise<readonly Row[]>;
   close(): void;
 }
@@ -60,13 +65,15 @@ export class Clients {
   private calls: Call[] = [];
   private readonly workload: Workload;
   /** Null until the cluster has a book. */
-  private entries: EntryWorkload | null = null;
+  private entries: EntryWorkload[] | null = null;
   private loaders: readonly Client[];
   private auditor: Client;
   /** The auditor has read the change feed up to this timestamp. */
   private audited = 0n;
 
   constructor(private readonly cluster: Cluster) {
+    // Any pace must be safe, and on loopback the real one lets few requests overlap.
+    Object.defineProperty(Pace.prototype, "nextAtMs", { value: 0 });
     this.workload = new Workload(cluster.random);
     this.loaders = profiles.map((profile) => this.connect(profile));
     this.auditor = this.connect(auditorProfile);
@@ -77,10 +84,9 @@ export class Clients {
     const official = profile.options === null;
     const methods = readMethods.filter((method) => !official || method !== "getChangeEvents");
     const nextRead = deck(cluster.random, [...methods, "lookupAccounts" as const]);
-    const next = (): Request => {
-      const writes = cluster.random.chance(profile.writes);
+    const next = (writes = cluster.random.chance(profile.writes)): Request => {
       if (this.entries !== null && !official && cluster.random.chance(0.25))
-        return writes ? this.entries.write() : this.entries.read();
+        return pick(cluster.random, this.entries)[writes ? "write" : "read"]();
       return writes ? workload.write(official) : workload.read(nextRead());
     };
     if (official) {
@@ -149,8 +155,9 @@ export class Clients {
   /** Before the first round: adds entries to the load. */
   async openBook(model: ReferenceLedger): Promise<void> {
     const { cluster } = this;
-    await cluster.watch.within("the book", defineBook(this.auditor.own!, model));
-    this.entries = new EntryWorkload(cluster.random);
+    for (const book of bookNames)
+      await cluster.watch.within("the book", defineBook(this.auditor.own!, model, book));
+    this.entries = bookNames.map((_, index) => new EntryWorkload(cluster.random, index));
   }
 
   /** Makes calls while `goesOn`. Resolves when none of them can execute any more. */
@@ -159,6 +166,14 @@ export class Clients {
     const lane = async (client: Client): Promise<void> => {
       for (await watch.beat(); goesOn(); await watch.beat(random.below(10))) {
         if (isLight() && random.chance(0.8)) continue;
+        if (client.bursts) {
+          const writes = random.chance(client.writes);
+          const next = (at: number) => client.next(at < lanesMax + 3 ? writes : !writes);
+          await Promise.all(
+            Array.from({ length: lanesMax + 5 }, (_, at) => this.call(client, next(at))),
+          );
+          continue;
+        }
         for (let left = random.range(1, 3); left > 0; left -= 1)
           await this.call(client, client.next());
       }

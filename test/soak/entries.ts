@@ -60,15 +60,25 @@ const chart: Chart = {
     "wallets:*": { type: "liability", min: "0" },
   },
 };
+export const bookNames = ["main", "second"] as const;
+/** Each book has its own range of ids. */
+const idsPerBook = 10n ** 12n;
+const bookIndexOf = (id: bigint): number => Number(-id / idsPerBook);
+const bookOf = (id: bigint): string => bookNames[bookIndexOf(id)]!;
 /** It has `frozenBelow`. */
 const seized = "wallets:seized";
 const firstDay = dayAt(1_700_000_000n * second);
 
 export class EntryWorkload {
   private recent: Numbered[] = [];
-  private count = 0n;
+  private count: bigint;
 
-  constructor(private readonly random: Prng) {}
+  constructor(
+    private readonly random: Prng,
+    bookIndex: number,
+  ) {
+    this.count = BigInt(bookIndex) * idsPerBook;
+  }
 
   write(): BookWrite {
     const entries = Array.from({ length: this.random.range(1, 8) }, () => {
@@ -78,7 +88,11 @@ export class EntryWorkload {
     });
     return {
       method: "postEntries",
-      argument: [...entries, this.entry([this.line("0 bank", "0 fees")])],
+      argument: [
+        ...entries,
+        ...(this.random.chance(0.3) ? this.atomicList() : []),
+        this.entry([this.line("0 bank", "0 fees")]),
+      ],
     };
   }
 
@@ -86,6 +100,13 @@ export class EntryWorkload {
     if (this.random.chance(0.7))
       return { method: "trialBalance", argument: { through: this.day() } };
     return { method: "lookupEntries", argument: this.recent.map(({ id }) => id) };
+  }
+
+  /** The payment often exceeds the deposit, and then undoes it. */
+  private atomicList(): Numbered[] {
+    const wallet: AccountKey = `0 wallets:${this.random.below(100)}`;
+    const lines = [this.line("0 bank", wallet), this.line(wallet, "0 fees", 80)];
+    return lines.map((line, position) => this.entry([line], { position, size: lines.length }));
   }
 
   private draw(): Numbered {
@@ -175,12 +196,18 @@ function rowOf({ status, content }: Result) {
   return { timestamp, status: status === "ok" ? created : status, content: content.join() };
 }
 
-function execute(model: ReferenceLedger, operation: number, items: Item[], time: bigint): Row[] {
+function execute(
+  model: ReferenceLedger,
+  book: string,
+  operation: number,
+  items: Item[],
+  time: bigint,
+): Row[] {
   const request = {
     rows: rowsMax,
     chartVersion: 1,
     today: lastDay,
-    book: "main",
+    book,
     poster: "",
     items,
   };
@@ -189,11 +216,15 @@ function execute(model: ReferenceLedger, operation: number, items: Item[], time:
 }
 
 /** Creates the book in the cluster and in the model, while no other call runs. */
-export async function defineBook(client: object, model: ReferenceLedger): Promise<void> {
-  const books = await openBooks(client);
+export async function defineBook(
+  client: object,
+  model: ReferenceLedger,
+  book: string,
+): Promise<void> {
+  const books = await openBooks(client, { book });
   const change = async (kind: number, ...texts: string[]): Promise<void> => {
     const item = { kind, content: [0, ...texts.flatMap(text)] };
-    execute(model, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
+    execute(model, book, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
   };
   await books.define(chart);
   await change(Kind.chart, JSON.stringify(chart));
@@ -202,14 +233,14 @@ export async function defineBook(client: object, model: ReferenceLedger): Promis
 }
 
 export function postToModel(model: ReferenceLedger, { argument }: BookWrite, time: bigint): Row[] {
-  return execute(model, BookOperation.post, itemsOf(argument), time);
+  return execute(model, bookOf(argument[0]!.id), BookOperation.post, itemsOf(argument), time);
 }
 
 export function readFromModel({ books }: ReferenceLedger, read: BookRead): Row[] {
   const book = books.byName.get("main")!;
   if (read.method === "lookupEntries") {
     return read.argument.flatMap((id) => {
-      const entry = book.entries.get(`${id}`);
+      const entry = books.byName.get(bookOf(id))!.entries.get(`${id}`);
       return entry === undefined ? [] : [{ id, timestamp: entry.time }];
     });
   }
@@ -228,7 +259,7 @@ export function readFromModel({ books }: ReferenceLedger, read: BookRead): Row[]
 
 /** Below `books.post`, which would answer a retry from a later read. */
 async function post(client: object, { argument }: BookWrite): Promise<Row[]> {
-  const channel = new Channel(senderOf(client)!, "main", "");
+  const channel = new Channel(senderOf(client)!, bookOf(argument[0]!.id), "");
   await channel.readChart();
   return Promise.all(
     itemsOf(argument).map(async ({ kind, content }) => {
@@ -248,16 +279,18 @@ async function post(client: object, { argument }: BookWrite): Promise<Row[]> {
 
 export async function sendToBook(client: object, request: BookWrite | BookRead): Promise<Row[]> {
   if (request.method === "postEntries") return post(client, request);
-  const books = await openBooks(client);
+  const books = await Promise.all(bookNames.map((book) => openBooks(client, { book })));
   if (request.method === "trialBalance") {
-    const { knownAt, rows } = await books.report("trial-balance", "P", {
+    const { knownAt, rows } = await books[0]!.report("trial-balance", "P", {
       through: dayText(request.argument.through),
     });
     return rows.map((row) => ({ ...row, timestamp: momentOf("knownAt", knownAt) }));
   }
   // The lookups may take several requests, and must show one state.
   const knownAt = momentText((await listBooks(senderOf(client)!)).latest);
-  const found = await Promise.all(request.argument.map((id) => books.entry(`${id}`, { knownAt })));
+  const found = await Promise.all(
+    request.argument.map((id) => books[bookIndexOf(id)]!.entry(`${id}`, { knownAt })),
+  );
   return found.flatMap((entry) =>
     entry === undefined
       ? []

@@ -81,6 +81,8 @@ export interface Query extends Partial<Position> {
   readonly changedThrough?: number;
   readonly text?: string;
   readonly tags?: readonly string[];
+  /** Not sent. The caller learns nothing but the balances at and below `text`, not even the moment. */
+  readonly isBalance?: boolean;
 }
 
 export function writeQuery(writer: WordWriter, query: Query): void {

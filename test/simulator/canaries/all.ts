@@ -8,6 +8,7 @@ import { carryCanaries } from "./carries.ts";
 import { checkOrderCanaries } from "./check-order.ts";
 import { clientCancellationCanaries } from "./client-cancellation.ts";
 import { clientFailureCanaries } from "./client-failures.ts";
+import { clientWindowCanaries } from "./client-windows.ts";
 import { clientCanaries } from "./clients.ts";
 import { consensusCanaries } from "./consensus.ts";
 import { copyCanaries } from "./copies.ts";
@@ -83,6 +84,7 @@ export const canaries: readonly Canary[] = [
   ...carryCanaries,
   ...tieCanaries,
   ...clientCancellationCanaries,
+  ...clientWindowCanaries,
   ...levelCanaries,
   ...amnesiaCanaries,
   ...shortcutCanaries,

@@ -49,8 +49,8 @@ const cancelledShiftsResults = ofClient(
       return remove(call);
     };
     const replied = client.replied.bind(client);
-    client.replied = (reply, size, passed) => {
-      const { calls, operation } = client[passed ? "passing" : "sent"]!;
+    client.replied = (reply, size, request) => {
+      const { calls, operation } = client["sent"].find((sent) => sent === request)!;
       const resultWords = operationResultSize[operation]! / 4;
       let skipped = 0;
       for (const call of calls) {
@@ -60,14 +60,14 @@ const cancelledShiftsResults = ofClient(
           if (cancelled.has(call)) skipped += count;
         };
       }
-      replied(reply, size, passed);
+      replied(reply, size, request);
     };
   },
 );
 
 /**
- * The only call of a request times out, and the cluster executes the request anyway. The next request has the same
- * number and another checksum, so the cluster drops it forever.
+ * The only call of a request times out, and the cluster executes the request anyway. The next request does not
+ * follow that one, so the cluster drops it forever.
  */
 const abandonRequest = ofClient(
   "abandon-request",
@@ -77,14 +77,12 @@ const abandonRequest = ofClient(
     const remove = client.remove.bind(client);
     client.remove = (call) => {
       const outcome = remove(call);
-      const sent = client["sent"];
-      if (
-        outcome === "unknown" &&
-        sent?.calls.length === 1 &&
-        session["inFlight"]?.request === sent
-      ) {
-        client["land"](false);
-        session["land"](false);
+      const sent = client["sent"].find(({ calls }) => calls.length === 1 && calls[0] === call);
+      const flight = sent && session["flights"].of(sent);
+      if (flight !== undefined) {
+        client["land"]((request) => request === sent);
+        session["cancel"](flight);
+        client["recall"]();
         client["sendNext"]();
       }
       return outcome;

@@ -1,5 +1,4 @@
 /** Bugs in what our own client does after a failover, a timeout or an eviction. The replicas are correct. */
-import { Batch } from "../../../src/client/batch.ts";
 import { Connection } from "../../../src/client/connection.ts";
 import type { Canary } from "./canary.ts";
 
@@ -44,9 +43,7 @@ const evictionSaysNone: Canary = {
   installClient(client) {
     const evicted = client.evicted.bind(client);
     client.evicted = (code) => {
-      const sent = client["sent"];
-      if (sent instanceof Batch) client["batches"].unshift(sent);
-      client["sent"] = null;
+      client["recall"](() => true);
       evicted(code);
     };
   },

@@ -3,8 +3,8 @@ import type { Queue } from "../../../src/client/queue.ts";
 import type { Session } from "../../../src/client/session.ts";
 import { u128Copy } from "../../../src/core/u128.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
-import { writeRequest } from "../../../src/wire/build.ts";
-import { frame, replyHeader } from "../../../src/wire/header.ts";
+import { resealHeader } from "../../../src/wire/build.ts";
+import { frame, replyHeader, requestHeader } from "../../../src/wire/header.ts";
 import type { Canary } from "./canary.ts";
 
 /** Of the client alone: replicas are as they should be. */
@@ -26,9 +26,9 @@ export const newNumber = clientCanary(
     session["sendCopy"] = (flight, nowMs) => {
       if (flight.sends > 0) {
         const { bytes, words } = flight.request.memory;
-        session["fields"].request += 1;
-        Object.assign(flight, { number: session["fields"].request });
-        writeRequest(bytes, words, 0, session["fields"]);
+        words[requestHeader.word.request] = session["fields"].request++;
+        Object.assign(flight, { number: words[requestHeader.word.request] });
+        resealHeader(bytes, 0);
       }
       return sendCopy(flight, nowMs);
     };
@@ -43,7 +43,6 @@ export const newSession = clientCanary(
     session["sendCopy"] = (flight, nowMs) => {
       const { sends, request } = flight;
       if (sends === 0 || request.operation === Operation.register) return sendCopy(flight, nowMs);
-      session["land"](false);
       session["renew"](request);
       return false;
     };
@@ -56,13 +55,13 @@ export const oldReply = clientCanary(
   (session) => {
     const replyArrived = session["replyArrived"].bind(session);
     session["replyArrived"] = (link, memory, size) => {
-      const inFlight = session["inFlight"]?.request;
+      const flight = session["flights"].all[0];
       const { bytes, words } = memory;
-      if (inFlight !== undefined) {
-        words[replyHeader.word.request] = session["fields"].request;
-        bytes[replyHeader.at.operation] = inFlight.operation;
+      if (flight !== undefined) {
+        words[replyHeader.word.request] = flight.number;
+        bytes[replyHeader.at.operation] = flight.request.operation;
         const { requestChecksum } = replyHeader.word;
-        u128Copy(words, requestChecksum, inFlight.memory.words, frame.word.checksum);
+        u128Copy(words, requestChecksum, flight.request.memory.words, frame.word.checksum);
       }
       replyArrived(link, memory, size);
     };

@@ -15,13 +15,12 @@ export function watchFirstCopies(
   world: World,
   onRequest: (reader: number) => void,
 ): readonly Link[] {
-  /** Of the last write and the last read. On full disks, copies of both alternate. */
-  const last = ["", ""];
+  const seen = new Set<string>();
   const check = (link: Link, request: Uint8Array): void => {
     const checksum = hex(request, frame.at.checksum);
     const reads = isRead(request[requestHeader.at.operation]!);
-    if (checksum === last[Number(reads)]) return;
-    last[Number(reads)] = checksum;
+    if (seen.has(checksum)) return;
+    seen.add(checksum);
     onRequest(reads ? link.index : -1);
     if (reads) return;
     const primary = links[Number(readInteger(request, frame.at.view, 4)) % world.replicaCount]!;

@@ -7,6 +7,8 @@
  *               ▲                        │ the client is closed: another one
  *               └── something is unknown ┘
  *
+ * Some rounds are streams instead: calls that do not wait for each other, and fill the window (call-order.ts).
+ *
  * The real code begins below `createClient`: its promises only pass on the results of callbacks (`begin` of
  * `src/client/call.ts`). A promise would settle in a microtask, which one thread of simulated time never reaches; here
  * the program hears of it in an event of the same instant, like a microtask after everything that led to it.
@@ -20,8 +22,10 @@ import type { Account, Transfer } from "../../../src/client/records.ts";
 import { headerSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
-import { Operation } from "../../../src/protocol/operations.ts";
+import { isRead, Operation } from "../../../src/protocol/operations.ts";
+import { isDiskNotice } from "../../../src/wire/disk-notice.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire/header.ts";
+import { lanesMax } from "../../../src/wire/window.ts";
 import { readInteger } from "../../reference/codec.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { hex } from "../checkers/prepare.ts";
@@ -30,6 +34,7 @@ import { hit, situation } from "../reach/hits.ts";
 import { hostOf, portOf } from "../sockets.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { operationName } from "../words.ts";
+import { CallOrder } from "./call-order.ts";
 import { SimulatedPlatform } from "./client-platform.ts";
 import {
   type Answered,
@@ -64,6 +69,7 @@ const eventSize = 128;
 const callsMax = 4;
 const transfersMax = 12;
 const accountsMax = 6;
+const streamCallsMax = 3 * lanesMax;
 
 /** After this many rounds with an unknown outcome, calls have no time limit. */
 const hastyRoundsMax = 3;
@@ -74,6 +80,9 @@ const digestHeard = 4;
 const digestEnded = 5;
 
 const readPasses = situation("full disk: a program reads beside its waiting write");
+const writesFull = situation("window: a program has a write in every lane");
+const readsFull = situation("window: a program has a read in every lane");
+const fullRepeated = situation("window: a program repeats a full window of writes");
 
 type Found<Event> = Event & { readonly timestamp: bigint };
 
@@ -96,6 +105,10 @@ export class Program {
   private clientId = "";
   /** The ids of all events that have left the client. */
   private readonly sentIds = new Set<bigint>();
+  /** Of the present client. */
+  private order!: CallOrder;
+  /** Of the next transfer, so that a lookup can ask for it too early. */
+  private nextId: bigint;
 
   constructor(
     private readonly endpoint: number,
@@ -105,6 +118,7 @@ export class Program {
     const blame = (reason: string): never => this.house.world.fail(`${this.name}: ${reason}`);
     this.accounts = new Facts<Account>("account", accountStatuses, blame);
     this.transfers = new Facts<Transfer>("transfer", transferStatuses, blame);
+    this.nextId = this.newId();
     const { patient } = house.world.options;
     this.hurry = patient ? 0 : random.below(4) / 8;
     this.endShare = patient || random.chance(0.5) ? 0 : random.range(1, 5) / 100;
@@ -138,6 +152,8 @@ export class Program {
       random,
       (message) => this.onWrite(message),
     );
+    const order = new CallOrder(this.sentIds, (reason) => world.fail(`${this.name}: ${reason}`));
+    this.order = order;
     const standbys = world.replicaTotal - world.replicaCount;
     const followerReads = world.replicaCount > 1 && random.chance(0.5) ? { standbys } : undefined;
     const makeLinks = (owner: LinkOwner, cluster: Uint32Array): readonly Link[] =>
@@ -150,6 +166,8 @@ export class Program {
             lost: (link) => owner.lost(link),
             arrived: (link, memory, size) => {
               this.onMessage(index, memory.bytes.subarray(0, size));
+              order.readsMayPass ||=
+                memory.bytes[frame.at.command] === Command.pongClient && isDiskNotice(memory);
               owner.arrived(link, memory, size);
               this.readBesideWrite();
             },
@@ -172,6 +190,9 @@ export class Program {
       { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,
     );
+    // Any pace must be safe, and the real one seldom fills the window.
+    for (const pace of random.chance(0.85) ? queue["paces"] : [])
+      Object.defineProperty(pace, "nextAtMs", { value: 0 });
     world.onClient(queue);
     return queue;
   }
@@ -196,6 +217,8 @@ export class Program {
     world.note(this.name, "send", () => {
       return `${this.clientId.slice(0, 8)}/${number} ${operationName(operation)}${again}`;
     });
+    if (view.getUint32(requestHeader.at.lane, true) === lanesMax)
+      hit(isRead(operation) ? readsFull : first ? writesFull : fullRepeated);
     if (!first) return;
     checkers.replies.onSent(message, world.nowUs);
     if (operation !== Operation.createAccounts && operation !== Operation.createTransfers) return;
@@ -235,10 +258,15 @@ export class Program {
     }
     checkers.liveness.began(this.endpoint, "a round of calls", world.nowUs);
     checkers.liveness.check(world.nowUs);
-    const calls = random.range(1, callsMax);
+    const streams =
+      !this.doubtful &&
+      this.accounts.with(Fate.there).length > 1 &&
+      random.chance(this.queue?.session.hasWindow ? 0.5 : 0.1);
+    const calls = streams ? random.range(lanesMax, streamCallsMax) : random.range(1, callsMax);
     this.open = calls;
     this.heardAtUs = world.nowUs;
-    for (let call = 0; call < calls; call += 1) this.call();
+    if (streams) this.stream(calls);
+    else for (let call = 0; call < calls; call += 1) this.call();
     if (random.chance(this.endShare)) {
       // The program closes its client with calls in flight, or restarts.
       this.after(random.below(2 * world.options.retryUs), () => this.endClient());
@@ -278,6 +306,27 @@ export class Program {
     }
   }
 
+  private stream(calls: number): void {
+    const { random } = this;
+    const gapUs = logarithmicRange(random, 1, 2000);
+    const run = random.chance(0.6) ? lanesMax + 1 : random.range(1, 3);
+    const next = (left: number, writes: boolean): void => {
+      if (writes) this.createTransfers(this.accounts.with(Fate.there));
+      else this.lookupRecent();
+      if (left > 1)
+        this.after(random.below(2 * gapUs), () =>
+          next(left - 1, writes !== ((calls - left + 1) % run === 0)),
+        );
+    };
+    next(calls, random.chance(0.7));
+  }
+
+  private lookupRecent(): void {
+    this.queue ??= this.createClient();
+    const { ids, check } = this.order.lookup(this.nextId);
+    this.begin(forms.requestOf(forms.lookupTransfers, ids), check);
+  }
+
   /** On full disks, a round would otherwise soon have nothing left but its writes. */
   private readBesideWrite(): void {
     const { queue, random } = this;
@@ -308,16 +357,21 @@ export class Program {
     const { transfers, random } = this;
     const doubtful = transfers.with(Fate.unknown).slice(0, transfersMax);
     const most = Math.min(transfersMax, this.house.world.options.eventsMax);
-    const fresh = Array.from({ length: random.range(doubtful.length > 0 ? 0 : 1, most) }, () => {
+    const fresh = Array.from({ length: random.range(1, most) }, () => {
       const from = random.below(open.length);
       const to = (from + random.range(1, open.length - 1)) % open.length;
       const debit_account_id = open[from]!.event.id;
       const credit_account_id = open[to]!.event.id;
       const amount = BigInt(random.range(1, 1000));
-      const id = this.newId();
+      const id = this.nextId;
+      this.nextId = this.newId();
       return transfers.ask({ ...noTransfer, id, debit_account_id, credit_account_id, amount });
     });
-    this.create(transfers, forms.createTransfers, doubtful, fresh);
+    this.queue ??= this.createClient();
+    const onEnd = this.order.write(fresh[0]!.event.id);
+    this.create(transfers, forms.createTransfers, doubtful, fresh, () =>
+      onEnd(fresh[0]!.fate === Fate.there ? fresh[0]!.timestamp : null),
+    );
   }
 
   private create<Event extends { readonly id: bigint }>(
@@ -325,6 +379,7 @@ export class Program {
     form: Parameters<typeof forms.requestOf<Event, Answered>>[0],
     doubtful: readonly Fact<Event>[],
     fresh: readonly Fact<Event>[],
+    onEnd = (): void => {},
   ): void {
     const asked = [...doubtful, ...fresh];
     // A concurrent retry in another call would require knowing which call executes first.
@@ -344,6 +399,7 @@ export class Program {
         if (results === null) facts.failed(fact, executed, again);
         else facts.answered(fact, results[index]!, again);
       }
+      onEnd();
     };
     this.begin(
       request,

@@ -1,0 +1,215 @@
+/** Calls that do not wait for each other keep their order, with one request in flight and with a window. */
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { type NewEntry, openBooks } from "../../src/books/index.ts";
+import { Connection } from "../../src/client/connection.ts";
+import { createClient } from "../../src/client/index.ts";
+import { Pace } from "../../src/client/pace.ts";
+import { Prng } from "../../src/core/prng.ts";
+import { isRead, Operation } from "../../src/protocol/operations.ts";
+import { Command, frame, requestHeader } from "../../src/wire/header.ts";
+import { lanesMax } from "../../src/wire/window.ts";
+import { cleanUp, startFresh } from "../support/processes/server.ts";
+import { times } from "./items.ts";
+import { ada, all, bob, chart, codeOf, line } from "./shop.ts";
+
+const ports = new Map<number, number>();
+beforeAll(async () => {
+  for (const level of [6, 7])
+    ports.set(level, (await startFresh({ args: [`--level-max=${level}`] })).server.port);
+});
+afterEach(() => void vi.restoreAllMocks());
+afterAll(cleanUp);
+
+const topUp = (name = ada): NewEntry => ({ lines: [line("bank", name, 1)] });
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+const { send } = Connection.prototype;
+let opened = 0;
+
+function connect(level: number, onRequest?: (report: { operation: number }) => void) {
+  const client = createClient({
+    cluster_id: 0n,
+    replica_addresses: [ports.get(level)!],
+    onRequest,
+  });
+  onTestFinished(() => client.destroy());
+  return client;
+}
+
+/** Two books of one client, which sends as soon as the order allows. `other` is the first book of another client. */
+async function setUp(level: number) {
+  vi.spyOn(Pace.prototype, "nextAtMs", "get").mockReturnValue(0);
+  const client = connect(level);
+  const book = `b${opened++}`;
+  const books = await openBooks(client, { book, chart });
+  const second = await openBooks(client, { book: `${book}-2`, chart });
+  for (const each of [books, second])
+    for (const name of [ada, bob]) await each.post(name, topUp(name));
+  return { books, second, book, other: await openBooks(connect(level), { book }) };
+}
+
+/** Delays all reads or all writes on their way, until the result is called. That returns how many there were. */
+function delay(kind: "reads" | "writes"): () => Promise<number> {
+  const held = new Map<string, () => void>();
+  const spy = vi.spyOn(Connection.prototype, "send");
+  spy.mockImplementation(function (this: Connection, bytes) {
+    const reads = isRead(bytes[requestHeader.at.operation]!);
+    if (bytes[frame.at.command] === Command.request && reads === (kind === "reads"))
+      held.set(bytes.subarray(0, 16).join(), () => send.call(this, bytes));
+    else send.call(this, bytes);
+  });
+  return async () => {
+    // Time for a call that wrongly overtakes them.
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    spy.mockRestore();
+    for (const go of held.values()) go();
+    return held.size;
+  };
+}
+
+/** Starts each call in a turn of its own, but lets no reply or timer in between. */
+async function apart<T>(calls: (() => Promise<T>)[]): Promise<Promise<T>[]> {
+  const started: Promise<T>[] = [];
+  for (const call of calls) {
+    started.push(call());
+    for (let step = 0; step < 5; step += 1) await null;
+  }
+  return started;
+}
+
+describe.each([6, 7])("at level %i", (level) => {
+  test.each([
+    [ada, topUp(), "2.00 USD"],
+    ["wallets", topUp(), "3.00 USD"],
+    ["*:ada", topUp(), "2.00 USD"],
+    [ada, { reverses: ada }, "0.00 USD"],
+  ])("the balance of %s shows an earlier post that nobody awaits", async (name, entry, posted) => {
+    const { books } = await setUp(level);
+    const release = delay("writes");
+    const calls = Promise.all([books.post("new", entry), books.balance(name, "USD")]);
+    await release();
+    expect((await calls)[1].posted).toBe(posted);
+  });
+
+  test("a read shows a post whose outcome was unknown", async () => {
+    const { books } = await setUp(level);
+    const release = delay("writes");
+    const post = books.post("new", topUp(), { timeoutMs: 1 });
+    await expect(post).rejects.toMatchObject({ outcome: "unknown" });
+    const entry = books.entry("new");
+    await release();
+    expect(await entry).toMatchObject({ state: "posted" });
+  });
+
+  test("a read does not show a later post", async () => {
+    const { books } = await setUp(level);
+    const release = delay("reads");
+    const balance = books.balance(ada, "USD");
+    await turn();
+    const post = books.post("new", topUp());
+    await release();
+    expect((await balance).posted).toBe("1.00 USD");
+    await post;
+  });
+
+  test.each(["a changed chart", "an entry that needs more room"])(
+    "posts keep their order behind %s",
+    async (cause) => {
+      const { books, other } = await setUp(level);
+      const lines = times(200, (at) => line("bank", `wallets:${at}`, 1));
+      await books.post("hold", { hold: {}, lines });
+      const changes = cause === "a changed chart";
+      if (changes) await other.define({ currencies: { EUR: 2 } });
+      const release = delay("writes");
+      const keys = times(12, (at) => `${at}`);
+      const entryOf = (key: string) => (key === "2" && !changes ? { settles: "hold" } : topUp());
+      const posts = await apart(keys.map((key) => () => books.post(key, entryOf(key))));
+      expect(await release()).toBe(level === 7 ? lanesMax : 1);
+      expect((await Promise.all(posts)).filter(({ replayed }) => replayed)).toEqual([]);
+      expect((await all(books.entries())).map(({ key }) => key).slice(3)).toEqual(keys);
+    },
+  );
+});
+
+test("a read waits for no write to other accounts or books", async () => {
+  const { books, second } = await setUp(7);
+  const release = delay("writes");
+  const post = books.post("new", topUp());
+  expect((await books.balance(bob, "USD")).posted).toBe("1.00 USD");
+  expect(await all(second.entries())).toHaveLength(2);
+  await release();
+  await post;
+});
+
+test("reads overlap, and a write to other accounts does not wait for them", async () => {
+  const { books } = await setUp(7);
+  const release = delay("reads");
+  const reads = await apart(times(12, () => () => books.balance(bob, "USD")));
+  await books.post("new", topUp());
+  expect(await release()).toBe(lanesMax);
+  await Promise.all(reads);
+});
+
+test("a new client's first post needs no read", async () => {
+  const { book } = await setUp(7);
+  const sent: number[] = [];
+  const client = connect(7, ({ operation }) => sent.push(operation));
+  const books = await openBooks(client, { book });
+  sent.length = 0;
+  await books.post("new", topUp());
+  expect(sent).toEqual([Operation.postEntries]);
+});
+
+test("random calls keep their order through new charts, aborts and lost connections", async () => {
+  const { books, second, other } = await setUp(7);
+  const random = new Prng(1);
+  vi.spyOn(Connection.prototype, "send").mockImplementation(function (this: Connection, bytes) {
+    send.call(this, bytes);
+    if (random.chance(0.01)) this.drop("was cut");
+  });
+  const shops = [books, second].map((each) => ({ each, ends: new Map<string, string>(), seen: 0 }));
+  const calls: Promise<unknown>[] = [];
+  for (let step = 0; step < 1500; step += 1) {
+    const shop = shops[random.below(2)]!;
+    const { each, ends } = shop;
+    const roll = random.below(100);
+    if (roll < 2) {
+      calls.push(other.define({ accounts: { [`extra${step}`]: { type: "asset" } } }));
+    } else if (roll < 4) {
+      calls.push(codeOf(each.lock({ through: "2020-01-01" })));
+    } else if (roll < 25) {
+      const least = Math.max(
+        shop.seen,
+        1 + [...ends.values()].filter((end) => end === "booked").length,
+      );
+      const check = ({ posted }: { posted: string }): void => {
+        shop.seen = Number.parseInt(posted, 10);
+        expect(shop.seen).toBeGreaterThanOrEqual(least);
+      };
+      calls.push(each.balance(ada, "USD").then(check));
+    } else {
+      const list = times(roll === 99 ? 200 : random.range(1, 3), (at) => ({
+        key: `${step}-${at}`,
+        entry: topUp(),
+      }));
+      const stop = new AbortController();
+      if (random.chance(0.1)) setTimeout(() => stop.abort(), random.below(5));
+      for (const { key } of list) ends.set(key, "open");
+      calls.push(
+        each.postMany(list, { atomic: roll < 60, signal: stop.signal }).then(
+          (results) => results.map(({ key, status }) => ends.set(key, status)),
+          ({ outcome }) => list.map(({ key }) => ends.set(key, outcome)),
+        ),
+      );
+    }
+    await (random.chance(0.5) ? turn() : calls.at(-20));
+  }
+  await Promise.all(calls);
+  for (const { each, ends } of shops) {
+    const booked = new Set((await all(each.entries())).map(({ key }) => key).slice(2));
+    const expected = [...ends].filter(
+      ([key, end]) => end === "booked" || (end === "unknown" && booked.has(key)),
+    );
+    expect([...booked]).toEqual(expected.map(([key]) => key));
+    expect([...ends.values()].filter((end) => !/^(booked|none|unknown)$/.test(end))).toEqual([]);
+  }
+});
