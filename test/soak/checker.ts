@@ -8,6 +8,7 @@
  *
  * Invariant: only what clients saw is used, never a log, an op number or a server's opinion of itself.
  */
+import { expireHolds } from "../reference/books/writes.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
 import { type ChangeEvent, ChangeEventType, created } from "../reference/records.ts";
 import { isOfBook, postToModel, readFromModel, spanOfWrite } from "./entries.ts";
@@ -111,6 +112,11 @@ export class Checker {
   }
 
   private expire({ timestamp, expiries }: Pulse): void {
+    // From level 7, any op may end the holds of books, and leave plain ones to a pulse.
+    if (expiries === 0) {
+      expireHolds(this.model.books, timestamp, 0);
+      return;
+    }
     const due = this.model.pulse(timestamp);
     if (due === expiries) return;
     throw new Anomaly(`wrong expiry: ${expiries} holds expired at ${timestamp}, ${due} were due`);
