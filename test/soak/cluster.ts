@@ -21,7 +21,7 @@ import { WatchedCluster } from "./watched-cluster.ts";
 export type Service = "backup" | "connector";
 
 const identities: readonly Identity[] = [
-  { name: "own", write: "all", books: { main: "force" } },
+  { name: "own", write: "all", books: { main: "force", second: "force" } },
   { name: "auditor", admin: "all" },
   { name: "connector", admin: "all", byToken: true },
   { name: "backup", admin: "all" },

@@ -168,6 +168,7 @@ export class Program {
               this.onMessage(index, memory.bytes.subarray(0, size));
               order.readsMayPass ||=
                 memory.bytes[frame.at.command] === Command.pongClient && isDiskNotice(memory);
+              if (this.losesReply(memory.bytes)) return;
               owner.arrived(link, memory, size);
               this.readBesideWrite();
             },
@@ -195,6 +196,13 @@ export class Program {
       Object.defineProperty(pace, "nextAtMs", { value: 0 });
     world.onClient(queue);
     return queue;
+  }
+
+  /** A replica drops a reply if its queue is full, and the next one then overtakes it. That costs one short retry. */
+  private losesReply(message: Uint8Array): boolean {
+    const session = this.queue?.session;
+    if (this.house.world.options.patient || !session?.hasWindow || !session.isSmooth) return false;
+    return message[frame.at.command] === Command.reply && this.random.chance(0.03);
   }
 
   private endClient(): void {
