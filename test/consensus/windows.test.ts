@@ -262,6 +262,7 @@ test.each([false, true])(
     node.start();
     reach(world, () => world.primary !== null);
     if (isAnswered) for (const reply of [kept[0], lost[0]]) world.window.hear(reply!);
+    world.session.view = node.replica.view;
     // This harness sees only the evictions for forwarded requests.
     const replies = world.give([world.write(), world.read()], node, fromReplica);
     const { noSession } = EvictionReason;
@@ -272,6 +273,23 @@ test.each([false, true])(
     if (!isAnswered) expect(fates(world.give(writes))).toBe("ok ok ok");
   },
 );
+
+test.each([
+  ["write", (world: World) => world.write()],
+  ["read", (world: World) => world.read(true)],
+])("a restore evicts a %s whose predecessor was answered meanwhile, and is lost", (_, begin) => {
+  const world = new World(1);
+  const node = world.nodes[0]!;
+  const copy = copyOf(node.io);
+  const [first, second] = [world.write(), begin(world)];
+  world.window.hear(world.give([first])[0]!);
+  node.stop();
+  restore(node, copy);
+  node.start();
+  reach(world, () => world.primary !== null);
+  expect(fates(world.give([second], node, fromReplica))).toBe("-");
+  expect(world.evictions.map(({ reason }) => reason)).toEqual([EvictionReason.noSession]);
+});
 
 describe("reads", () => {
   test.each([0, 1])("all lanes pass a write, and one that names it waits: member %i", (after) => {

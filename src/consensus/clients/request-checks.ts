@@ -96,11 +96,9 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
   }
   if (context.sessions.session(slot) <= context.sessionsEndedOp) return sessionEnded;
   const verdict = judgeSession(request, slot, context);
-  if (verdict !== Verdict.accept) {
-    return !knowsNewerView && lostByRestore(request, slot, verdict, context)
-      ? sessionEnded
-      : verdict;
-  }
+  const mayBeLost = !knowsNewerView && (verdict !== Verdict.accept || words[lane] !== 0);
+  if (mayBeLost && lostByRestore(request, slot, verdict, context)) return sessionEnded;
+  if (verdict !== Verdict.accept) return verdict;
   if (words[lane] !== 0) {
     return isRead(operation) || joinsWindow(words, slot, context)
       ? timestampVerdict(words)
@@ -170,7 +168,9 @@ function lostByRestore(
       sessions.windows.find(slot, words) === null
     );
   const known = words[lane] === 0 ? words[requestHeader.word.request]! - 1 : words[answered]!;
-  const isLater = known > sessions.request(slot);
+  // A repeated request cannot show that its predecessor was answered since. The client then never sends that one again.
+  const named = words[frame.word.view]! < context.view ? words[requestHeader.word.previous]! : 0;
+  const isLater = Math.max(known, named) > sessions.request(slot);
   // A follower may have answered the request in flight before this primary executed it.
   return isLater && !context.inFlight(words, requestHeader.word.client);
 }
