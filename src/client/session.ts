@@ -27,7 +27,7 @@
 import { assert } from "../core/assert.ts";
 import { copyWords } from "../core/copy-words.ts";
 import { levelOfWindows } from "../core/format-level.ts";
-import { headerSize } from "../core/limits.ts";
+import { headerSize, restoredViewMin } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
@@ -634,6 +634,10 @@ export class Session implements LinkOwner {
           this.noticeArrived(link, memory);
           break;
         }
+        if (!this.isStandby(link) && this.hasLostWindow(words)) {
+          this.evict(EvictionReason.noSession);
+          break;
+        }
         this.pongArrived(link, memory);
         this.owner.ponged?.(memory);
         break;
@@ -650,6 +654,13 @@ export class Session implements LinkOwner {
         break;
       default: // Nothing else is for clients.
     }
+  }
+
+  /** The ledger was restored under a release without windows, which ignores their requests and so never evicts. */
+  private hasLostWindow(pong: Uint32Array): boolean {
+    // The view jumps from that of the copy, which may be older than ours.
+    const isRestored = pong[frame.word.view]! - this.replyView > restoredViewMin / 2;
+    return this.hasWindow && isRestored && levelsIn(pong).supported < levelOfWindows.number;
   }
 
   private evict(reason: number): void {
