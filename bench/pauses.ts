@@ -65,7 +65,7 @@ const cluster = await Cluster.format();
 await cluster.prepare(faults[only[0]!]!.needs);
 const connect = (): Promise<Books> =>
   openBooks(createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) }));
-// A session has one request in flight, so reads would wait behind a write.
+// On one client, a read of the fees would wait for the posts before it.
 const [writer, reader] = [await connect(), await connect()];
 const orders = new ApplicationOrders(1000);
 await openWallets(writer, orders, 1000);

@@ -17,6 +17,7 @@ import { Themes } from "../workload/themes.ts";
 import { type GeneratedRequest, Workload } from "../workload/workload.ts";
 import { Client, ClientCounts } from "./client.ts";
 import { createClockRange } from "./clock-range.ts";
+import { currentClient, releasedClient } from "./libraries.ts";
 import { drawManners } from "./mischief.ts";
 import { Program, ProgramCounts } from "./program.ts";
 
@@ -77,7 +78,10 @@ class SimulatedLoad implements Load {
     const programHouse = { world, checkers, counts: this.programCounts };
     for (let endpoint = clients - programs; endpoint < clients; endpoint += 1) {
       const random = world.random(`load.program.${endpoint}`);
-      this.programs.push(new Program(endpoint, programHouse, random));
+      // Seeds that time their clients judge today's code.
+      const isOld = !world.options.patient && world.random(`load.library.${endpoint}`).chance(0.25);
+      const library = isOld ? releasedClient() : currentClient;
+      this.programs.push(new Program(endpoint, programHouse, random, library));
     }
   }
 
@@ -264,6 +268,7 @@ class SimulatedLoad implements Load {
       "seeds with several books in a request": +ledger.books.seen.has("bundle of several books"),
       "entries and their expiries": ledger.books.booked.length,
       "calls of programs answered": programCounts.answered,
+      "calls through the last release": programCounts.answeredReleased,
       "calls surely not executed": programCounts.notExecuted,
       "calls perhaps executed": programCounts.unknown,
       "events asked for again": programCounts.askedAgain,

@@ -13,15 +13,13 @@
  * `src/client/call.ts`). A promise would settle in a microtask, which one thread of simulated time never reaches; here
  * the program hears of it in an event of the same instant, like a microtask after everything that led to it.
  */
-import { begin, checkOptions } from "../../../src/client/call.ts";
-import { Connection } from "../../../src/client/connection.ts";
 import * as forms from "../../../src/client/forms.ts";
 import type { Link, LinkOwner } from "../../../src/client/link.ts";
-import { Queue } from "../../../src/client/queue.ts";
+import type { Queue } from "../../../src/client/queue.ts";
 import type { Account, Transfer } from "../../../src/client/records.ts";
 import { headerSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
-import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
+import { ErrorCodes } from "../../../src/core/request-error.ts";
 import { isRead, Operation } from "../../../src/protocol/operations.ts";
 import { isDiskNotice } from "../../../src/wire/disk-notice.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire/header.ts";
@@ -45,6 +43,7 @@ import {
   transferStatuses,
 } from "./facts.ts";
 import { watchFirstCopies } from "./first-copy.ts";
+import { type ClientLibrary, currentClient } from "./libraries.ts";
 
 /** The state that all programs of a seed share. */
 export interface ProgramHouse {
@@ -55,6 +54,7 @@ export interface ProgramHouse {
 
 export class ProgramCounts {
   answered = 0;
+  answeredReleased = 0;
   notExecuted = 0;
   unknown = 0;
   askedAgain = 0;
@@ -114,6 +114,7 @@ export class Program {
     private readonly endpoint: number,
     private readonly house: ProgramHouse,
     private readonly random: Prng,
+    private readonly library: ClientLibrary = currentClient,
   ) {
     const blame = (reason: string): never => this.house.world.fail(`${this.name}: ${reason}`);
     this.accounts = new Facts<Account>("account", accountStatuses, blame);
@@ -146,6 +147,7 @@ export class Program {
   private createClient(): Queue {
     const { world, counts } = this.house;
     const { random } = this;
+    const { Connection, Queue } = this.library;
     const platform = new SimulatedPlatform(
       world,
       world.clientSockets(this.endpoint)!,
@@ -191,6 +193,7 @@ export class Program {
       { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,
     );
+    if (this.library !== currentClient) return queue;
     // Any pace must be safe, and the real one seldom fills the window.
     for (const pace of random.chance(0.85) ? queue["paces"] : [])
       Object.defineProperty(pace, "nextAtMs", { value: 0 });
@@ -471,6 +474,7 @@ export class Program {
       this.after(0, () => {
         world.digest(digestEnded, this.endpoint, 0, 0);
         counts.answered += 1;
+        if (this.library !== currentClient) counts.answeredReleased += 1;
         this.heardAtUs = world.nowUs;
         onResult(result);
         this.settled();
@@ -483,8 +487,8 @@ export class Program {
       });
     };
     try {
-      const limits = checkOptions({ timeoutMs, signal }, Number.POSITIVE_INFINITY);
-      begin(this.queue, request, limits, resolve, reject);
+      const limits = this.library.checkOptions({ timeoutMs, signal }, Number.POSITIVE_INFINITY);
+      this.library.begin(this.queue, request, limits, resolve, reject);
     } catch (error) {
       reject(error);
     }
@@ -493,7 +497,7 @@ export class Program {
   /** @returns Whether the call may have been executed. */
   private failed(error: unknown): boolean {
     const { world, counts } = this.house;
-    if (!(error instanceof RequestError)) throw error;
+    if (!(error instanceof this.library.RequestError)) throw error;
     const { code, outcome } = error;
     world.digest(digestEnded, this.endpoint, 1, outcome === "none" ? 0 : 1);
     world.note(this.name, "call failed", () => `${code}, outcome ${outcome}`);
