@@ -80,8 +80,9 @@ export interface SimulationResult {
   readonly load: Counts;
 }
 
-/** Room for the grid of a simulated disk, which none of ten thousand seeds filled. Bytes. */
-const gridRoom = 512 * 1024 * 1024;
+/** Room for the grid of a simulated disk. Only checkpoints free blocks, so a long interval needs more. Bytes. */
+const gridRoomOf = (checkpointInterval: number): number =>
+  Math.max(512, 4 * checkpointInterval) * 1024 * 1024;
 
 /** Kept from seed to seed. */
 const pool = new SectorPool();
@@ -140,6 +141,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     this.layout = new DataFileLayout(this.formatOf(0));
     const { blockSize, gridAt } = this.layout;
     const quorums = quorumsFor(this.replicaCount);
+    const gridRoom = gridRoomOf(swarm.preset.checkpointInterval);
     const gridBlocks = gridRoom / blockSize;
     this.atlas = new Atlas(
       this.layout,
