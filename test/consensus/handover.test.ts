@@ -82,7 +82,7 @@ test("a handover goes ahead although a request under way does not finish", () =>
 test("a handover does not wait for pulses", () => {
   const [cluster, primary, next] = begin();
   for (const node of cluster.nodes) slowDisk(cluster, node, 10);
-  primary.replica.stateMachine.pulseDue = () => true;
+  primary.replica.stateMachine.transferDue = () => true;
   wait(cluster, 0.2);
   primary.replica.handover.begin();
   reach(cluster, () => next.replica.view > next.replica.logView, 0.02);

@@ -200,7 +200,8 @@ const steps = {
     for (let count = 0; count < 60; count += 1) await scene.pay(2 * batch);
     for (let count = 0; count < 2 * slotCount; count += 1) await scene.pay(1);
     await scene.expectRead();
-    ok(last.isFull);
+    // It may just have reopened for a state sync, and not yet have tried to grow.
+    await until(() => last.isFull);
   },
 
   async "the full replica restarts, its vote elects a new primary, and reads go on"(scene) {

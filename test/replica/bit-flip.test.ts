@@ -125,7 +125,7 @@ class Specimen {
       reused,
       runs,
       onComposed: (parts) => {
-        parts.stateMachine.pulseDue = () => false;
+        parts.stateMachine.transferDue = () => false;
         onComposed(parts);
       },
     });

@@ -117,7 +117,7 @@ class Trial {
       reused,
       runs: recordedRuns,
       onComposed: ({ stateMachine }) => {
-        stateMachine.pulseDue = () => false;
+        stateMachine.transferDue = () => false;
       },
     });
   }

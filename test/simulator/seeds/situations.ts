@@ -75,6 +75,8 @@ const wrongRowFromPrimary: Goal = {
       return { found: false, text: "it has programs, whose replies are not logged" };
     const { failure, unfinished } = runSeed(seed, options, null, { onEnd });
     if (failure === null) return { found: false, text: "it passes with the canary" };
+    if (Object.keys(unfinished?.faults ?? {}).some((name) => name.includes("superblock")))
+      return { found: false, text: "its disk may have damage" };
     return wrongRow.test(failure.message) &&
       isPrimary &&
       (unfinished?.replicas["restarts"] ?? 0) > 0

@@ -6,6 +6,7 @@
  */
 import { Status } from "../../../src/consensus/replica-state.ts";
 import { Command, frame, requestHeader } from "../../../src/wire/header.ts";
+import type { Client } from "../clients/client.ts";
 import { type Place, PlaceState } from "../place.ts";
 import type { Simulation } from "../simulation.ts";
 import { Ending, EventKind, Fate, Role } from "./data.ts";
@@ -85,21 +86,33 @@ function listenToClients(simulation: Simulation, listener: TimelineListener): vo
     if (event.event === "send") asking.add(who);
     if (event.event === "end") listener.onWaited(timeUs, Number(who.slice(1)), Ending.ended);
   };
+  const waitFor = (client: number, message: Uint8Array): void => {
+    const view = new DataView(message.buffer, message.byteOffset);
+    const request = view.getUint32(requestHeader.at.request, true);
+    listener.onAsked(queue.nowUs, client, request, message[requestHeader.at.operation]!);
+  };
+  const load = simulation["load"];
+  // A client has one bar, which shows the oldest request of its window.
+  const oldestOf = (client: number): Uint8Array | undefined =>
+    (load as unknown as { clients: Client[] }).clients[client]?.["window"]?.flights[0]?.bytes;
+  let isHearing = false;
   const sendToReplica = simulation.sendToReplica.bind(simulation);
   simulation.sendToReplica = (client, replica, message) => {
     if (message[frame.at.command] === Command.request && asking.delete(`c${client}`)) {
-      const view = new DataView(message.buffer, message.byteOffset);
-      const request = view.getUint32(requestHeader.at.request, true);
-      listener.onAsked(queue.nowUs, client, request, message[requestHeader.at.operation]!);
+      if (!isHearing || oldestOf(client) === undefined) waitFor(client, message);
     }
     sendToReplica(client, replica, message);
   };
-  const load = simulation["load"];
   const onMessage = load.onMessage.bind(load);
   load.onMessage = (client, replica, message) => {
     const { answered } = load;
+    isHearing = true;
     onMessage(client, replica, message);
-    if (load.answered > answered) listener.onWaited(queue.nowUs, client, Ending.answered);
+    isHearing = false;
+    if (load.answered === answered) return;
+    listener.onWaited(queue.nowUs, client, Ending.answered);
+    const oldest = oldestOf(client);
+    if (oldest !== undefined) waitFor(client, oldest);
   };
   const onHealed = load.onHealed.bind(load);
   load.onHealed = () => {
