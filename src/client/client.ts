@@ -24,6 +24,7 @@ import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
 import { NobodyThere } from "./nobody-there.ts";
 import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
+import type { FollowerReads } from "./peers.ts";
 import type { ClientPlatform } from "./platform.ts";
 import { nodePlatform } from "./platform.ts";
 import { type CallClock, Queue, type RequestReport } from "./queue.ts";
@@ -49,7 +50,6 @@ import type {
   NewTransfer,
 } from "./schema.ts";
 import { securityOf } from "./security.ts";
-import type { FollowerReads } from "./session.ts";
 import { unknownName } from "./short-records.ts";
 import type { TlsOptions } from "./tls-options.ts";
 import { CreateResults, type TransferBatch } from "./transfer-batch.ts";

@@ -1,5 +1,7 @@
 /** A request that a session has sent, with all that it takes to repeat it until its reply arrives. */
+import { u128Equal } from "../core/u128.ts";
 import { isRead } from "../protocol/operations.ts";
+import { frame, replyHeader } from "../wire/header.ts";
 import { CopyAccount } from "./copies.ts";
 import type { Memory } from "./fields.ts";
 import type { Link } from "./link.ts";
@@ -55,6 +57,14 @@ export class Flight {
   /** A write behind another one is repeated only together with that one, and judged only after it. */
   get isBehindWrite(): boolean {
     return !this.reads && this.after.length > 0;
+  }
+
+  isAnsweredBy({ bytes, words }: Memory): boolean {
+    const { operation, memory } = this.request;
+    return (
+      bytes[replyHeader.at.operation] === operation &&
+      u128Equal(words, replyHeader.word.requestChecksum, memory.words, frame.word.checksum)
+    );
   }
 
   isOnlyAtReader(link: Link): boolean {

@@ -55,6 +55,16 @@ export class Flights {
     }
   }
 
+  /** Ends a request and those behind it. Without a window, a read that passes a write ends with it. */
+  breakAt(flight: Flight): void {
+    this.drop((other) => other === flight || (flight.lane === 0 && !flight.reads));
+  }
+
+  /** Whether the session's later requests depend on what becomes of this one. Below format level 4, reads are logged. */
+  isInChain(flight: Flight): boolean {
+    return !flight.reads || (flight.lane === 0 && flight === this.all[0]);
+  }
+
   /** Removes those that match, and all behind them. */
   drop(matches: (flight: Flight) => boolean): void {
     const kept: Flight[] = [];

@@ -37,8 +37,10 @@ import type { Request } from "./flight.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { BatchSet, follows, isAwaited, isWrite, type ReadRule, unblocked } from "./order.ts";
 import { Pace } from "./pace.ts";
+import type { FollowerReads } from "./peers.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
-import { type FollowerReads, Session, type SessionOwner } from "./session.ts";
+import { Session } from "./session.ts";
+import type { SessionOwner } from "./session-owner.ts";
 import { WakingClock, wakingMsMax } from "./waking-clock.ts";
 
 /** Metrics of one answered request. */

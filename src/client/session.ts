@@ -4,17 +4,9 @@
  * owner decides what is sent when: one request at a time, or several once `hasWindow`.
  * Source: docs/protocol/wire.md §5 and §7.6.
  *
- * The session finds the primary from the views that replicas report. While a reply is late, it pings the replicas
- * several times a second and sends the request to a new primary immediately. Calls therefore resume soon after a
- * primary fails.
+ * This file numbers the requests and decides how each ends. courier.ts sends their copies, and peers.ts knows the links.
  *
- * A client may reach only followers, because it knows just one address or a load balancer chose for it. A follower
- * forwards requests and has the reply once it has executed the request itself, but sends the reply only when the client
- * retries. Replies name the primary and pongs name their sender. When no such sender is the primary, the session
- * retries much sooner.
- *
- * A follower or standby answers a marked read itself. Only the first copy of a read follows read-route.ts. A
- * standby may be left over from before a restore, so its evictions, refusals and pongs decide nothing for the session.
+ * A standby may be left over from before a restore, so its evictions, refusals and pongs decide nothing for the session.
  *
  * A replica may reject a copy of a request. If all copies are rejected, the request never executes. Otherwise it may
  * execute at any later time, so the client id is given up.
@@ -42,85 +34,24 @@ import { readHereMark } from "../wire/read-index-message.ts";
 import { stopsWindow } from "../wire/window.ts";
 import { warnOfAddressCount } from "./address-count.ts";
 import { levelsIn } from "./book-level.ts";
+import { Courier } from "./courier.ts";
 import { DiskNotices } from "./disk-notices.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import { Flight, type Request } from "./flight.ts";
 import { Flights } from "./flights.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
+import { type FollowerReads, Peers, tickMs } from "./peers.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
-import { ReadRoute } from "./read-route.ts";
 import { refusalOfAll } from "./refusals.ts";
+import type { SessionOwner } from "./session-owner.ts";
 import { whyDisksFull, whyEvicted, whyNoReply, whyNoSession } from "./trouble.ts";
 
-/** Interval between checks for a late reply. Milliseconds. */
-const tickMs = 50;
-/** When a reply is this late, the session asks the replicas for their view. Milliseconds. */
-const askAfterMs = 100;
-/** Initial delay before a request is resent. It doubles each time, up to the maximum. Milliseconds. */
-const retryAfterMs = 500;
-const retryAfterMsMax = 8000;
-/**
- * Retry delays while no link is known to reach the primary. Followers learn within 100 ms what they may execute, so the
- * first retry after that time finds the reply. The second retry follows sooner, to break the rhythm when the first came
- * just too early. Milliseconds.
- */
-const relayedAfterMs = 100;
-const relayedAgainAfterMs = 50;
-/** Ping interval with a single replica: there is no view to learn, only whether it is alive. Milliseconds. */
-const askAloneEveryMs = 1000;
-/**
- * A link that stays silent this long despite constant pings is reconnected: a firewall has dropped its state, or the
- * remote machine has vanished. Milliseconds. The limit doubles up to the maximum while reconnecting does not help,
- * because a large request may take that long on a slow link.
- */
-const silentMs = 10_000;
-const silentMsMax = 80_000;
-/** Milliseconds after the first connection until the session registers without waiting for silent replicas. */
-const beginAfterMs = 100;
 /** After a rejection, the time for the other copies to be answered or rejected. Milliseconds. */
 const otherCopiesMs = 1000;
-/** The time that a follower or standby has for a read before the primary gets it too. Milliseconds. */
-const readerMs = 1000;
 /** Ping interval while the level may rise to one with windows. Milliseconds. */
 const askForWindowEveryMs = 1000;
 /** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
-
-/**
- * With `replied`, `rejected` and `dropped`, other requests may have ended too, which the session then no longer
- * `carries`. They have had no effect, unless `mayExecute`.
- */
-export interface SessionOwner {
-  readonly wantsWindow?: boolean;
-  /** The owner only reads, so the session may state the release of an older server. */
-  readonly readsOlderServers?: boolean;
-  /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
-  registered(batchSizeLimit: number): void;
-  /** The reply to a request. The callback may send the next one. `memory` is valid until it returns. */
-  replied(memory: Memory, size: number, request: Request): void;
-  /**
-   * A request is not allowed, and is no longer in flight.
-   * @param mayExecute - Another copy of it is unaccounted for. A new session follows, announced by `registered`.
-   */
-  rejected(rejection: Rejection, mayExecute: boolean, request: Request): void;
-  /** Reads should be sent anew: one was stale, or they need not wait for writes because the disks are full. */
-  dropped?(): void;
-  /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
-  refused(code: ErrorCodes, detail: string): void;
-  /** A replica has answered a ping. `memory` is valid until it returns. */
-  ponged?(memory: Memory): void;
-  /**
-   * The session has ended permanently.
-   * @param isCurable - The cluster has only lost the session, and has nothing against the client or its request.
-   */
-  evicted(code: ErrorCodes, isCurable: boolean): void;
-}
-
-/** Reads should spare the primary. */
-export interface FollowerReads {
-  /** This many links, the last ones, lead to standbys. */
-  readonly standbys: number;
-}
 
 export class Session implements LinkOwner {
   /** How often the last answered request was sent, and how long it took. */
@@ -131,17 +62,11 @@ export class Session implements LinkOwner {
   readonly replyTime: Uint32Array = new Uint32Array(2);
   readonly sessionTime: Uint32Array = new Uint32Array(2);
   replyView = -1;
-  /** To the replicas, and to them and the standbys. */
-  private readonly links: readonly Link[];
-  private readonly allLinks: readonly Link[];
-  private readonly route: ReadRoute | null = null;
+  private readonly peers: Peers;
+  private readonly courier: Courier;
   /** `request` is the next number. */
   private readonly fields = new RequestFields();
   private readonly ping = allocateMemory(headerSize);
-  private view = 0;
-  /** Bit per replica that has answered, or could not be reached. */
-  private heard = 0;
-  private openedAtMs = 0;
   private readonly flights = new Flights();
   hasWindow = false;
   /** The view of the last pong whose level has windows. */
@@ -154,23 +79,6 @@ export class Session implements LinkOwner {
   private reuses = 0;
   /** `register` was rejected. It is sent again only for a new call. */
   private dormant = false;
-  /**
-   * Bit per replica that may yet refuse its TLS connection. It gets no request until it has answered a ping, so that
-   * calls that fail by a refusal are known to have no effect.
-   */
-  private unproven = 0;
-  private copiedAtMs = 0;
-  private askedAtMs = 0;
-  /** By link: index of the replica that it leads to; −1 until that replica has reported it. */
-  private readonly replicas: number[];
-  /** Index of the replica that took the last request; −1 when that was in an older view. */
-  private primary = -1;
-  /**
-   * Per replica: the number of ticks it has owed an answer. This counts ticks, not time, because a blocked event loop
-   * reads nothing.
-   */
-  private readonly silentTicks: number[];
-  private patienceMs = silentMs;
   private timer: Timer | null = null;
   private closed = false;
   private held = false;
@@ -186,17 +94,10 @@ export class Session implements LinkOwner {
     u128Copy(fields.cluster, 0, cluster, 0);
     fields.release = ownRelease;
     this.makeClientId();
-    const all = makeLinks(this, fields.cluster);
-    this.allLinks = all;
-    this.links = all.slice(0, all.length - (followerReads?.standbys ?? 0));
-    this.silentTicks = all.map(() => 0);
-    this.replicas = all.map(() => -1);
-    if (followerReads !== undefined) {
-      const standbys = all.slice(this.links.length);
-      const ping = (link: Link): void => this.askForView(link);
-      this.route = new ReadRoute(this.links, standbys, this.replicas, fields.client[1]!, ping);
-    }
-    for (const link of all) link.connect();
+    const links = makeLinks(this, fields.cluster);
+    this.peers = new Peers(links, this.ping.bytes, fields.client[1]!, followerReads);
+    this.courier = new Courier(this.peers, this.flights, platform);
+    for (const link of links) link.connect();
   }
 
   get established(): boolean {
@@ -205,10 +106,9 @@ export class Session implements LinkOwner {
 
   /** Whether the request in flight waits for disk space. A follower knows only its own disk, so the primary decides. */
   get disksAreFull(): boolean {
-    const { notices, replicas } = this;
+    const { notices } = this;
     if (!notices.any || this.flights.isEmpty || this.closed) return false;
-    const primary = this.likelyPrimary;
-    const link = this.links.find(({ index, open }) => open && replicas[index] === primary);
+    const link = this.peers.linkTo(this.peers.likelyPrimary);
     return link === undefined || notices.has(link);
   }
 
@@ -226,7 +126,7 @@ export class Session implements LinkOwner {
 
   /** Whether requests take the direct way, and none had to be repeated. */
   get isSmooth(): boolean {
-    return this.reachesPrimary && this.flights.all.every(({ sends }) => sends === 1);
+    return this.peers.reachesPrimary && this.flights.all.every(({ sends }) => sends === 1);
   }
 
   carries(request: Request): boolean {
@@ -235,34 +135,11 @@ export class Session implements LinkOwner {
 
   /** Why there is no reply, as far as is known; for messages. */
   get trouble(): string {
-    const { links, replicas } = this;
-    const answers = ({ index, owesAnswer }: Link): boolean =>
-      (this.heard & (1 << index)) !== 0 && !(owesAnswer && this.silentTicks[index]! > 0);
+    const { links, answers, isFollower } = this.peers;
     if (this.closed) return whyEvicted(links);
     if (this.disksAreFull) return whyDisksFull(links, answers, this.established);
     if (!this.established) return whyNoSession(links, answers);
-    const primary = this.likelyPrimary;
-    return whyNoReply(links, answers, ({ index }) => ![-1, primary].includes(replicas[index]!));
-  }
-
-  private get likelyPrimary(): number {
-    return this.primary === -1 ? this.view % this.links.length : this.primary;
-  }
-
-  /** Whether an open link leads to the primary, so that replies arrive without a retry. */
-  private get reachesPrimary(): boolean {
-    const { primary, replicas } = this;
-    return (
-      primary !== -1 && this.links.some((link) => link.open && replicas[link.index] === primary)
-    );
-  }
-
-  private isStandby({ index }: Link): boolean {
-    return index >= this.links.length;
-  }
-
-  private get firstWaitMs(): number {
-    return this.reachesPrimary ? retryAfterMs : relayedAgainAfterMs;
+    return whyNoReply(links, answers, isFollower);
   }
 
   private makeClientId(): void {
@@ -296,10 +173,8 @@ export class Session implements LinkOwner {
     this.fields.session = 0;
     this.fields.request = 0;
     this.fields.parent.fill(0);
-    this.heard = 0;
-    this.openedAtMs = 0;
     this.makeClientId();
-    for (const link of this.allLinks) link.renew();
+    this.peers.renew();
   }
 
   /**
@@ -321,12 +196,13 @@ export class Session implements LinkOwner {
     const earlier = reads ? flights.before(after) : writes.slice(-1);
     const flight = this.seal(request, earlier);
     flights.add(flight);
-    this.launch(flight);
+    this.courier.launch(flight);
+    if (this.timer === null) this.watch();
     if (!this.hasWindow && this.established && !reads) this.askForWindow(flight.sentAtMs);
   }
 
   private askForWindow(nowMs: number): void {
-    if (nowMs < this.askForWindowAtMs || this.windowView === this.view) return;
+    if (nowMs < this.askForWindowAtMs || this.windowView === this.peers.view) return;
     this.askForWindowAtMs = nowMs + askForWindowEveryMs;
     this.pingAll();
   }
@@ -334,48 +210,27 @@ export class Session implements LinkOwner {
   private seal(request: Request, after: readonly Flight[]): Flight {
     const { fields } = this;
     const { memory, operation, bodySize } = request;
-    fields.view = this.view;
+    fields.view = this.peers.view;
     fields.operation = operation;
     fields.bodySize = bodySize;
     fields.bodyChecksum = request.bodyChecksum;
     const nowMs = this.platform.nowMs();
     const reads = isRead(operation);
-    const reader = reads ? (this.route?.choose(this.likelyPrimary, nowMs) ?? null) : null;
-    const marked = reader !== null || (reads && !this.reachesPrimary);
+    const reader = reads
+      ? (this.peers.route?.choose(this.peers.likelyPrimary, nowMs) ?? null)
+      : null;
+    const marked = reader !== null || (reads && !this.peers.reachesPrimary);
     const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
     // Requests that share a number differ in their checksums, so a rejection can never match a later one.
     fields.previousRequestLatencyUs = ((marked ? readHereMark : latencyUs) + this.reuses) >>> 0;
     fields.lane = this.hasWindow ? this.flights.freeLane(reads) : 0;
     fields.previous = after.findLast((earlier) => !earlier.reads)?.number ?? 0;
     writeRequest(memory.bytes, memory.words, 0, fields);
-    const flight = new Flight(request, fields.request++, nowMs, reader, this.allLinks.length);
+    const flight = new Flight(request, fields.request++, nowMs, reader, this.peers.allLinks.length);
     flight.lane = fields.lane;
     flight.after = after;
     flight.windowView = this.windowView;
     return flight;
-  }
-
-  private launch(flight: Flight): void {
-    const { reader, sentAtMs } = flight;
-    if (flight === this.flights.all[0]) this.patienceMs = silentMs;
-    flight.retryWaitMs = this.firstWaitMs;
-    if (reader === null) {
-      this.sendCopy(flight, sentAtMs);
-    } else {
-      this.sendOver(reader, flight, sentAtMs);
-      flight.retryAtMs = sentAtMs + readerMs;
-    }
-    if (this.timer === null) this.watch();
-  }
-
-  /** Ends a request and those behind it. Without a window, a read that passes a write ends with it. */
-  private breakAt(flight: Flight): void {
-    this.flights.drop((other) => other === flight || (flight.lane === 0 && !flight.reads));
-  }
-
-  /** Whether the session's later requests depend on what becomes of this one. Below format level 4, reads are logged. */
-  private isInChain(flight: Flight): boolean {
-    return !flight.reads || (flight.lane === 0 && flight === this.flights.all[0]);
   }
 
   /**
@@ -384,8 +239,9 @@ export class Session implements LinkOwner {
    */
   private cancel(flight: Flight): void {
     const isLast = this.fields.request === flight.number + 1;
-    if (flight.lane === 0 && isLast && this.isInChain(flight)) this.fields.request = flight.number;
-    this.breakAt(flight);
+    if (flight.lane === 0 && isLast && this.flights.isInChain(flight))
+      this.fields.request = flight.number;
+    this.flights.breakAt(flight);
   }
 
   /** Takes back the owner's requests, except those that a replica may still execute. */
@@ -393,11 +249,11 @@ export class Session implements LinkOwner {
     this.next = null;
     if (!this.established) return;
     for (const flight of this.flights.all.toReversed())
-      if (!this.isInChain(flight) || flight.account.unaccounted === 0) this.cancel(flight);
+      if (!this.flights.isInChain(flight) || flight.account.unaccounted === 0) this.cancel(flight);
   }
 
   pingAll(): void {
-    for (const link of this.links) this.askForView(link);
+    this.peers.pingAll();
   }
 
   /** A call waits for the session. */
@@ -410,7 +266,7 @@ export class Session implements LinkOwner {
   /** Sets whether the session keeps the process alive. */
   hold(held: boolean): void {
     this.held = held;
-    for (const link of this.allLinks) link.hold(held);
+    for (const link of this.peers.allLinks) link.hold(held);
     if (held) this.timer?.ref();
     else this.timer?.unref();
   }
@@ -418,7 +274,7 @@ export class Session implements LinkOwner {
   close(): void {
     this.closed = true;
     if (this.timer !== null) this.platform.clearTimer(this.timer);
-    for (const link of this.allLinks) link.close();
+    for (const link of this.peers.allLinks) link.close();
   }
 
   private watch(): void {
@@ -438,108 +294,14 @@ export class Session implements LinkOwner {
     this.watch();
     for (const { account } of flights.all) if (account.rejection !== null) account.ticks += 1;
     this.advance();
-    const oldest = flights.all.find(({ account }) => account.rejection === null);
-    if (oldest === undefined || this.closed) return;
-    for (const link of this.allLinks) this.dropIfSilent(link);
-    // Round to the nearest tick: timers may fire a little early.
-    const isDue = ({ retryAtMs }: Flight): boolean => nowMs + tickMs / 2 >= retryAtMs;
-    // The write may have executed, and then only its reply lets a session without a window read again.
-    if (!this.hasWindow && flights.all.some(isDue)) oldest.retryAtMs = 0;
-    for (const flight of this.repeatable) if (isDue(flight)) this.sendCopy(flight, nowMs);
-    if (nowMs - oldest.sentAtMs < askAfterMs) return;
-    const asked = this.askedAtMs > this.copiedAtMs && nowMs - this.askedAtMs < askAloneEveryMs;
-    if (this.links.length === 1 && asked) return;
-    this.askedAtMs = nowMs;
-    for (const link of this.links) this.askForView(link);
-  }
-
-  private get repeatable(): Flight[] {
-    return this.flights.all.filter((flight) => !flight.isBehindWrite && flight.earlyReply === null);
-  }
-
-  private dropIfSilent(link: Link): void {
-    const ticks = link.open && link.owesAnswer ? this.silentTicks[link.index]! + 1 : 0;
-    this.silentTicks[link.index] = ticks;
-    if (ticks * tickMs < this.patienceMs) return;
-    this.silentTicks[link.index] = 0;
-    this.patienceMs = Math.min(2 * this.patienceMs, silentMsMax);
-    link.drop("no longer answers");
-  }
-
-  private askForView(link: Link): void {
-    if (link.open) link.send(this.ping.bytes);
-  }
-
-  /**
-   * Sends the request to the primary first, then round-robin to the other replicas, which forward it. Skips a link
-   * whose previous copy may not have fully arrived: copies of a large request would pile up on a stalled link.
-   * @returns Whether a copy was sent.
-   */
-  private sendCopy(flight: Flight, nowMs: number): boolean {
-    const { links } = this;
-    if (flight.account.rejection !== null) return false;
-    for (let tries = 0; tries < links.length; tries += 1) {
-      const link = links[(this.view + flight.linkOffset) % links.length]!;
-      flight.linkOffset += 1;
-      const bit = 1 << link.index;
-      if (!link.open || (link.owesAnswer && (flight.unheard & bit) !== 0)) continue;
-      if ((this.unproven & bit) !== 0) {
-        // A replica that is still opening drops pings.
-        this.askForView(link);
-        continue;
-      }
-      this.sendOver(link, flight, nowMs);
-      if (!flight.reads) this.sendWritesBehind(flight, link, nowMs);
-      if (!this.reachesPrimary) {
-        // The pong shows that the copy has arrived, so that another one may follow.
-        this.askForView(link);
-        if (flight.sends === 1) {
-          flight.retryAtMs = nowMs + relayedAfterMs;
-          return true;
-        }
-      }
-      flight.retryAtMs = nowMs + flight.retryWaitMs;
-      flight.retryWaitMs = Math.min(2 * flight.retryWaitMs, retryAfterMsMax);
-      return true;
-    }
-    // No link can take it now. The first link that opens gets the request.
-    flight.linkOffset = 0;
-    flight.retryAtMs = 0;
-    return false;
-  }
-
-  /** Over the same link, because the primary drops a write that overtakes the one before it. */
-  private sendWritesBehind(first: Flight, link: Link, nowMs: number): void {
-    for (const flight of this.flights.all) {
-      if (flight.reads || flight.number <= first.number) continue;
-      if (flight.account.rejection !== null) return;
-      this.sendOver(link, flight, nowMs);
-    }
-  }
-
-  /** Starts the retries anew. @param linkOffset - Of the first link to try, counted from the primary. */
-  private sendAfresh(flight: Flight, linkOffset: number, nowMs: number): void {
-    flight.linkOffset = linkOffset;
-    flight.retryWaitMs = this.firstWaitMs;
-    this.sendCopy(flight, nowMs);
-  }
-
-  private sendOver(link: Link, flight: Flight, nowMs: number): void {
-    const { memory, bodySize } = flight.request;
-    flight.copies |= 1 << link.index;
-    flight.unheard |= 1 << link.index;
-    flight.account.sent(link.index);
-    link.send(memory.bytes.subarray(0, headerSize + bodySize));
-    flight.sends += 1;
-    this.copiedAtMs = nowMs;
+    if (!this.closed) this.courier.tick(nowMs, this.hasWindow);
   }
 
   /** Registers once every replica has reported its view or the wait is over. */
   private begin(nowMs: number): void {
     if (this.closed || this.dormant || !this.flights.isEmpty || this.established) return;
-    if (!this.links.some(({ open }) => open)) return;
-    const all = 2 ** this.allLinks.length - 1;
-    if (this.heard !== all && nowMs - this.openedAtMs < beginAfterMs) {
+    if (!this.peers.links.some(({ open }) => open)) return;
+    if (this.peers.awaitsViews(nowMs)) {
       if (this.timer === null) this.watch();
       return;
     }
@@ -550,45 +312,19 @@ export class Session implements LinkOwner {
 
   opened(link: Link): void {
     const nowMs = this.platform.nowMs();
-    if (this.openedAtMs === 0) this.openedAtMs = nowMs;
-    for (const flight of this.flights.all) {
-      flight.copies &= ~(1 << link.index);
-      flight.unheard &= ~(1 << link.index);
-      flight.account.reconnected(link.index);
-    }
-    this.replicas[link.index] = -1;
-    if (link.secure) this.unproven |= 1 << link.index;
-    this.askForView(link);
+    this.courier.onOpened(link);
+    this.peers.onOpened(link, nowMs);
     if (this.flights.isEmpty) this.begin(nowMs);
-    else if (!link.secure) this.resendOver(link, nowMs);
-  }
-
-  /** For a new connection: anything sent over the previous one is lost. */
-  private resendOver({ index }: Link, nowMs: number): void {
-    const { length } = this.links;
-    const primary = this.view % length;
-    for (const flight of index < length ? this.repeatable : []) {
-      if ((flight.copies & (1 << index)) !== 0) continue;
-      if (index === primary || flight.retryAtMs === 0)
-        this.sendAfresh(flight, index + length - primary, nowMs);
-    }
+    else if (!link.secure) this.courier.resendOver(link, nowMs);
   }
 
   lost(link: Link): void {
     this.notices.forget(link);
-    for (const flight of this.repeatable) {
-      if (flight.isOnlyAtReader(link)) flight.retryAtMs = 0;
-      else if (this.tookOnlyCopy(link, flight)) this.sendCopy(flight, this.platform.nowMs());
-    }
-    this.heard |= 1 << link.index;
+    this.courier.onLost(link);
+    this.peers.onLost(link);
     this.begin(this.platform.nowMs());
-    const code = this.isStandby(link) ? null : refusalOfAll(this.links, link);
+    const code = this.peers.isStandby(link) ? null : refusalOfAll(this.peers.links, link);
     if (code !== null) this.owner.refused(code, this.trouble);
-  }
-
-  /** A primary that stops has handed over, so another replica can answer at once. After a crash, it keeps the copy. */
-  private tookOnlyCopy({ index }: Link, { copies }: Flight): boolean {
-    return this.links.length > 1 && copies === 1 << index;
   }
 
   rejected({ index }: Link, rejection: Rejection): void {
@@ -611,7 +347,7 @@ export class Session implements LinkOwner {
   }
 
   private endRejected(flight: Flight, rejection: Rejection): void {
-    const mayExecute = flight.account.unaccounted > 0 && this.isInChain(flight);
+    const mayExecute = flight.account.unaccounted > 0 && this.flights.isInChain(flight);
     this.cancel(flight);
     if (this.fields.request === flight.number) this.reuses += 1;
     this.dormant = flight.request.operation === Operation.register;
@@ -622,9 +358,8 @@ export class Session implements LinkOwner {
 
   arrived(link: Link, memory: Memory, size: number): void {
     const { bytes, words } = memory;
-    // A busy link owes the next answer again before the next tick.
-    this.silentTicks[link.index] = 0;
-    for (const flight of this.flights.all) flight.unheard &= ~(1 << link.index);
+    this.peers.onMessage(link);
+    this.courier.onMessage(link);
     switch (bytes[frame.at.command]) {
       case Command.reply:
         this.replyArrived(link, memory, size);
@@ -634,7 +369,7 @@ export class Session implements LinkOwner {
           this.noticeArrived(link, memory);
           break;
         }
-        if (!this.isStandby(link) && this.hasLostWindow(words)) {
+        if (!this.peers.isStandby(link) && this.hasLostWindow(words)) {
           this.evict(EvictionReason.noSession);
           break;
         }
@@ -642,12 +377,11 @@ export class Session implements LinkOwner {
         this.owner.ponged?.(memory);
         break;
       case Command.eviction:
-        if (this.isStandby(link)) {
-          for (const flight of this.repeatable)
-            if (flight.isOnlyAtReader(link)) this.sendCopy(flight, this.platform.nowMs());
+        if (this.peers.isStandby(link)) {
+          this.courier.passOver(link);
           break;
         }
-        if (words[frame.word.view]! < this.view) break;
+        if (words[frame.word.view]! < this.peers.view) break;
         if (!u128Equal(words, evictionHeader.word.client, this.fields.client, 0)) break;
         if (this.adoptRelease(memory)) break;
         this.evict(bytes[evictionHeader.at.reason]!);
@@ -682,7 +416,7 @@ export class Session implements LinkOwner {
   }
 
   private noticeArrived(link: Link, notice: Memory): void {
-    if (this.isStandby(link)) return;
+    if (this.peers.isStandby(link)) return;
     this.notices.onNotice(link, notice);
     if (!this.letsReadPass) return;
     this.flights.drop(({ reads, after }) => reads && after.some((earlier) => !earlier.reads));
@@ -690,23 +424,21 @@ export class Session implements LinkOwner {
   }
 
   private pongArrived(link: Link, { bytes, words }: Memory): void {
-    const bit = 1 << link.index;
-    const proves = (this.unproven & bit) !== 0;
-    const { disksAreFull, view } = this;
+    const proves = this.peers.isUnproven(link);
+    const { disksAreFull } = this;
+    const { view } = this.peers;
     this.notices.onPong(link);
-    this.unproven &= ~bit;
-    this.heard |= bit;
-    this.replicas[link.index] = bytes[frame.at.replica]!;
-    if (!this.isStandby(link)) {
-      warnOfAddressCount(this.links, words);
+    this.peers.onPong(link, bytes[frame.at.replica]!);
+    if (!this.peers.isStandby(link)) {
+      warnOfAddressCount(this.peers.links, words);
       if (this.owner.wantsWindow) this.learnLevel(words);
       this.learnView(words[frame.word.view]!);
     }
     const nowMs = this.platform.nowMs();
     if (this.flights.isEmpty) this.begin(nowMs);
-    else if (proves) this.resendOver(link, nowMs);
-    else if (disksAreFull && !this.disksAreFull && view === this.view)
-      this.sendAfresh(this.flights.writes[0] ?? this.flights.all[0]!, 0, nowMs);
+    else if (proves) this.courier.resendOver(link, nowMs);
+    else if (disksAreFull && !this.disksAreFull && view === this.peers.view)
+      this.courier.sendAfresh(this.flights.writes[0] ?? this.flights.all[0]!, 0, nowMs);
   }
 
   private learnLevel(pong: Uint32Array): void {
@@ -718,10 +450,7 @@ export class Session implements LinkOwner {
   }
 
   private learnView(view: number): void {
-    if (view <= this.view) return;
-    this.view = view;
-    this.primary = -1;
-    for (const flight of this.repeatable) this.sendAfresh(flight, 0, this.platform.nowMs());
+    if (this.peers.learnView(view)) this.courier.onNewView();
   }
 
   private replyArrived(link: Link, memory: Memory, size: number): void {
@@ -732,23 +461,13 @@ export class Session implements LinkOwner {
     const flight = flights.all.find((each) => each.number === number);
     // The answer to a request that was sent twice may come twice.
     if (flight === undefined && number < fields.request) return;
-    const matches =
-      flight !== undefined &&
-      words[frame.word.release] === fields.release &&
-      bytes[replyHeader.at.operation] === flight.request.operation &&
-      u128Equal(
-        words,
-        replyHeader.word.requestChecksum,
-        flight.request.memory.words,
-        frame.word.checksum,
-      );
-    if (!matches) {
+    if (!flight?.isAnsweredBy(memory) || words[frame.word.release] !== fields.release) {
       link.drop("sent a reply that does not belong to its request");
       return;
     }
     const { reader } = flight;
     if (reader !== null && link !== reader && flight.sends > 1)
-      this.route?.avoid(reader, this.platform.nowMs());
+      this.peers.route?.avoid(reader, this.platform.nowMs());
     if (flight.after.length === 0) {
       this.takeReply(flight, memory);
       this.advance();
@@ -764,7 +483,7 @@ export class Session implements LinkOwner {
     const { request } = flight;
     const [view, op] = [words[frame.word.view]!, u64ReadNumber(words, replyHeader.word.op)];
     if (flight.reads && (view < flight.viewMin || op < flight.opMin)) {
-      this.breakAt(flight);
+      this.flights.breakAt(flight);
       this.owner.dropped?.();
       return;
     }
@@ -773,11 +492,11 @@ export class Session implements LinkOwner {
     if (view !== this.replyView) this.epoch += 1;
     this.replyView = view;
     copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
-    if (this.isInChain(flight)) {
+    if (this.flights.isInChain(flight)) {
       u128Copy(fields.parent, 0, words, replyHeader.word.context);
       this.reuses = 0;
     }
-    if (flight.lane === 0 || stopsWindow(bytes)) this.breakAt(flight);
+    if (flight.lane === 0 || stopsWindow(bytes)) this.flights.breakAt(flight);
     else this.flights.complete(flight, view, op);
     if (!flight.reads) {
       this.sessionTime.set(this.replyTime);
@@ -787,7 +506,7 @@ export class Session implements LinkOwner {
       if (this.hasWindow) fields.answered = flight.number;
     }
     this.learnView(view);
-    this.primary = bytes[frame.at.replica]!;
+    this.peers.primary = bytes[frame.at.replica]!;
     if (request.operation === Operation.register) {
       fields.session = u64ReadNumber(words, replyHeader.word.commit);
       const { next } = this;

@@ -10,12 +10,12 @@ const oneReplica: Canary = {
   install: () => {},
   installClient(client) {
     const session = client["session"];
-    const links = session["links"];
-    const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (flight, nowMs) => {
-      Object.assign(session, { links: links.slice(0, 1) });
+    const links = session["peers"].links;
+    const sendCopy = session["courier"]["sendCopy"].bind(session["courier"]);
+    session["courier"]["sendCopy"] = (flight, nowMs) => {
+      Object.assign(session["peers"], { links: links.slice(0, 1) });
       const isSent = sendCopy(flight, nowMs);
-      Object.assign(session, { links });
+      Object.assign(session["peers"], { links });
       return isSent;
     };
   },
@@ -83,7 +83,7 @@ const keepPartialMessage: Canary = {
   replicasMin: 3,
   install: () => {},
   installClient(client) {
-    for (const link of client["session"]["links"]) {
+    for (const link of client["session"]["peers"].links) {
       if (!(link instanceof Connection)) continue;
       const connect = link.connect.bind(link);
       link.connect = () => {

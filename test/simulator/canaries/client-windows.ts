@@ -55,7 +55,7 @@ const windowSentAnew = ofClient(
     const flights = session["flights"];
     const complete = flights.complete.bind(flights);
     flights.complete = (flight, view, op) =>
-      flight.sends > 1 ? session["breakAt"](flight) : complete(flight, view, op);
+      flight.sends > 1 ? flights.breakAt(flight) : complete(flight, view, op);
   },
 );
 

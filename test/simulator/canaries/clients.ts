@@ -22,8 +22,8 @@ export const newNumber = clientCanary(
   "new-number",
   "a client sends a request again under another number",
   (session) => {
-    const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (flight, nowMs) => {
+    const sendCopy = session["courier"]["sendCopy"].bind(session["courier"]);
+    session["courier"]["sendCopy"] = (flight, nowMs) => {
       if (flight.sends > 0) {
         const { bytes, words } = flight.request.memory;
         words[requestHeader.word.request] = session["fields"].request++;
@@ -39,8 +39,8 @@ export const newSession = clientCanary(
   "new-session",
   "a client sends a request again in another session",
   (session) => {
-    const sendCopy = session["sendCopy"].bind(session);
-    session["sendCopy"] = (flight, nowMs) => {
+    const sendCopy = session["courier"]["sendCopy"].bind(session["courier"]);
+    session["courier"]["sendCopy"] = (flight, nowMs) => {
       const { sends, request } = flight;
       if (sends === 0 || request.operation === Operation.register) return sendCopy(flight, nowMs);
       session["renew"](request);
