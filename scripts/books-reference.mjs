@@ -183,7 +183,7 @@ const paragraphs = [
   `This page lists all [functions](#functions), [methods](#books), [errors](#errors) and [types](#types) of the library.
 [Books](../books.md) and [Reports](../reports.md) explain them with examples, and the [glossary](../glossary.md) defines
 the terms. A member marked \`?\` is optional. In an argument, it may also be \`undefined\`.
-The parameter \`N\` holds the [names of a chart](../books.md#names-that-the-compiler-checks). Without it, all are strings.`,
+The parameter \`N\` holds the [names of a chart](../guide/charts.md#names-that-the-compiler-checks). Without it, all are strings.`,
   "## Functions",
   ...sectionOf(functions),
   "## `Books`",

@@ -301,7 +301,7 @@ const ofPowers: Record<string, (units: bigint, books: Books) => Promise<unknown>
   },
 };
 
-/** By the words around a limit in docs/books.md. Null for the length of a page, which refuses nothing. */
+/** By the words around a limit in the guides. Null for the length of a page, which refuses nothing. */
 const ofGuide: Record<string, Check | null> = {
   "up to # books": ledgerBooks,
   "up to # digits": check("malformed", (count) =>
@@ -311,6 +311,7 @@ const ofGuide: Record<string, Check | null> = {
   "books up to # entries": listEntries,
   "more than # entries": listEntries,
   "may have # accounts": branchAccounts,
+  "up to # accounts": branchAccounts,
   "up to # items": check("malformed", (limit, books) => books.entries().page({ limit })),
   "may have # bytes": check("too_large", (bytes, books) =>
     books.findEntries({ text: text(bytes) }).page(),
@@ -344,7 +345,9 @@ const inTables = manual("operating/limits.md")
   .filter((words) => figure.test(words))
   .map(limitOf);
 
-const inGuide = manual("books.md")
+const inGuide = ["books", "guide/charts", "guide/entries", "guide/guards", "guide/reading"]
+  .map((page) => manual(`${page}.md`))
+  .join(" ")
   .replace(/\s+/g, " ")
   .match(/(?:takes |books |looks at )?(?:up to|at most|may have|more than) \d[\d,]* \w+/g)!
   .map(limitOf);

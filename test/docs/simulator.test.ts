@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { canaries } from "../simulator/canaries/all.ts";
 import { exists, pagesIn } from "./pages.ts";
 
-const { prose } = pagesIn("docs/internals/failed-seeds.md")[0]!;
+const { prose } = pagesIn("docs/testing/failed-seeds.md")[0]!;
 
 test("every canary has a name of its own and describes its bug", () => {
   const names = canaries.map(({ name }) => name);

@@ -50,7 +50,7 @@ test("development serves the manual's curl examples, although its HTTP port is b
         .exec(readFileSync(page, "utf8"))![0]
         .replace(/http:\/\/[^/]+/g, served.url),
     );
-  expect(run("README.md")).toContain('"available":"12.50 USD"');
+  expect(run("docs/guide/start.md")).toContain('"available":"12.50 USD"');
   expect(run("docs/gateway.md")).toMatch(
     /order,-49.99,50.01,USD,,100.00,,"wallets:bob, fees"\n.*refund,49.99,100.00,USD,,50.01,,"wallets:bob, fees"\n$/,
   );

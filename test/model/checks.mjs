@@ -1,4 +1,4 @@
-// What `npm run model` checks: bounds and switches of replication.pml. docs/internals/model.md has the results.
+// What `npm run model` checks: bounds and switches of replication.pml. docs/testing/model.md has the results.
 
 const deposedPrimary = "OPS=2 VOTES=3 RESTARTS=1 DAMAGES=1 GUIDE=DEPOSED_PRIMARY";
 

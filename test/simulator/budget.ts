@@ -1,5 +1,5 @@
 /**
- * The fault budget: decides whether a disk may suffer one more fault (docs/internals/simulator.md).
+ * The fault budget: decides whether a disk may suffer one more fault (docs/testing/simulator.md).
  *
  * The *wide* budget is the fault model of docs/safety.md. Seeds with a release before 0.4.0 have the *narrow* one,
  * because those releases lose writes under the wide one.

@@ -16,7 +16,7 @@ function programOf(name: string): string {
   return text.replace("../../src/books/index.ts", "pacioli/books");
 }
 
-/** The README's program, and the two mistakes that its text names. CommonJS has no top-level `await`. */
+/** The README's program, with a wrong name and a wrong currency. CommonJS has no top-level `await`. */
 const [firstImport, ...firstLines] = pagesIn("README.md")[0]!
   .blocks.find(({ language }) => language === "js")!
   .text.split("\n");
@@ -32,7 +32,8 @@ const readme = `${firstImport}
 const rules = Array.from({ length: 500 }, (_, n) => `"g${n % 50}:a${n}${n % 5 ? "" : ":*"}"`);
 const programs = {
   readme,
-  manual: pagesIn("docs/books.md")[0]!.blocks.find(({ text }) => text.includes("NamesOf"))!.text,
+  manual: pagesIn("docs/guide/charts.md")[0]!.blocks.find(({ text }) => text.includes("NamesOf"))!
+    .text,
   plain: programOf("plain-books"),
   typed: programOf("typed-books"),
   large: `import { type Books, openBooks } from "pacioli/books";

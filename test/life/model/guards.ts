@@ -1,5 +1,6 @@
 /**
- * What a name has with the accounts below it, and what a guard's `min` and `max` make of that (docs/books.md).
+ * What a name has with the accounts below it, and what a guard's `min` and `max` make of that
+ * (docs/guide/guards.md).
  *
  * Invariant: balances are listed in the order in which their accounts were opened.
  */

@@ -1,4 +1,4 @@
-/** What reversals or parts have left of each line, by the memos of their lines (docs/books.md, "Reversals"). */
+/** What reversals or parts have left of each line, by the memos of their lines (docs/guide/entries.md, "Refunds"). */
 import { type Booked, heldBy, type Resolved } from "./book.ts";
 import { type Line, lineMemosOf } from "./wire.ts";
 
