@@ -92,6 +92,29 @@ describe.each(implementations)("%s", (_, kernels) => {
     }
   });
 
+  test("a segment that waits for its task is sorted for frequent readers, in memory that is reused", () => {
+    const random = new Prng(6);
+    let allocations = 0;
+    const allocate = (count: number): Uint32Array => {
+      allocations += 1;
+      return allocateWords(count);
+    };
+    const buffer = new EntryBuffer(4, kernels, allocate, 100);
+    for (let generation = 0; generation < 20; generation += 1) {
+      const added = fill(buffer, 100, random);
+      const segment = buffer.segments[0]!;
+      const asked = Array.from({ length: 20 }, () => buffer.sortedWords(segment));
+      expect(asked.findIndex((words) => words !== null)).toBe(15);
+      expect(entriesOf(asked[19]!, 0, 100, 4)).toEqual(ascending(added));
+      // Another thread may be reading the segment.
+      expect(entriesOf(segment.words, 0, 100, 4)).toEqual(added);
+      tidy(buffer, kernels, random);
+      buffer.clear();
+    }
+    // The segment, its copy, a task's result, and scratch space.
+    expect(allocations).toBeLessThanOrEqual(4);
+  });
+
   test("segments and tail hold all entries, sorted, in the order of their rows", () => {
     fc.assert(
       fc.property(

@@ -37,7 +37,7 @@ const kernelRowsMin = 64;
 
 const noWords = new Uint32Array(0);
 
-/** Walks through a tail before it is worth sorting: a request may have thousands of filters, and each walks. */
+/** Walks through unsorted entries before they are worth sorting: a request may have thousands of filters, and each walks. */
 const sortedAfter = 16;
 
 /** Where a key is in a record: the `Column` of ledger/store.ts. */
@@ -83,6 +83,8 @@ export class EntryBuffer {
   private tailCopy: Uint32Array = noWords;
   private askedCount = 0;
   private asked = 0;
+  /** The same for `sortedWords`, by unsorted segment. */
+  private readonly walked = new Map<Segment, { asked: number; copy: Uint32Array | null }>();
   /** The youngest row. */
   private lastRow = 0;
   /** For `appendMasks`: the row at which the youngest span ends, and the span's first entry in the tail. */
@@ -277,7 +279,7 @@ export class EntryBuffer {
    * since the last entry was added, because sorting then costs more than it saves.
    */
   sortedTail(): Uint32Array | null {
-    const { tailCount, entryWords } = this;
+    const { tailCount } = this;
     if (this.askedCount !== tailCount) {
       this.askedCount = tailCount;
       this.asked = 0;
@@ -286,12 +288,43 @@ export class EntryBuffer {
     if (this.asked < sortedAfter) return null;
     if (this.asked === sortedAfter) {
       if (this.tailCopy.length === 0) this.tailCopy = this.take(0);
-      this.tailCopy.set(this.tailWords.subarray(0, tailCount * entryWords));
-      const scratch = this.take(0);
-      this.kernels.sortEntries(this.tailCopy, 0, tailCount, entryWords, scratch);
-      this.give(0, scratch);
+      this.sortInto(this.tailCopy, this.tailWords, tailCount);
     }
     return this.tailCopy;
+  }
+
+  /**
+   * The same for a segment, valid as long as it is. Tasks advance only with ops, so after the last write a segment can
+   * stay unsorted for any number of reads.
+   */
+  sortedWords(segment: Segment): Uint32Array | null {
+    if (segment.sorted) return segment.words;
+    const walks = this.walked.get(segment) ?? { asked: 0, copy: null };
+    if (walks.asked === 0) this.walked.set(segment, walks);
+    walks.asked += 1;
+    if (walks.asked === sortedAfter) {
+      walks.copy = this.take(0);
+      this.sortInto(walks.copy, segment.words, segment.count);
+    }
+    return walks.copy;
+  }
+
+  private sortInto(target: Uint32Array, source: Uint32Array, count: number): void {
+    if (target !== source) target.set(source.subarray(0, count * this.entryWords));
+    const scratch = this.take(0);
+    this.kernels.sortEntries(target, 0, count, this.entryWords, scratch);
+    this.give(0, scratch);
+  }
+
+  private releaseCopy(segment: Segment): void {
+    const copy = this.walked.get(segment)?.copy;
+    if (copy) this.give(0, copy);
+    this.walked.delete(segment);
+  }
+
+  private release(segment: Segment): void {
+    this.releaseCopy(segment);
+    this.give(segment.size, segment.words);
   }
 
   /** The tail becomes a segment. */
@@ -316,9 +349,8 @@ export class EntryBuffer {
     for (let index = 0; index < segments.length; index += 1) {
       const { words, count, size, sorted } = segments[index]!;
       if (sorted) continue;
-      const scratch = this.take(0);
-      this.kernels.sortEntries(words, 0, count, this.entryWords, scratch);
-      this.give(0, scratch);
+      this.releaseCopy(segments[index]!);
+      this.sortInto(words, words, count);
       segments[index] = { words, count, size, sorted: true };
     }
   }
@@ -372,8 +404,7 @@ export class EntryBuffer {
   }
 
   private replace(first: number, count: number, result: Segment): void {
-    for (const { size, words } of this.segments.splice(first, count, result))
-      this.give(size, words);
+    for (const segment of this.segments.splice(first, count, result)) this.release(segment);
   }
 
   /** The class of memory, `least` or higher, that holds so many entries. */
@@ -439,7 +470,7 @@ export class EntryBuffer {
 
   /** Empties the buffer for a new generation, and keeps the memory. */
   clear(): void {
-    for (const segment of this.segments) this.give(segment.size, segment.words);
+    for (const segment of this.segments) this.release(segment);
     this.segments.length = 0;
     this.inputs.length = 0;
     this.tailCount = 0;

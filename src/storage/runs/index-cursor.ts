@@ -186,7 +186,8 @@ export class IndexCursor implements CachedSource {
     const { segments } = buffer;
     for (let index = 0; index < segments.length; index += 1) {
       const segment = segments[index]!;
-      this.addPart(segment.words, segment.count, segment.sorted);
+      const sorted = buffer.sortedWords(segment);
+      this.addPart(sorted ?? segment.words, segment.count, sorted !== null);
     }
     if (buffer.tailCount === 0) return;
     const sorted = buffer.sortedTail();
