@@ -93,6 +93,18 @@ describe("a log that the own journal has no room for", () => {
     expect(replica.superblock.logView).toBe(0);
   });
 
+  test("one that is syncing gives way at once to a peer that has executed more", () => {
+    const replica = new OneReplica();
+    replica.log.extend(20, 0);
+    replica.follow(20, 18);
+    replica.viewChange.enter(1, "of a test");
+    replica.settle();
+    vi.spyOn(replica.superblock, "syncing", "get").mockReturnValue(true);
+    replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 19));
+    replica.settle();
+    expect([replica.state.view, replica.state.logView]).toEqual([2, 0]);
+  });
+
   test("one that is still fetching its checkpoint lets its turn pass", () => {
     for (const syncing of [false, true]) {
       const replica = new OneReplica();

@@ -352,10 +352,13 @@ export class ViewChange {
   private tryChoose(): void {
     const { state } = this;
     if (!state.isPrimary || this.logChosen || state.status !== Status.viewChange) return;
-    // Let this view time out. If every such replica gave way at once, view changes would never end.
-    if (state.superblock.syncing) return;
     if (!this.ends.list[state.replica]!.known || !state.viewDurable) return;
     if (this.ends.known < this.parts.watch.viewChangeQuorum) return;
+    if (state.superblock.syncing) {
+      // Otherwise the view times out. If every such replica gave way at once, view changes would never end.
+      if (this.peersAhead !== 0) this.enter(state.view + 1, "this replica is still syncing");
+      return;
+    }
     if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) {
       this.askForMissing();
       return;
