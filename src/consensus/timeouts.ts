@@ -51,8 +51,8 @@ export const logValidTicks = 300;
 export const electionTicks = 180;
 /** The same if its primary is absent. It limits how fast views can change. */
 export const absentTicks = 20;
-/** A replica whose disk was slow tries it again from this time in an election on, with this pause. */
-export const probeAfterTicks = 100;
+/** A follower whose disk was slow tries it again from this time in an election on, with this pause. */
+export const probeAfterTicks = 260;
 export const probePauseTicks = 20;
 /** Between two looks at a view that has not begun. The first logs a warning. */
 export const statusPeriod = { ticks: 200, jitterPercent: 30 };

@@ -5,6 +5,7 @@ import { begin, otherClient, reach, wait } from "./schedules.ts";
 import { slowDisk, viewsOf } from "./sick.ts";
 
 test.each([
+  [200, 200],
   [500, 500],
   [700, 700],
   [8000, 8000],

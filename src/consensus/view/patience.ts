@@ -79,6 +79,12 @@ export class Patience {
     return second * tickMs;
   }
 
+  private get lastTwoStepsWereFast(): boolean {
+    const { steps, lastStep } = this;
+    const before = steps[(lastStep + stepsKept - 1) % stepsKept]!;
+    return Math.max(before, steps[lastStep % stepsKept]!) < slowStepTicks;
+  }
+
   private timeSteps(): void {
     const { steps, busy } = this.parts.state.superblock;
     const first = Math.max(this.lastStep, steps - stepsKept) + 1;
@@ -89,15 +95,15 @@ export class Patience {
   }
 
   /**
-   * A probe can delay an update by two steps. So the new primary, which all others wait for, makes one only when it is
-   * stuck. The others may then need its vote.
+   * A probe can delay an update by two steps, so an election that advances has none. Only if it lasts does a follower
+   * make some, because a slow primary compares its own disk with what the followers report.
    */
   private probe(): void {
     const { superblock, isPrimary } = this.parts.state;
-    const isDue = isPrimary
-      ? this.ticksQuiet >= electionTicks
-      : this.ticksInView >= probeAfterTicks;
-    if (!isDue || this.ticksIdle < probePauseTicks) return;
+    const isDue =
+      this.ticksQuiet >= electionTicks || (!isPrimary && this.ticksInView >= probeAfterTicks);
+    // The pause lets an update in. After a fast probe, the next one delays nothing.
+    if (!isDue || this.ticksIdle < (this.lastTwoStepsWereFast ? 1 : probePauseTicks)) return;
     if (this.longestStepMs >= slowStepTicks * tickMs) superblock.probe();
   }
 }
