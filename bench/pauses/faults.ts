@@ -24,8 +24,8 @@ export interface Fault {
   begin(scene: Scene): End | Promise<End>;
 }
 
-/** Room for the entries between two trials with full disks. With more, the next would take long to fill it. Bytes. */
-const roomBytes = 64 * 1024 * 1024;
+/** Room for the headroom and the backlog after full disks. With more, the next trial would take long to fill it. Bytes. */
+const roomBytes = 256 * 1024 * 1024;
 
 function diskFault(title: string, victim: "primary" | "follower", delayMs: number): Fault {
   return {
