@@ -3,10 +3,13 @@ import { execFileSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
 import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import type { ClusterStatus } from "../../src/tools/status/judge.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { ClusterProcesses } from "../support/processes/cluster.ts";
+import { untilLevel } from "../support/processes/levels.ts";
 import { cleanUp, pacioli } from "../support/processes/server.ts";
+import { watchedClient } from "../support/processes/server-watch.ts";
 
 afterAll(cleanUp);
 
@@ -18,7 +21,10 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
   const start = (replica: number) => cluster.startReplica(replica, undefined, { fileSizeMax });
   const replicas = [0, 1, 2];
   const connect = () =>
-    createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });
+    watchedClient(
+      createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) }),
+      cluster.ports,
+    );
   const allFull = () =>
     Promise.all(replicas.map((replica) => cluster.untilLog(replica, /there is no room for/)));
   const posted = async (): Promise<number> => {
@@ -28,6 +34,8 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
     return Number(payer!.debits_posted);
   };
   await Promise.all(replicas.map(start));
+  // These files fill within a second. A full cluster is not raised, and at level 1 no read passes a write.
+  await untilLevel(cluster.ports, levelLatest.number);
 
   const writer = connect();
   await writer.createAccounts([makeAccount(1n), makeAccount(2n)]);
