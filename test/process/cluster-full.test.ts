@@ -34,7 +34,7 @@ test("a full cluster answers reads, says why writes wait, and resumes when two r
     return Number(payer!.debits_posted);
   };
   await Promise.all(replicas.map(start));
-  // These files fill within a second. A full cluster is not raised, and at level 1 no read passes a write.
+  // At level 1, three batches fill these files. A full cluster is not raised, and no read would pass a write.
   await untilLevel(cluster.ports, levelLatest.number);
 
   const writer = connect();
