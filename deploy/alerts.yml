@@ -102,6 +102,16 @@ groups:
           action: >-
             Read its log and the clients' errors. If sessions have run out, share one client per process.
 
+      - alert: PacioliSessionsNearLimit
+        expr: max by (cluster) (pacioli_sessions_connected / pacioli_sessions_max) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Connected clients hold {{ $value | humanizePercentage }} of the sessions of cluster {{ $labels.cluster }}."
+          action: >-
+            At the limit they evict each other. Share one client per process, or raise --clients-max with
+            'pacioli resize'.
+
       - alert: PacioliCopyUnfinished
         expr: max by (cluster) (pacioli_copy_unfinished) == 1
         for: 15m

@@ -1,6 +1,6 @@
 /**
  * Accepts connections up to a limit. At the limit, a new connection replaces one that can be spared (giving-way.ts), or
- * is closed at once.
+ * is closed at once. A few spare places let it first show whether it is `pacioli status` (peer-directory.ts).
  *
  *     accept ──room, or made──▶ open ──▶ accept …
  *        │  └──none──▶ refused, closed ──▶ accept …
@@ -48,10 +48,11 @@ export class Acceptor {
   /** The tick at which each line was last logged. */
   private readonly told = new Map<string, number>();
 
-  /** @param openMax - Maximum number of open accepted connections. */
+  /** @param openMax - Maximum number of open accepted connections, without the `spare` ones. */
   constructor(
     private readonly owner: AcceptorOwner,
     private readonly openMax: number,
+    private readonly spare: number,
     private readonly log: Log,
   ) {
     this.acceptCompletion = new Completion(({ result }) => this.onAccepted(result));
@@ -85,7 +86,7 @@ export class Acceptor {
   }
 
   /** Closes a connection because all are taken. @param client - Choose only among clients' connections. */
-  makeRoom(client: boolean): boolean {
+  private makeRoom(client: boolean): boolean {
     if (!this.owner.endAnother(client)) return false;
     this.tell(
       "warn",
@@ -143,8 +144,10 @@ export class Acceptor {
 
   /** Whether there is room for one more connection. Closes another one if necessary. */
   private hasRoom(): boolean {
-    if (this.used >= this.openMax + closingMax) return false;
-    return this.open < this.openMax || this.makeRoom(false);
+    if (this.used >= this.openMax + this.spare + closingMax) return false;
+    return (
+      this.open < this.openMax || this.makeRoom(false) || this.open < this.openMax + this.spare
+    );
   }
 
   /** Closes a socket for which there is no room. The next accept starts when it is closed. */
@@ -152,7 +155,17 @@ export class Acceptor {
     assert(this.refused === -1, "one connection is refused at a time");
     this.refused = socket;
     this.owner.sockets.closeSocket(this.refuseCompletion, socket);
-    if (this.closing) return;
+    if (!this.closing) this.countRefusal();
+  }
+
+  /** Closes a client's connection for that of one client too many. Returns false if the new one is refused instead. */
+  admitClient(): boolean {
+    if (this.makeRoom(true)) return true;
+    this.countRefusal();
+    return false;
+  }
+
+  private countRefusal(): void {
     this.owner.counters.refused += 1;
     this.tell(
       "warn",

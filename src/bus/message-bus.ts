@@ -76,6 +76,8 @@ export interface MessageBusOptions {
   readonly replicaCount: number;
   /** Maximum client connections, not counting those of replicas. */
   readonly connectionsMax: number;
+  /** Further connections, which only `pacioli status` may keep. Default: 0. */
+  readonly connectionsSpare?: number;
   /** Maximum connections, other than those of replicas, that may receive a large frame at once. */
   readonly largeReceivesMax: number;
   /** Free messages reserved for the replica and its peers: receives from clients do not take them. */
@@ -145,9 +147,14 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     this.cluster = options.cluster.slice();
     this.log = new RateLimitedLog(options.log);
     const acceptedMax = options.connectionsMax + options.replica;
-    this.acceptor = new Acceptor(this, acceptedMax, options.log);
+    const { connectionsSpare = 0 } = options;
+    this.acceptor = new Acceptor(this, acceptedMax, connectionsSpare, options.log);
     const dialledMax = options.replicaCount - 1 - options.replica;
-    for (let index = 0; index < acceptedMax + closingMax + dialledMax; index += 1) {
+    for (
+      let index = 0;
+      index < acceptedMax + connectionsSpare + closingMax + dialledMax;
+      index += 1
+    ) {
       const connection = new Connection(index, this, io.files.allocate(receiveBufferSize));
       this.connections.push(connection);
     }
@@ -156,7 +163,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     }
     this.peers = new PeerDirectory(this.connections, {
       ...options,
-      endAnotherClient: () => this.acceptor.makeRoom(true),
+      connectionsSpare,
+      endAnotherClient: () => this.acceptor.admitClient(),
     });
     this.faults = new PeerFaults(this.cluster, options.replica, options.replicaCount, (replica) => {
       const { host, port } = this.addresses[replica]!;
@@ -481,6 +489,7 @@ function isFromPeer(connection: Connection, message: Message): boolean {
 /** Peers come and go, so log only the causes that an operator may have to look into. */
 function isWorthALine(cause: number, error: number): boolean {
   if (error === Errno.protocol) return false; // TLS has logged the reason.
+  if (cause === CloseCause.limit) return false; // The acceptor has.
   return cause !== CloseCause.peerClosed && cause < CloseCause.requested;
 }
 

@@ -18,6 +18,7 @@
 import { assert } from "../core/assert.ts";
 import { u128Copy, u128Equal, u128IsZero } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
+import { isStatusPing } from "../wire/cluster-size.ts";
 import { Command, frame, pingClientHeader, requestHeader } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { CloseCause } from "./causes.ts";
@@ -31,6 +32,8 @@ interface PeerDirectoryOptions {
   readonly replicaCount: number;
   /** Maximum connections whose peer is a client. */
   readonly connectionsMax: number;
+  /** Further ones for `pacioli status`, which is needed most when all are taken. */
+  readonly connectionsSpare: number;
   /** Closes another client's connection when there is one client too many. Returns false if none can be spared. */
   readonly endAnotherClient: () => boolean;
 }
@@ -136,7 +139,8 @@ export class PeerDirectory {
     const clientAt = pingClientHeader.word.client;
     if (u128IsZero(words, clientAt)) return true;
     if (connection.peer === Peer.unknown) {
-      if (!this.becomeClient(connection, words, clientAt)) return false;
+      const spare = isStatusPing(words) ? this.options.connectionsSpare : 0;
+      if (!this.becomeClient(connection, words, clientAt, spare)) return false;
     } else if (
       connection.peer === Peer.replica ||
       !u128Equal(words, clientAt, connection.client, 0)
@@ -174,10 +178,15 @@ export class PeerDirectory {
   }
 
   /** Treats an unknown peer as a client. Returns false if there are too many and its connection was closed. */
-  private becomeClient(connection: Connection, words: Uint32Array, clientAt: number): boolean {
+  private becomeClient(
+    connection: Connection,
+    words: Uint32Array,
+    clientAt: number,
+    spare = 0,
+  ): boolean {
     assert(connection.peer === Peer.unknown, "a peer becomes a client once");
     const { connectionsMax, endAnotherClient } = this.options;
-    if (this.clientPeers >= connectionsMax && !endAnotherClient()) {
+    if (this.clientPeers >= connectionsMax + spare && !endAnotherClient()) {
       connection.close(CloseCause.limit);
       return false;
     }

@@ -227,7 +227,7 @@ export class Connection implements Link {
     if (this.answered) return "closed the connection";
     // The peer sent less than a header, as a web server does with its error response.
     if (this.filled > 0 && this.size === 0) return stranger;
-    return "closed the connection without replying; perhaps it serves another cluster";
+    return "closed the connection without replying; perhaps all its connections are taken, or it serves another cluster";
   }
 
   private receive(chunk: Uint8Array): void {

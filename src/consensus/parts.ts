@@ -8,6 +8,7 @@
 import type { Prng } from "../core/prng.ts";
 import type { ClientPort } from "./clients/client-port.ts";
 import type { ClientRequests } from "./clients/client-requests.ts";
+import type { Presence } from "./clients/presence.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
 import type { Fitness } from "./fitness/fitness.ts";
@@ -81,6 +82,8 @@ export interface ConsensusParts {
   readonly progress: Progress;
   /** Validates and routes client requests. */
   readonly requests: ClientRequests;
+  /** Knows which sessions still have a client. */
+  readonly presence: Presence;
   /** Holds reads until they may run. */
   readonly reads: WaitingReads;
   /** Finds the op that a read must see. */

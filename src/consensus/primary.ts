@@ -75,6 +75,7 @@ type Parts = Pick<
   | "handover"
   | "levels"
   | "peers"
+  | "presence"
   | "prng"
   | "progress"
   | "pulses"
@@ -468,7 +469,7 @@ export class Primary {
     writeExpiryRows(message.bytes, stepRows);
     const words = message.words;
     if (message.bytes[prepareHeader.at.operation] === Operation.register) {
-      writeRegisterLimits(message, this.state.headLevel, this.options);
+      writeRegisterLimits(message, this.state.headLevel, this.parts.presence, this.options);
       sealHeader(message.bytes, words, 0);
     } else if (bodyUnchanged) {
       resealHeader(message.bytes, 0);

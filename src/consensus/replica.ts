@@ -21,11 +21,13 @@ import { Prng } from "../core/prng.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
+import { isPresence } from "../wire/presence-message.ts";
 import { viewHeader } from "../wire/replica-headers.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import { ClientPort } from "./clients/client-port.ts";
 import { ClientRequests } from "./clients/client-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
+import { Presence } from "./clients/presence.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
 import { Fitness } from "./fitness/fitness.ts";
@@ -90,6 +92,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly handover: Handover;
   readonly progress: Progress;
   readonly requests: ClientRequests;
+  readonly presence: Presence;
   readonly reads: WaitingReads;
   readonly readIndex: ReadIndex;
   readonly viewChange: ViewChange;
@@ -143,6 +146,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.handover = new Handover(this, options);
     this.progress = new Progress(this, options);
     this.requests = new ClientRequests(this, options);
+    this.presence = new Presence(this, options);
     this.reads = new WaitingReads(this, options);
     this.readIndex = new ReadIndex(this, options);
     this.viewChange = new ViewChange(this, options);
@@ -435,6 +439,10 @@ export class Replica extends ReplicaState implements ConsensusParts {
       this.questions.noticeAt(from, message.words[frame.word.view]!);
       return;
     }
+    if (command === Command.fitness && isPresence(message.words)) {
+      if (!this.watch.isForeign(from)) this.presence.onReport(message);
+      return;
+    }
     if (from >= this.replicaCount && !standbyMaySend(command)) {
       this.counters.replica.dropped += 1;
       return;
@@ -595,7 +603,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
       this.tickOpening();
       return;
     }
-    if (!this.stateOpen) this.tickOpening();
+    if (this.stateOpen) this.presence.tick();
+    else this.tickOpening();
     this.reads.tick();
     const { waitReason } = this.reads;
     if (waitReason !== null) this.counters.readWaitTicks[waitReason] += 1;

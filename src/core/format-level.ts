@@ -67,6 +67,8 @@ export interface FormatLevel {
   readonly expiresInOps: boolean;
   /** No replica acknowledges the op that frees the blocks of its checkpoint, and each denies a reply that it lacks. */
   readonly keepsLastCopies: boolean;
+  /** Members tell each other which clients are connected, and a `register` says which of its victims are not. */
+  readonly sharesPresence: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -101,6 +103,7 @@ const level1: FormatLevel = Object.freeze({
   countsAllHolds: false,
   expiresInOps: false,
   keepsLastCopies: false,
+  sharesPresence: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -135,6 +138,7 @@ const level2: FormatLevel = Object.freeze({
   countsAllHolds: false,
   expiresInOps: false,
   keepsLastCopies: false,
+  sharesPresence: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -185,6 +189,7 @@ const level7: FormatLevel = Object.freeze({
   countsAllHolds: true,
   expiresInOps: true,
   keepsLastCopies: true,
+  sharesPresence: true,
 });
 
 /** The levels that this release can run, lowest first. */

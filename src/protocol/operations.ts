@@ -85,6 +85,11 @@ export const clientOwnerWord = 2;
  */
 export const registerVictimsWord = 2;
 export const registerVictimsMax = 15;
+/**
+ * Counted from the first list: a word for each list, with the number of its first entries whose clients are not
+ * connected. The last writes of a killed client may still be ahead in the log, and must not save its session.
+ */
+export const victimsAbsentWord = 4 * registerVictimsMax;
 
 /** Most transfers that one pulse expires. Each needs a timestamp, so a pulse advances time by as many nanoseconds. */
 export const pulseExpiryMax = dataFormat.pulseExpiryMax;

@@ -433,6 +433,9 @@ function formatIdOf(format: FormatOptions): Uint32Array {
   return root.words.slice(0, 4);
 }
 
+/** Beyond those of clients, for `pacioli status`. Each refused client holds one until its first message. */
+export const connectionsSpare = 16;
+
 /** Maximum client connections of a server: one per session, plus some for short-lived connections. */
 export function connectionsMaxFor(clientsMax: number): number {
   return Math.min(clientsMax, clientsMaxLimit) + 64;

@@ -20,7 +20,7 @@ import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
 import type { BackupSource } from "./backup-source/backup-source.ts";
-import { connectionsMaxFor } from "./compose.ts";
+import { connectionsMaxFor, connectionsSpare } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
 import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
@@ -82,7 +82,11 @@ export class ServerNetwork {
     const { server, io, log } = this.options;
     const { replica } = owner;
     const connectionsMax = connectionsMaxFor(format.clientsMax);
-    const sockets = connectionsMax + this.members.length + (server.security?.handshakesMax ?? 0);
+    const sockets =
+      connectionsMax +
+      connectionsSpare +
+      this.members.length +
+      (server.security?.handshakesMax ?? 0);
     const scrapes = server.meter === undefined ? 0 : metricsConnectionsMax;
     const misfit = filesMisfit(sockets + scrapes, processLimit("open files"));
     if (misfit !== null && server.reopened !== true) log("warn", misfit, "open_files_low");
@@ -121,6 +125,7 @@ export class ServerNetwork {
         replica: format.replica,
         replicaCount: this.members.length,
         connectionsMax,
+        connectionsSpare,
         largeReceivesMax,
         smallReserve,
         largeReserve,

@@ -119,9 +119,12 @@ export class StatusPort implements Surroundings {
     const expiryMs = this.options.security?.expiryMs;
     const replica = this.options.replica();
     const copyUnfinished = isOpen(replica) ? replica.stateMachine.awaitsCopies : undefined;
+    const sessions = isOpen(replica)
+      ? { connected: replica.presence.connectedCount, max: replica.sessions.clientsMax }
+      : undefined;
     const addon = loadAddon() !== null;
     const report = { ...health, addon, reaches, version, expiryMs, copyUnfinished, handoverBegun };
-    writeStatusAnswer(message, bus.cluster, report);
+    writeStatusAnswer(message, bus.cluster, { ...report, sessions });
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

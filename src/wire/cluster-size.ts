@@ -5,10 +5,18 @@
  * the count is unknown, and that the release has only level 1.
  */
 import { levelFirst } from "../core/format-level.ts";
-import { pongClientHeader } from "./header.ts";
+import { u64ReadNumber } from "../core/u128.ts";
+import { pingClientHeader, pongClientHeader } from "./header.ts";
 import type { LevelRange } from "./levels-message.ts";
 
 export const clusterSizeQuestion = Number.MAX_SAFE_INTEGER;
+
+/** `pacioli status` asks with the timestamp 0. A client that wants a session has a mark there (access-messages.ts). */
+export function isStatusPing(ping: Uint32Array): boolean {
+  const { session, pingTimestampMonotonic } = pingClientHeader.word;
+  if (u64ReadNumber(ping, session) !== clusterSizeQuestion) return false;
+  return u64ReadNumber(ping, pingTimestampMonotonic) === 0;
+}
 
 const levelsWord = pongClientHeader.word.pingTimestampMonotonic + 1;
 

@@ -20,6 +20,7 @@ import { zeroWords } from "./frame-rule.ts";
 import { Command, frame, prepareHeader } from "./header.ts";
 import { levelsRuleHolds } from "./levels-message.ts";
 import { bodyHeaderHolds, prepareRuleHolds } from "./prepare-rule.ts";
+import { presenceRuleHolds } from "./presence-message.ts";
 import { readIndexRuleHolds } from "./read-index-message.ts";
 import {
   blockHeader,
@@ -85,7 +86,7 @@ export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
     case Command.readIndex:
       return readIndexRuleHolds(words, at);
     case Command.fitness:
-      return fitnessRuleHolds(words, at);
+      return fitnessRuleHolds(words, at) || presenceRuleHolds(words, at);
     case Command.levels:
       return levelsRuleHolds(bytes, words, at);
     default:

@@ -46,7 +46,11 @@ export const statusHeader = defineLayout(
     ["handover", 1],
     /** 1: the native addon is loaded; 2: it is missing. Versions before 0.4.0 send 0. */
     ["addon", 1],
-    ["reserved", 75],
+    ["padding", 3],
+    /** Both are 0 while the replica opens, and from versions before 0.5.0. */
+    ["sessionsConnected", 4],
+    ["sessionsMax", 4],
+    ["reserved", 64],
   ],
   128,
 );
@@ -102,6 +106,8 @@ export interface StatusReport {
   readonly copyUnfinished?: boolean | undefined;
   /** The native addon is loaded. Absent if the sender does not tell. */
   readonly addon?: boolean;
+  /** Those whose client is connected to any member, and the limit. Absent if the sender does not tell. */
+  readonly sessions?: { readonly connected: number; readonly max: number } | undefined;
   readonly ailment?: Ailment | null;
   /** Only in the answer to a request for a handover. */
   readonly handoverBegun?: boolean | undefined;
@@ -171,6 +177,8 @@ export function writeStatusAnswer(
     bytes[at.copy] = report.copyUnfinished ? Copy.unfinished : Copy.finished;
   }
   if (report.addon !== undefined) bytes[at.addon] = report.addon ? Addon.loaded : Addon.missing;
+  words[word.sessionsConnected] = report.sessions?.connected ?? 0;
+  words[word.sessionsMax] = report.sessions?.max ?? 0;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
   if (report.handoverBegun !== undefined) {
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
@@ -195,7 +203,9 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
   const expiryMs = words[word.certificateExpiry]! * 1000;
   const ailment = ailments[bytes[at.ailment]! - 1];
+  const sessions = { connected: words[word.sessionsConnected]!, max: words[word.sessionsMax]! };
   return {
+    ...(sessions.max !== 0 && { sessions }),
     ...(ailment !== undefined && { ailment }),
     ...(bytes[at.handover] !== 0 && { handoverBegun: bytes[at.handover] === Handover.begun }),
     ...(bytes[at.addon] !== 0 && { addon: bytes[at.addon] !== Addon.missing }),

@@ -4,8 +4,18 @@ import { expect, test } from "vitest";
 import { CloseCause } from "../../src/bus/causes.ts";
 import { settledTicks } from "../../src/bus/giving-way.ts";
 import { endedSessionTicks } from "../../src/bus/message-bus.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
+import { writePingClient } from "../../src/wire/build.ts";
+import { clusterSizeQuestion } from "../../src/wire/cluster-size.ts";
 import { Command } from "../../src/wire/header.ts";
-import { BusHarness, type HarnessOptions, internal, request } from "./bus-harness.ts";
+import {
+  BusHarness,
+  cluster,
+  type HarnessOptions,
+  internal,
+  ping,
+  request,
+} from "./bus-harness.ts";
 import type { FakePeer } from "./fake-io.ts";
 
 /** A bus on which the clients below 100 have sessions, and a way to connect a client that asks for something. */
@@ -54,6 +64,36 @@ test("a newcomer is served at once: the longest idle client without a session en
   expect(harness.lines).toHaveLength(2);
   expect(harness.lines[0]).toContain("closing idle connections");
   expect(harness.lines[1]).toContain("refused a connection: all 4 connections are taken");
+  harness.finish();
+});
+
+test("spare places serve `status`, and no further client", () => {
+  const { harness, join } = world({ connectionsMax: 1, connectionsSpare: 1 });
+  const working = join(1n);
+  const late = harness.dial();
+  harness.turns();
+  const { bytes, words } = ping(101n);
+  harness.feed(late, bytes.slice());
+  harness.until(() => late.ended, "refused");
+  const status = harness.dial();
+  harness.turns();
+  writePingClient(
+    bytes,
+    words,
+    0,
+    Uint32Array.of(102, 0, 0, 0),
+    cluster,
+    ownRelease,
+    clusterSizeQuestion,
+    0,
+    0,
+  );
+  harness.feed(status, bytes);
+  harness.until(() => status.read().length > 0, "an answer");
+  const beyond = harness.dial();
+  harness.until(() => beyond.ended, "refused");
+  harness.pingPong(working, 1n);
+  expect([harness.bus.counters.refused, harness.lines.length]).toEqual([2, 1]);
   harness.finish();
 });
 

@@ -332,6 +332,8 @@ test("a pipe of statements, a command, and the wrong cluster", async () => {
   expect(asked.stdout).toContain("debits_posted");
   const other = repl("", at, "--cluster=5", "--command=lookup_accounts id=1");
   expect(other).toMatchObject({ status: 1, stdout: "" });
-  expect(other.stderr).toContain("perhaps it serves another cluster");
+  expect(other.stderr).toContain(
+    "perhaps all its connections are taken, or it serves another cluster",
+  );
   await server.stop();
 });

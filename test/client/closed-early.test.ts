@@ -36,7 +36,7 @@ test.each(["ECONNRESET", "EPIPE"])("%s", (code) => {
     socket.emit("close");
   });
   expect(trouble).toBe(
-    "127.0.0.1:3001 closed the connection without replying; perhaps it serves another cluster",
+    "127.0.0.1:3001 closed the connection without replying; perhaps all its connections are taken, or it serves another cluster",
   );
 });
 

@@ -82,6 +82,8 @@ export class Node {
   disk: Volume | null = null;
   /** What it logs as the primary for the sessions of every owner. */
   sessionsMax: number | undefined;
+  /** The ids of the clients that are connected to it. Null: its bus knows no connections. */
+  connected: Set<number> | null = null;
   /** It may stop by itself; then this is why it has. */
   mayEnd = false;
   ended: string | null = null;
@@ -116,7 +118,7 @@ export class Node {
   start(): void {
     const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock);
     this.starts += 1;
-    const { starts, sessionsMax, disk } = this;
+    const { starts, sessionsMax, disk, connected } = this;
     const { gridAt } = new DataFileLayout(superblock.formatOptions);
     const onFatal = (text: string) => {
       if (this.mayEnd) {
@@ -143,6 +145,9 @@ export class Node {
         sendToClient: (_words, _at, message) => this.cluster.onReply(message),
         sendOn: () => false,
         relieve: () => {},
+        ...(connected && {
+          isClientConnected: (words: Uint32Array, at: number) => connected.has(words[at]!),
+        }),
       }),
       memory: tinyMemory,
       runs: this.cluster.options.runs,

@@ -48,6 +48,7 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
+import { presenceHeader } from "../../src/wire/presence-message.ts";
 import { readIndexHeader } from "../../src/wire/read-index-message.ts";
 import * as replica from "../../src/wire/replica-headers.ts";
 import { statusHeader } from "../../src/wire/status-message.ts";
@@ -110,6 +111,7 @@ test.each<[string, string, ...Layout<string>[]]>([
   ["replication", "2.13", replica.getReplyHeader],
   ["replication", "2.14", replica.blockRequest, replica.blockHeader],
   ["replication", "2.16", readIndexHeader],
+  ["replication", "2.18", presenceHeader],
   ["replication", "7", checkpointLayout],
 ])("%s.md §%s has the layout of the code", (page, section, ...layouts) => {
   const isLayout = (rows: string[][]): boolean => /^\d+$/.test(rows[0]![0]!) && rows[0]!.length > 2;

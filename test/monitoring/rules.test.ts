@@ -257,6 +257,17 @@ const cases: readonly Case[] = [
     ["FeedDown"],
     { 'process_start_time_seconds{job="pacioli-feed"}': (m) => 60 * m },
   ],
+  ...[79, 80].map(
+    (connected): Case => [
+      `${connected} % of a full table's sessions connected`,
+      connected < 80 ? [] : ["SessionsNearLimit"],
+      {
+        [on(1, "pacioli_sessions")]: always(100),
+        [on(1, "pacioli_sessions_connected")]: always(connected),
+        [on(1, "pacioli_sessions_max")]: always(100),
+      },
+    ],
+  ),
   ["an unfinished move", ["CopyUnfinished"], { [on(1, "pacioli_copy_unfinished")]: always(1) }],
   ["a gateway that has ended", ["GatewayDown"], { [`up${gateway}`]: from(10, 1, 0) }],
   [

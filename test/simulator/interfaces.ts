@@ -15,6 +15,7 @@ import type { BusIo } from "../../src/bus/message-bus.ts";
 import type { Queue } from "../../src/client/queue.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
+import type { ConnectedClients } from "./checkers/connected-clients.ts";
 
 /** What the clients of fillings.ts do, by endpoint. */
 export const roles = ["writer", "reader", "visitor"] as const;
@@ -157,6 +158,8 @@ export interface Load {
   onPrepareExecuted(replica: number, op: number, prepare: Uint8Array, replayed: boolean): void;
   /** A primary whose pulses are paused prepares this op, or takes it as the index of a read. */
   onPausedOp?(op: number): void;
+  /** A primary has prepared a `register`. */
+  onRegister?(clients: ConnectedClients): void;
   /** A checkpoint has become durable on a replica. `id` has four words; copy it to keep it. */
   onCheckpoint(replica: number, op: number, id: Uint32Array): void;
   /** A replica has moved to a checkpoint of the cluster's: its next executed op is op + 1. */

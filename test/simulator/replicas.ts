@@ -7,6 +7,7 @@ import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
+import { watchConnectedClients } from "./checkers/connected-clients.ts";
 import { DurableStates } from "./checkers/durable-states.ts";
 import { watchPackedWords } from "./checkers/packed-words.ts";
 import { watchScrubbing } from "./checkers/scrubbing.ts";
@@ -184,6 +185,7 @@ export class Replicas {
     faults.echoes.onComposed(place, parts);
     faults.staleReads.onComposed(place, parts);
     faults.fullDisks.onComposed(place, parts);
+    watchConnectedClients(parts, (clients) => simulation.load.onRegister?.(clients));
     watchRoom(place, parts);
     this.watchPausedOps(parts);
     strainSteps(parts, simulation);

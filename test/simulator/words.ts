@@ -191,7 +191,9 @@ export class Acquaintances {
       case Command.levels:
         return levelsText(bytes);
       case Command.fitness:
-        return `${view}, ${fitnessText(bytes)}`;
+        return u32(bytes, frame.at.size) > 256
+          ? "presence of clients"
+          : `${view}, ${fitnessText(bytes)}`;
       default:
         return "";
     }

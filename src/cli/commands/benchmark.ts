@@ -95,7 +95,7 @@ const options = {
     help: "Format the temporary data file for this many sessions",
     min: 1,
     max: clientsMaxLimit,
-    defaultText: "the server's",
+    defaultText: "the server's, or --clients if that is more",
   }),
   latencies: text({
     help: "Write a line for every batch of transfers: client, when sent, latency, transfers",
@@ -173,7 +173,14 @@ export const benchmarkCommand = defineCommand({
         `--${misplaced} configures the temporary server and cannot be used with --addresses.`,
       );
     }
-    const security = securityOf(readClientSecurity(values) ?? {});
+    const secure = readClientSecurity(values);
+    if (load.clients > 1) {
+      // Registering too many would evict the cluster's other clients first.
+      const { askCluster } = await import("../../tools/status/cluster-status.ts");
+      for (const { report } of await askCluster(values.addresses, values.cluster, secure))
+        checkClients(load.clients, report?.sessions?.max ?? clientsMaxLimit);
+    }
+    const security = securityOf(secure ?? {});
     // Ids that no earlier run against this server can have used.
     const idSpace = Date.now() * 1000 + randomInt(1000);
     const runOptions = { ...load, addresses: values.addresses, security, idSpace };
@@ -184,13 +191,22 @@ export const benchmarkCommand = defineCommand({
 
 type Load = Omit<RunOptions, "addresses" | "idSpace">;
 
+function checkClients(clients: number, sessions: number): void {
+  if (clients <= sessions) return;
+  throw new CommandError(
+    `each client needs a session, and the server has only ${sessions} (--clients-max); give --clients=${sessions} or less.`,
+  );
+}
+
 async function onTemporaryServer(load: Load, values: Values, terminal: Terminal): Promise<number> {
   const development = values.development ? ["--development"] : [];
-  const clientsMax =
-    values["clients-max"] === undefined ? [] : [`--clients-max=${values["clients-max"]}`];
+  const { defaultPreset, developmentPreset } = await import("../../wal/data-file.ts");
+  const usual = (values.development ? developmentPreset : defaultPreset).clientsMax;
+  const sessions = values["clients-max"] ?? Math.max(usual, load.clients);
+  checkClients(load.clients, sessions);
   const server = await startTemporaryServer({
     directory: values.directory === undefined ? tmpdir() : userPath(values.directory),
-    formatOptions: [...development, ...clientsMax],
+    formatOptions: [...development, `--clients-max=${sessions}`],
     startOptions: [
       ...development,
       `--backend=${values.backend}`,

@@ -41,7 +41,7 @@ export const formatCommand = defineCommand({
     }),
     development: flag("A small journal and few sessions: quick to create, not for production"),
     "clients-max": integer({
-      help: "Maximum client sessions; a new session beyond that evicts the least recently used",
+      help: "Maximum client sessions; more connected clients than that evict each other",
       min: 1,
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",

@@ -46,6 +46,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, (one) => reachNote(one, replicas)),
     ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
     ...grouped(replicas, ({ addon }) => (addon === false ? addonNote : "")),
+    ...sessionsNote(replicas),
     verdict(status, replies),
   ];
   return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;
@@ -83,6 +84,17 @@ function releaseNote({ answer }: ReplicaStatus): string {
   const { levelMin, supported, max } = answer.levels;
   const range = levelMin === supported ? `${supported}` : `${levelMin} to ${supported}`;
   return `release ${releaseText(answer.release)}, level max ${max}, supports ${range}`;
+}
+
+/** Sessions without a connection do not count: they fill every table sooner or later, and make way first. */
+function sessionsNote(replicas: readonly ReplicaStatus[]): string[] {
+  const all = replicas.flatMap(({ sessions }) => sessions ?? []);
+  const [most] = all.sort((a, b) => b.connected - a.connected);
+  if (most === undefined || 5 * most.connected < 4 * most.max) return [];
+  return [
+    `connected clients hold ${most.connected} of ${most.max} sessions, and beyond that they evict each other; ` +
+      "share one client per process, or raise --clients-max with 'pacioli resize'",
+  ];
 }
 
 function orderNote({ replica, role }: ReplicaStatus, at: number): string {

@@ -21,7 +21,7 @@ import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
 import { formatLevel, levelLatest, levelOfBooks, levelOfBundles } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { isBundle, isRead, needsBookLevel } from "../../protocol/operations.ts";
+import { isBundle, isRead, needsBookLevel, Operation } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { replyHeader, requestHeader } from "../../wire/header.ts";
 import { asksToReadHere } from "../../wire/read-index-message.ts";
@@ -61,6 +61,7 @@ type Parts = Pick<
   | "handover"
   | "levels"
   | "port"
+  | "presence"
   | "primary"
   | "pulses"
   | "reads"
@@ -280,6 +281,9 @@ export class ClientRequests implements RequestContext {
   /** Returns false if the primary has no room. */
   private queue(request: Message): boolean {
     assert(!this.skipsLog(request), "no read is queued after the level has risen");
+    const registers = operationOf(request) === Operation.register;
+    if (registers && this.parts.presence.delays(request.words, requestHeader.word.client))
+      return false;
     if (!this.parts.primary.accept(request)) return false;
     const { meter } = this.state;
     meter?.requested(request, this.sessions.find(request.words, requestHeader.word.client));
@@ -326,6 +330,8 @@ export class ClientRequests implements RequestContext {
 
   /** The executor has built a new reply. */
   onReply(reply: Message): void {
+    if (reply.bytes[replyHeader.at.operation] === Operation.register)
+      this.parts.presence.lookAt(this.sessions.find(reply.words, replyHeader.word.client));
     if (!this.answers) return;
     this.state.meter?.replied(reply, this.sessions.find(reply.words, replyHeader.word.client));
     this.parts.port.sendReply(reply);

@@ -19,18 +19,16 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import {
-  headerSize,
-  headerWords,
-  pipelinePrepareMax,
-  replyBodyStoredMax,
-  replySlotSize,
-} from "../../core/limits.ts";
+import { headerSize, headerWords, replyBodyStoredMax, replySlotSize } from "../../core/limits.ts";
 import { clientText, type LogDebug } from "../../core/log.ts";
 import { u64ReadNumber, u64WriteNumber, u128IsZero } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { clientOwnerWord, registerVictimsMax } from "../../protocol/operations.ts";
+import {
+  clientOwnerWord,
+  registerVictimsMax,
+  victimsAbsentWord,
+} from "../../protocol/operations.ts";
 import { Command, frame, replyHeader } from "../../wire/header.ts";
 import { SessionReaders } from "./session-readers.ts";
 import { WindowReplies } from "./window-replies.ts";
@@ -199,7 +197,7 @@ export class ClientSessions {
    * full the session that has gone longest without executing a request makes way; among those
    * that share an op (a group) the one with the smallest session number.
    * @param ownedMax - From the prepare. An owner that has this many sessions loses its own oldest instead. 0: no limit.
-   * @param victimsAt - Where `words` has the lists of `nameVictims`, which take precedence. −1: nowhere.
+   * @param victimsAt - Where `words` has the lists of register-limits.ts, which take precedence. −1: nowhere.
    * @returns Its slot. The caller then calls `setReply`.
    */
   register(words: Uint32Array, clientAt: number, op: number, ownedMax = 0, victimsAt = -1): number {
@@ -234,42 +232,14 @@ export class ClientSessions {
     return count;
   }
 
-  private isOwned(slot: number, words: Uint32Array, clientAt: number): boolean {
+  isOwned(slot: number, words: Uint32Array, clientAt: number): boolean {
     const own = slot * headerWords + replyHeader.word.client + clientOwnerWord;
     const other = clientAt + clientOwnerWord;
     return this.headers[own] === words[other] && this.headers[own + 1] === words[other + 1];
   }
 
-  /**
-   * For the primary: lists the sessions that have been idle longest, counting reads, in the prepare of a `register`.
-   * The ops ahead of it may still use or evict some of them. A list stays empty while its limit is out of reach.
-   */
-  nameVictims(words: Uint32Array, clientAt: number, ownedMax: number, victimsAt: number): void {
-    const reach = this.count + pipelinePrepareMax;
-    if (reach > this.clientsMax) this.listIdlest(words, -1, victimsAt);
-    if (ownedMax > 0 && reach > ownedMax)
-      this.listIdlest(words, clientAt, victimsAt + 2 * registerVictimsMax);
-  }
-
-  /** @param ownerAt - Only sessions with the owner of the client id at this word. −1: all. */
-  private listIdlest(words: Uint32Array, ownerAt: number, at: number): void {
-    let last = -1;
-    for (let entry = 0; entry < registerVictimsMax; entry += 1) {
-      let next = -1;
-      for (let slot = 0; slot < this.clientsMax; slot += 1) {
-        if (this.occupied[slot] === 0) continue;
-        if (ownerAt !== -1 && !this.isOwned(slot, words, ownerAt)) continue;
-        if (last !== -1 && !this.isIdler(last, slot)) continue;
-        if (next === -1 || this.isIdler(slot, next)) next = slot;
-      }
-      if (next === -1) return;
-      words[at + 2 * entry] = this.session(next);
-      words[at + 2 * entry + 1] = this.replyOp(next);
-      last = next;
-    }
-  }
-
-  private isIdler(a: number, b: number): boolean {
+  /** Whether the session in slot `a` has been idle for longer. It counts reads, so it is local to this replica. */
+  isIdler(a: number, b: number): boolean {
     const { ops, ranks } = this.readers;
     // A read lies between two ops.
     const usedA = Math.max(this.replyOp(a), ops[a]! + 0.5);
@@ -278,14 +248,15 @@ export class ClientSessions {
     return Number.isInteger(usedA) ? this.isOlder(a, b) : ranks[a]! < ranks[b]!;
   }
 
-  /** The slot of the first listed session that still exists and has executed nothing since, or −1. */
+  /** The slot of the first listed session that still exists, and had no connection or has executed nothing since, or −1. */
   private namedVictim(words: Uint32Array, victimsAt: number, owned: boolean): number {
     if (victimsAt === -1) return -1;
     const first = victimsAt + (owned ? 2 * registerVictimsMax : 0);
+    const absentEnd = first + 2 * words[victimsAt + victimsAbsentWord + (owned ? 1 : 0)]!;
     for (let at = first; at < first + 2 * registerVictimsMax && words[at] !== 0; at += 2) {
       for (let slot = 0; slot < this.clientsMax; slot += 1) {
         if (this.occupied[slot] === 0 || this.session(slot) >>> 0 !== words[at]) continue;
-        if (this.replyOp(slot) >>> 0 === words[at + 1]) return slot;
+        if (at < absentEnd || this.replyOp(slot) >>> 0 === words[at + 1]) return slot;
       }
     }
     return -1;

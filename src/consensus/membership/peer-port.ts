@@ -11,6 +11,7 @@ import { beginHeader, sealHeader } from "../../wire/build.ts";
 import { type FitnessFields, writeFitness } from "../../wire/fitness-message.ts";
 import { Command, frame } from "../../wire/header.ts";
 import { type LevelsFields, writeLevels } from "../../wire/levels-message.ts";
+import { writePresence } from "../../wire/presence-message.ts";
 import { readIndexHeader, readIndexSizeMax } from "../../wire/read-index-message.ts";
 import {
   headersMax,
@@ -100,6 +101,14 @@ export class PeerPort {
     const { cluster, view, replica } = this.state;
     writeFitness(message.bytes, message.words, cluster, view, replica, fields);
     this.send(this.state.primaryOf(view), message);
+  }
+
+  presence(body: Uint32Array): void {
+    const message = this.pool.get(headerSize + body.byteLength);
+    if (message === null) return;
+    const { cluster, replica, commitMin } = this.state;
+    writePresence(message.bytes, message.words, cluster, replica, commitMin, body);
+    this.broadcast(message);
   }
 
   /** @param at - Index of the prepare's header in `words`. */

@@ -48,6 +48,7 @@ const ownReplica: ReplicaStatus = {
   certificateExpiry: null,
   copyUnfinished: null,
   addon: null,
+  sessions: null,
   health: "ready",
   reason: "",
   ailment: null,

@@ -231,8 +231,13 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     read: ifOpen(({ sessions }) => sessions.count),
   },
   {
+    name: "pacioli_sessions_connected",
+    help: "Sessions whose client is connected to any member.",
+    read: ifOpen(({ replica }) => replica.presence.connectedCount),
+  },
+  {
     name: "pacioli_sessions_max",
-    help: "Sessions from which a new client evicts the least recently used one.",
+    help: "Sessions from which a new client takes the place of another.",
     read: ({ parts }) => parts.sessions.clientsMax,
   },
   {

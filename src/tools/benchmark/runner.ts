@@ -10,7 +10,7 @@ import { statusCreated } from "../../protocol/status.ts";
 import { Latencies } from "./latencies.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 import { Schedule } from "./schedule.ts";
-import { LoadSession, type SessionEvents, type Target } from "./session.ts";
+import { LoadSession, type SessionEvents, type Target, tooManyClients } from "./session.ts";
 import { PendingBatch, Workload, type WorkloadOptions } from "./workload.ts";
 
 /** A create result: timestamp (two words), status, reserved. */
@@ -203,7 +203,11 @@ export class Runner {
           else startNext();
         },
         onReply: (session) => this.handleReply(session),
-        onFailure: (sentence) => this.handleFailure(new UserError(sentence)),
+        onFailure: (sentence) => {
+          // Once a client has registered, the cluster id cannot be the cause.
+          const isCrowded = missing < options.clients && sentence.includes("connections are taken");
+          this.handleFailure(new UserError(isCrowded ? tooManyClients : sentence));
+        },
       };
       for (let index = 0; index < registeringMax; index += 1) startNext();
     });

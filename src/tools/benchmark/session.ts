@@ -22,6 +22,9 @@ import type { RequestBuffer } from "./request-buffer.ts";
 
 const giveUpAfterMs = 60_000;
 
+export const tooManyClients =
+  "the server, or this identity, has too few sessions for the benchmark and its other clients; give fewer --clients.";
+
 export interface Target {
   /** Addresses of the cluster's replicas, by index. */
   readonly addresses: readonly SocketAddress[];
@@ -143,6 +146,10 @@ export class LoadSession implements SessionOwner {
 
   evicted(): void {
     const reason = this.reply.bytes[evictionHeader.at.reason];
+    if (reason === EvictionReason.noSession && this.session.established) {
+      this.fail(tooManyClients);
+      return;
+    }
     const name = Object.entries(EvictionReason).find(([, value]) => value === reason)?.[0];
     this.fail(`the server evicted the session: ${name ?? `reason ${reason}`}.`);
   }

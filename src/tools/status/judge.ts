@@ -27,6 +27,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly copyUnfinished: boolean | null;
   /** The native addon is loaded. Versions before 0.4.0 do not report it. */
   readonly addon: boolean | null;
+  /** Those whose client is connected, and the limit. Versions before 0.5.0 do not report them. */
+  readonly sessions: { readonly connected: number; readonly max: number } | null;
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
@@ -81,6 +83,7 @@ function judgeReplica(
     certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
     copyUnfinished: report?.copyUnfinished ?? null,
     addon: report?.addon ?? null,
+    sessions: report?.sessions ?? null,
     ...healthOf(reply),
     ailment: report?.ailment ?? null,
     reaches: report?.reaches ?? null,

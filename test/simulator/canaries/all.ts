@@ -36,6 +36,7 @@ import { roomCanaries } from "./room.ts";
 import { runCanaries } from "./runs.ts";
 import {
   endUnknownSessions,
+  evictConnected,
   evictYoungest,
   forgetSessions,
   loseRepeatedReply,
@@ -59,6 +60,7 @@ export const canaries: readonly Canary[] = [
   forgetSessions,
   loseRepeatedReply,
   evictYoungest,
+  evictConnected,
   endUnknownSessions,
   ...ledgerCanaries,
   ...bookCanaries,

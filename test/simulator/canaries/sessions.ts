@@ -35,6 +35,17 @@ export const evictYoungest: Canary = {
   },
 };
 
+export const evictConnected: Canary = {
+  name: "evict-connected",
+  what: "a new session pushes out the idlest, even if that is connected and another is not",
+  objection: /evicts the connected client/,
+  replicasMin: 1,
+  overrides: { streams: true },
+  install({ replica }) {
+    replica.presence.compare = () => 0;
+  },
+};
+
 export const endUnknownSessions: Canary = {
   name: "end-unknown-sessions",
   what: "a follower says of a session that it has not seen begin that it has ended",

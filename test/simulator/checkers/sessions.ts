@@ -6,10 +6,12 @@
  * latest reply has the smallest op, then the smallest session number. So the checker knows which clients a replica may
  * evict. A request that was accepted before its session was evicted still executes, as the last one of that session.
  *
- * Once reads skip the log, numbers have gaps, and a registration may name its victims.
+ * Once reads skip the log, numbers have gaps, and a registration may name its victims. It must not evict a client
+ * that was connected to its primary, while one that was not keeps its session.
  */
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
+import type { ConnectedClients } from "./connected-clients.ts";
 import type { Fail } from "./history.ts";
 import { type ObservedPrepare, type ObservedRequest, operationUpgrade } from "./prepare.ts";
 
@@ -26,6 +28,10 @@ export interface Session {
 
 export class Sessions {
   evictions = 0;
+  /** Evictions that passed over an idler client because it was connected. */
+  spared = 0;
+  /** By the checksum of a `register`'s prepare. */
+  readonly connected = new Map<string, ConnectedClients>();
   private readonly table = new Map<string, Session>();
   /** The latest session of every client, also when it is gone. */
   private readonly latest = new Map<string, Session>();
@@ -51,27 +57,28 @@ export class Sessions {
           this.fail(`op ${prepare.op} is ${operationName(request.operation)} without a client`);
         }
       } else if (request.operation === Operation.register) {
-        this.register(request, prepare.op);
+        this.register(request, prepare);
       } else {
         this.advance(request, prepare);
       }
     }
   }
 
-  private register(request: ObservedRequest, op: number): void {
+  private register(request: ObservedRequest, prepare: ObservedPrepare): void {
+    const { op } = prepare;
     const { client } = request;
     const before = this.table.get(client);
     if (before !== undefined) {
       this.fail(`op ${op} registers client ${client}, which has session ${before.session}`);
     }
-    if (this.table.size === this.clientsMax) this.evict(request.body);
+    if (this.table.size === this.clientsMax) this.evict(request.body, prepare);
     const { checksum } = request;
     const session = { client, session: op, request: 0, replyOp: op, checksum };
     this.table.set(client, session);
     this.latest.set(client, session);
   }
 
-  private evict(body: Uint8Array): void {
+  private evict(body: Uint8Array, prepare: ObservedPrepare): void {
     let oldest: Session | null = null;
     for (const session of this.table.values()) {
       if (oldest === null || isOlder(session, oldest)) oldest = session;
@@ -79,13 +86,32 @@ export class Sessions {
     const view = new DataView(body.buffer, body.byteOffset);
     let named: Session | undefined;
     for (let at = 8; at < 128; at += 8) {
+      const isAbsent = at / 8 <= view.getUint32(248, true);
       named ??= [...this.present].find(
         ({ session, replyOp }) =>
-          session === view.getUint32(at, true) && replyOp === view.getUint32(at + 4, true),
+          session === view.getUint32(at, true) &&
+          (isAbsent || replyOp === view.getUint32(at + 4, true)),
       );
     }
     this.table.delete((named ?? oldest!).client);
     this.evictions += 1;
+    this.judgeVictim(named ?? oldest!, oldest!, prepare);
+  }
+
+  private judgeVictim(victim: Session, oldest: Session, { op, checksum }: ObservedPrepare): void {
+    const known = this.connected.get(checksum);
+    if (known === undefined) return;
+    if (!known.sessions.get(victim.session)?.connected) {
+      if (known.sessions.get(oldest.session)?.connected) this.spared += 1;
+      return;
+    }
+    for (const { client, session, replyOp } of this.present) {
+      const then = known.sessions.get(session);
+      if (then?.connected === false && (known.isFinal || then.replyOp === replyOp))
+        this.fail(
+          `op ${op} evicts the connected client ${victim.client}, although ${client} has no connection`,
+        );
+    }
   }
 
   private advance(request: ObservedRequest, { op, readsSkipLog }: ObservedPrepare): void {

@@ -6,6 +6,7 @@
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { CopyOperation } from "../../reference/copies.ts";
 import { Checkers } from "../checkers/checkers.ts";
+import type { ConnectedClients } from "../checkers/connected-clients.ts";
 import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
 import { strainsSteps } from "../expiry-steps.ts";
 import type { CreateLoad, Load, Pause, Prompts, World } from "../interfaces.ts";
@@ -157,6 +158,10 @@ class SimulatedLoad implements Load {
     this.clockOff = shown - rightTime(this.wallClocks, this.world.nowUs);
   }
 
+  onRegister(clients: ConnectedClients): void {
+    this.checkers.sessions.connected.set(clients.checksum, clients);
+  }
+
   onPausedOp(op: number): void {
     this.checkers.deadlines?.pausedOps.add(op);
   }
@@ -242,6 +247,7 @@ class SimulatedLoad implements Load {
     return {
       "sessions begun": counts.sessions,
       "sessions pushed out": sessions.evictions,
+      "connected clients spared": sessions.spared,
       "clients evicted": counts.evictions,
       "clients crashed": counts.crashes,
       "requests repeated": counts.repeats,
