@@ -8,11 +8,12 @@
  *   repeated after a restore meets the same chart, or an eviction.
  * - With `reconnect`, a chart or poster of an evicted session counts for nothing. The client hands back the writes that it
  *   has not sent, and they are sent once both are learned again. A change that expects a version from that session is
- *   `outdated` without being sent.
+ *   `outdated` without being sent. An entry that was sent is sent again, but never to a restored ledger.
  */
 
 import { readEvents } from "../client/feed/events.ts";
 import { type LastReply, offer, type SendRequest } from "../client/raw-requests.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Settings } from "../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
@@ -73,6 +74,9 @@ const outdated: Result = {
   at: 0,
   end: 0,
 };
+
+const restoredMeanwhile = (): RequestError =>
+  new RequestError(ErrorCodes.ERR_CLIENT_EVICTED, "unknown", "the ledger was restored or replaced, so check your earlier writes before you repeat this one");
 
 const clientsWithBooks = new WeakSet<SendRequest>();
 
@@ -267,13 +271,14 @@ export class Channel implements LaneOwner {
 
   admits(waiter: Waiter): boolean {
     if (waiter.ended) return false;
-    const { item, series } = waiter;
+    const { item, series, eviction } = waiter;
     if (item.epoch !== undefined && item.epoch < this.session) {
       waiter.end();
       waiter.answer(outdated);
       return false;
     }
     try {
+      if (eviction !== null && eviction.lineage !== this.send.lineage!()) throw restoredMeanwhile();
       if (series?.stoppedBy) throw series.stoppedBy;
       if (item.parts === undefined) this.adopt(item);
       else for (const part of item.parts) this.adopt(part);

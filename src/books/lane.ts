@@ -39,6 +39,7 @@ import type { KnownChart } from "./known-chart.ts";
 import type { KnownLevel } from "./known-level.ts";
 import { resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
 import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
+import { isRequestError } from "./writes/refusals.ts";
 
 export interface Result extends Content {
   readonly status: number;
@@ -92,6 +93,8 @@ export abstract class Waiter {
   flight: Flight | null = null;
   /** What it fails with, unless that request has executed it. */
   withdrawn: { readonly error: unknown } | null = null;
+  /** Of an entry that an evicted session has sent. It may be booked, so only a result says more than "unknown". */
+  eviction: { readonly error: unknown; readonly lineage: number } | null = null;
   /** Of an entry that could do without them. Once `refused`, it keeps its place, but needs `prepareAgain` to be sent. */
   marks: "none" | "set" | "refused" = "none";
 
@@ -118,7 +121,9 @@ export abstract class Waiter {
     if (!this.end()) return;
     const { operation, kind } = this.item;
     const onlyAsks = operation === Operation.readBook || kind === ItemKind.dryRun;
-    this.fail(onlyAsks ? withOutcome(error, "none") : error);
+    if (onlyAsks) this.fail(withOutcome(error, "none"));
+    else if (this.eviction === null) this.fail(error);
+    else this.fail(withOutcome(isRequestError(error) ? error : this.eviction.error, "unknown"));
   }
 }
 
@@ -184,10 +189,11 @@ const sectionRowsMax = roomMax - tableCells(sectionsMax);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
 const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
 
+const isEviction = (error: unknown): error is RequestError => isRequestError(error) && error.code === ErrorCodes.ERR_CLIENT_EVICTED;
+
 /** @param onlyAsks - The request may be repeated even if it was sent. */
 function wasHandedBack(error: unknown, onlyAsks: boolean): boolean {
-  const failed = error as RequestError | undefined;
-  return failed?.code === "ERR_CLIENT_EVICTED" && (onlyAsks || failed.outcome === "none");
+  return isEviction(error) && (onlyAsks || error.outcome === "none");
 }
 
 /** Their request has ended without executing them. */
@@ -356,7 +362,13 @@ export class Lane implements Source {
       owner.onFailure(error);
       this.idleRequests = 0;
       const isBack = session !== owner.session && wasHandedBack(error, this.kind === "probes");
+      // Its key makes an entry safe to repeat. The owner admits it only to a ledger that was not restored.
+      const lineage = session !== owner.session && isEviction(error) ? this.send.lineage?.() : undefined;
       for (const waiter of flight.waiters) {
+        if (!isBack && lineage !== undefined && waiter.item.operation === Operation.postEntries) {
+          waiter.eviction ??= { error, lineage };
+          continue;
+        }
         // Only a step before the request times out here, and by the client's default.
         const waitsOn = isBack || (isTimeout(error) && waiter.limits?.timeoutMs !== undefined);
         if (!waitsOn) waiter.abort(error);

@@ -71,8 +71,9 @@ export interface ClientInitArgs {
   /** Default `timeoutMs` of calls, in milliseconds. Without it, calls wait as long as the client lives. */
   readonly timeoutMs?: number | undefined;
   /**
-   * After an eviction, opens a new session instead of closing. Writes that were sent fail with `ERR_CLIENT_EVICTED` and
-   * the outcome `unknown`; all other calls continue. Default false.
+   * After an eviction, opens a new session instead of closing. Books repeat the entries that were sent, unless the
+   * ledger was restored. Other writes that were sent fail with `ERR_CLIENT_EVICTED` and the outcome `unknown`. All other
+   * calls continue. Default false.
    */
   readonly reconnect?: boolean | undefined;
   /** Called for every answered request, for metrics. It must not throw. */

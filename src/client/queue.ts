@@ -34,6 +34,7 @@ import { Bundle, gather, mayShare, membersOf, ownTableCells, pack, packedSize } 
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { Request } from "./flight.ts";
+import { Lineage } from "./lineage.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { BatchSet, follows, isAwaited, isWrite, type ReadRule, unblocked } from "./order.ts";
 import { Pace } from "./pace.ts";
@@ -121,6 +122,7 @@ export class Queue implements SessionOwner {
   session: Session;
   /** See `SendRequest`. */
   firstEpoch = 0;
+  readonly lineage = new Lineage();
   /** Null without `reconnect`. */
   private readonly comeback: Comeback | null;
   private readonly bookLevel: BookLevel;
@@ -476,6 +478,7 @@ export class Queue implements SessionOwner {
 
   registered(batchSizeLimit: number): void {
     this.ready = true;
+    this.lineage.onRegistered(this.session);
     this.bookLevel.onOp(this.session.replyView);
     this.stopWaiting();
     if (batchSizeLimit < this.sizeLimit) this.divide(batchSizeLimit);
@@ -605,6 +608,7 @@ export class Queue implements SessionOwner {
   evicted(code: ErrorCodes, isCurable = false): void {
     // A ledger that was restored to a lower level refuses a bundle before it looks for the session.
     const hasBundle = this.sent.some((request) => request instanceof Bundle);
+    this.lineage.onEvicted(this.session, isCurable);
     if ((isCurable || hasBundle) && this.comeback !== null) this.reconnect(this.comeback);
     else this.close(code);
   }

@@ -45,6 +45,8 @@ export interface SendRequest {
    * rises only with `reconnect`. Writes to books that wait at that moment fail with `ERR_CLIENT_EVICTED` and "none".
    */
   readonly firstEpoch?: () => number;
+  /** Rises when the session after an eviction begins, unless the ledger is the same and was not restored. */
+  readonly lineage?: () => number;
   /** The highest format level that a server has shown. It is known once a request about books was answered. */
   readonly levelSeen?: () => number;
   /** Whether a request may have several `sections`. It stays true until `firstEpoch` rises. */
@@ -84,6 +86,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     offer: (source: Source) => queue.offer(source),
     lastReply,
     firstEpoch: () => queue.firstEpoch,
+    lineage: () => queue.lineage.number,
     levelSeen: () => queue.levelSeen,
     takesBundles: () => queue.takesBundles(),
     timeoutMs,

@@ -62,6 +62,8 @@ export class Session implements LinkOwner {
   readonly replyTime: Uint32Array = new Uint32Array(2);
   readonly sessionTime: Uint32Array = new Uint32Array(2);
   replyView = -1;
+  /** The highest op that a reply has shown. */
+  replyOp = 0;
   private readonly peers: Peers;
   private readonly courier: Courier;
   /** `request` is the next number. */
@@ -491,6 +493,7 @@ export class Session implements LinkOwner {
     this.latencyMs = this.platform.nowMs() - flight.sentAtMs;
     if (view !== this.replyView) this.epoch += 1;
     this.replyView = view;
+    this.replyOp = Math.max(this.replyOp, op);
     copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
     if (this.flights.isInChain(flight)) {
       u128Copy(fields.parent, 0, words, replyHeader.word.context);

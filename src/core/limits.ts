@@ -77,6 +77,8 @@ assert(pageSize % sectorSize === 0, "a page can be read by itself");
 
 /** A restore or a resize raises the view by at least this: more than the old cluster has passed through since. */
 export const restoredViewMin = 2 ** 16;
+/** In a restored cluster, a client whose view is further ahead than this comes from another restore. */
+export const viewsMissedMax = 1024;
 
 /** Long queries that run and read concurrently; more wait. Each takes about 3 MiB. */
 export const queriesRunningMax = 8;

@@ -19,7 +19,6 @@
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
 import { createHash } from "node:crypto";
-import { viewsMissedMax } from "../consensus/clients/request-checks.ts";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
 import { formatLevel, levelFirst, levelOfBooks } from "../core/format-level.ts";
 import {
@@ -27,6 +26,7 @@ import {
   headerWords,
   replicasMax,
   restoredViewMin,
+  viewsMissedMax,
   viewHeadersMax,
 } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";

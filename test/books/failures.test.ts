@@ -392,3 +392,26 @@ test("an eviction during the question for the level does not fail the entry that
   await books.post("guarded", { ...entry, expect: [{ account: ada, min: "0 USD" }] });
   expect(await restored.entry("guarded")).toMatchObject({ state: "posted" });
 });
+
+test.each([
+  ["is replayed", false, { replayed: true }],
+  ["stays unknown if no new session begins", true, { code: "ERR_UNREACHABLE", outcome: "unknown" }],
+])("an entry that was booked just before an eviction %s", async (_, isDown, expected) => {
+  const shop = await openShop();
+  const real = senderOf(shop.ledger)!;
+  let [epoch, evicts] = [1, false];
+  const send: SendRequest = async (request, onQueued) => {
+    if (isDown && epoch === 2) throw new RequestError("ERR_UNREACHABLE", "none");
+    const reply = await real(request, onQueued);
+    if (!evicts) return reply;
+    [epoch, evicts] = [2, false];
+    throw new RequestError("ERR_CLIENT_EVICTED", "unknown");
+  };
+  const lastReply = () => ({ ...real.lastReply!(), epoch });
+  const session = { lastReply, firstEpoch: () => epoch, lineage: () => 0 };
+  const books = await openBooks(withSender(Object.assign(send, session), {}));
+  await books.post("first", entry);
+  evicts = true;
+  expect(await books.post("sent", entry).catch((error) => error)).toMatchObject(expected);
+  expect((await all(shop.books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "sent"]);
+});

@@ -128,10 +128,10 @@ test("who is gone stays known while all replicas restart in turn", () => {
 
 test.each([undefined, 3])(
   "after a start, clients may return before others take their place (limit %s)",
-  (limit) => {
+  (sessionsMax) => {
     const fleet = new Fleet(1, {
       levels: { max: 7 },
-      setUp: (node) => void (node.sessionsMax = limit),
+      setUp: (node) => Object.assign(node, { sessionsMax }),
     });
     const [node, service] = [fleet.primary!, fleet.join()];
     fleet.runJobs();
@@ -143,15 +143,15 @@ test.each([undefined, 3])(
     expect(early.session).toBe(0);
     node.connected!.add(service.id);
     fleet.runJobs();
-    expect([fleet.has(service), node.replica.sessions.count]).toEqual([true, limit ?? 6]);
+    expect([fleet.has(service), node.replica.sessions.count]).toEqual([true, sessionsMax ?? 6]);
   },
 );
 
 test.each([undefined, 3])(
   "the last write of a killed client does not save its session (limit %s)",
-  (limit) => {
-    const fleet = new Fleet(3, { setUp: (node) => void (node.sessionsMax = limit) });
-    const clients = Array.from({ length: limit ?? 6 }, () => fleet.join());
+  (sessionsMax) => {
+    const fleet = new Fleet(3, { setUp: (node) => Object.assign(node, { sessionsMax }) });
+    const clients = Array.from({ length: sessionsMax ?? 6 }, () => fleet.join());
     const killed = clients.at(-1)!;
     fleet.primary!.receive(killed.request(Operation.noop, new Uint8Array(0)), fromClient);
     fleet.close(killed);

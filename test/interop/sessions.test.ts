@@ -330,7 +330,7 @@ test("the server echoes the release of each session", async () => {
   session.close();
 });
 
-test("the least recently used session makes way when the table is full", async () => {
+test("the least recently used session makes way when all are connected", async () => {
   const { server: own } = await startFresh({ development: true });
   const idle = await RawSession.register(own.port);
   const active = await RawSession.register(own.port);
@@ -339,7 +339,6 @@ test("the least recently used session makes way when the table is full", async (
     await active.roundTrip(active.build(Operation.noop, new Uint8Array(0)));
     const session = await RawSession.register(own.port);
     sessions.push(session);
-    session.close();
   }
   await active.roundTrip(active.build(Operation.noop, new Uint8Array(0)));
   await expectEvicted(idle, idle.build(Operation.noop, new Uint8Array(0)), 1);
@@ -351,6 +350,7 @@ test("the least recently used session makes way when the table is full", async (
   expect(idle.session).toBeGreaterThan(before);
   // Registering pushed out the next one in line; the active one is still there.
   await active.roundTrip(active.build(Operation.noop, new Uint8Array(0)));
+  for (const session of sessions) session.close();
   await own.stop();
 });
 

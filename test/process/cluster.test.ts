@@ -205,11 +205,11 @@ test("a client that does not hear the primary is told by others when its session
   const primary = other.view % 3;
   other.close();
   links[primary]!.set(Way.back, { held: true });
-  // As many sessions as there is room for push out the first one.
-  for (let session = 1; session < 64; session += 1) {
-    (await RawSession.register(cluster.ports[primary]!)).connection.destroy();
-  }
+  // As many connected clients as there is room for push out the first one.
+  const crowd: RawSession[] = [];
+  while (crowd.length < 64) crowd.push(await RawSession.register(cluster.ports[primary]!));
   await expect(evicted.lookupAccounts([1n])).rejects.toMatchObject({ code: "ERR_CLIENT_EVICTED" });
+  for (const session of crowd) session.close();
   // An evicted client of the official package must not be destroyed: it ends the process.
   client = null;
   await Promise.all(links.map((link) => link.close()));

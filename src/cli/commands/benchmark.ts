@@ -17,6 +17,7 @@ import {
 } from "../../tools/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../../tools/benchmark/runner.ts";
 import { idOrders } from "../../tools/benchmark/workload.ts";
+import { defaultPreset, developmentPreset } from "../../wal/data-file.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
@@ -200,7 +201,6 @@ function checkClients(clients: number, sessions: number): void {
 
 async function onTemporaryServer(load: Load, values: Values, terminal: Terminal): Promise<number> {
   const development = values.development ? ["--development"] : [];
-  const { defaultPreset, developmentPreset } = await import("../../wal/data-file.ts");
   const usual = (values.development ? developmentPreset : defaultPreset).clientsMax;
   const sessions = values["clients-max"] ?? Math.max(usual, load.clients);
   checkClients(load.clients, sessions);

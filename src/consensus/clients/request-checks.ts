@@ -10,7 +10,7 @@
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { headerSize } from "../../core/limits.ts";
+import { headerSize, viewsMissedMax } from "../../core/limits.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
 import { isRead, Operation, registerBodySize } from "../../protocol/operations.ts";
@@ -65,9 +65,6 @@ const sessionEnded = Verdict.evict + EvictionReason.noSession;
 
 /** Upper bound on the number of lost views. A client that claims a view further ahead is wrong. */
 const viewsLostMax = 2 ** 20;
-
-/** In a restored cluster, a client whose view is further ahead than this comes from another restore. */
-export const viewsMissedMax = 1024;
 
 /** Bytes of a `register` request: header and body. */
 const registerSize = headerSize + registerBodySize;
