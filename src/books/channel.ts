@@ -76,7 +76,11 @@ const outdated: Result = {
 };
 
 const restoredMeanwhile = (): RequestError =>
-  new RequestError(ErrorCodes.ERR_CLIENT_EVICTED, "unknown", "the ledger was restored or replaced, so check your earlier writes before you repeat this one");
+  new RequestError(
+    ErrorCodes.ERR_CLIENT_EVICTED,
+    "unknown",
+    "the ledger was restored or replaced, so check your earlier writes before you repeat this one",
+  );
 
 const clientsWithBooks = new WeakSet<SendRequest>();
 

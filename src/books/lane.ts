@@ -189,7 +189,8 @@ const sectionRowsMax = roomMax - tableCells(sectionsMax);
 const isOpen = ({ ended }: Waiter): boolean => !ended;
 const isWanted = ({ ended, series }: Waiter): boolean => !ended && !series?.stoppedBy;
 
-const isEviction = (error: unknown): error is RequestError => isRequestError(error) && error.code === ErrorCodes.ERR_CLIENT_EVICTED;
+const isEviction = (error: unknown): error is RequestError =>
+  isRequestError(error) && error.code === ErrorCodes.ERR_CLIENT_EVICTED;
 
 /** @param onlyAsks - The request may be repeated even if it was sent. */
 function wasHandedBack(error: unknown, onlyAsks: boolean): boolean {
@@ -363,7 +364,8 @@ export class Lane implements Source {
       this.idleRequests = 0;
       const isBack = session !== owner.session && wasHandedBack(error, this.kind === "probes");
       // Its key makes an entry safe to repeat. The owner admits it only to a ledger that was not restored.
-      const lineage = session !== owner.session && isEviction(error) ? this.send.lineage?.() : undefined;
+      const lineage =
+        session !== owner.session && isEviction(error) ? this.send.lineage?.() : undefined;
       for (const waiter of flight.waiters) {
         if (!isBack && lineage !== undefined && waiter.item.operation === Operation.postEntries) {
           waiter.eviction ??= { error, lineage };

@@ -26,8 +26,8 @@ import {
   headerWords,
   replicasMax,
   restoredViewMin,
-  viewsMissedMax,
   viewHeadersMax,
+  viewsMissedMax,
 } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";

@@ -413,5 +413,9 @@ test.each([
   await books.post("first", entry);
   evicts = true;
   expect(await books.post("sent", entry).catch((error) => error)).toMatchObject(expected);
-  expect((await all(shop.books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "sent"]);
+  expect((await all(shop.books.entries())).map(({ key }) => key)).toEqual([
+    "top-up",
+    "first",
+    "sent",
+  ]);
 });

@@ -90,7 +90,8 @@ test("every connection begins with hello and the token, which the report does no
     String(hello.subarray(headerSize)),
   ];
   const expected = [AccessCommand.hello, helloTakesRejections, "s3cret"];
-  expect(hellos.map(read)).toEqual([expected, expected]);
+  // The first connection asks for the number of sessions.
+  expect(hellos.map(read)).toEqual([expected, expected, expected]);
 });
 
 test("a rejection ends it with the server's text, without control characters", async () => {

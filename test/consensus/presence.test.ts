@@ -174,6 +174,17 @@ test("a half-open connection counts until it ends, and a client that has just lo
   expect([fleet.has(service), fleet.has(vanished)]).toEqual([true, false]);
 });
 
+test("after a start, the idlest client is not the first to go, even if it has not named itself", () => {
+  const fleet = new Fleet(1, { levels: { max: 7 }, format: { clientsMax: 8 } });
+  const service = fleet.join();
+  fleet.runJobs();
+  fleet.close(service);
+  fleet.primary!.restart();
+  fleet.pass(2 * returnTicks);
+  fleet.runJobs();
+  expect(fleet.has(service)).toBe(true);
+});
+
 test("if all are connected, the idlest makes way", () => {
   const fleet = new Fleet(3);
   const clients = Array.from({ length: 7 }, () => fleet.join());

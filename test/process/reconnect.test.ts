@@ -49,7 +49,9 @@ test("the entries and lists of an evicted window are booked once, in their order
   process.kill(server.processId, "SIGSTOP");
   for (const [index, key] of keys.entries()) {
     const entry = sale("1 USD");
-    calls.push(index % 3 === 1 ? shop.postMany([{ key, entry }], { atomic: true }) : shop.post(key, entry));
+    calls.push(
+      index % 3 === 1 ? shop.postMany([{ key, entry }], { atomic: true }) : shop.post(key, entry),
+    );
     await setTimeout(3);
   }
   process.kill(server.processId, "SIGCONT");

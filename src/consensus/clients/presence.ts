@@ -134,6 +134,7 @@ export class Presence {
 
   /** Every 10 ms while the session table is open. */
   tick(): void {
+    if (this.ticks === 0) this.spareIdlest();
     this.ticks += 1;
     if (this.ticks % lookTicks !== 0) return;
     this.lookAtAll();
@@ -143,6 +144,18 @@ export class Presence {
     if (!formatLevel(state.headLevel)!.sharesPresence) return;
     this.reportAt = this.ticks + repeatTicks;
     peers.presence(this.ownBits);
+  }
+
+  /**
+   * At the start, nothing tells a quiet official client from a dead one. But the idlest sessions may have stayed only
+   * because they were connected, so an eighth of the table counts as seen a little later than the rest.
+   */
+  private spareIdlest(): void {
+    const { sessions } = this;
+    this.lookAtAll();
+    const slots = [...this.standings.keys()].filter((slot) => sessions.isOccupied(slot));
+    slots.sort((a, b) => sessions.replyOp(a) - sessions.replyOp(b));
+    for (const slot of slots.slice(0, slots.length >>> 3)) this.seenAt[slot] = 1;
   }
 
   /** From a member that is known to belong. If a late report replaces a newer one, the next corrects that. */
