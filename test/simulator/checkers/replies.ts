@@ -121,7 +121,9 @@ export class Replies {
       // The primary writes its limit and its victims into a registration.
       const written = prepare.readsSkipLog ? 128 : 4;
       const from = operation === Operation.register ? written : 0;
-      if (Buffer.compare(body.subarray(from), request.body.subarray(from)) !== 0) {
+      // From level 7, it also counts the victims that have no connection.
+      const to = operation === Operation.register && prepare.expiresInOps ? 248 : undefined;
+      if (Buffer.compare(body.subarray(from, to), request.body.subarray(from, to)) !== 0) {
         this.fail(`${name()} has another body than was sent`);
       }
     }
