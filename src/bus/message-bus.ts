@@ -4,7 +4,7 @@
  * closed connection) or duplicated.
  *
  * A peer is identified by the messages that it sends (peer-directory.ts). Replica i dials every replica j > i and
- * accepts connections from those below.
+ * accepts connections from those below. A replica at a new address also dials those below, which cannot find it.
  *
  * A peer can harm only its own connection: a violation of the stream's rules closes it, every resource that it can hold
  * is limited, and unfinished transfers time out. Time is counted in calls to `tick`.
@@ -74,6 +74,8 @@ export interface MessageBusOptions {
   readonly replica: number;
   /** Replicas and standbys together: valid indices are below it. */
   readonly replicaCount: number;
+  /** The others may not know this replica's address. Default: they do. */
+  readonly hasNewAddress?: boolean | undefined;
   /** Maximum client connections, not counting those of replicas. */
   readonly connectionsMax: number;
   /** Further connections, which only `pacioli status` may keep. Default: 0. */
@@ -149,7 +151,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     const acceptedMax = options.connectionsMax + options.replica;
     const { connectionsSpare = 0 } = options;
     this.acceptor = new Acceptor(this, acceptedMax, connectionsSpare, options.log);
-    const dialledMax = options.replicaCount - 1 - options.replica;
+    const dialledMax = options.replicaCount - 1 - (options.hasNewAddress ? 0 : options.replica);
     for (
       let index = 0;
       index < acceptedMax + connectionsSpare + closingMax + dialledMax;
@@ -188,15 +190,17 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 
   /**
-   * Keeps a connection to every replica above this one, from the next ticks on.
-   * @param addresses - By replica index; those up to this one's own are not used.
+   * Keeps a connection to every replica that this one dials, from the next ticks on.
+   * @param addresses - By replica index.
    */
   dialReplicas(addresses: readonly ReplicaAddress[]): void {
     assert(addresses.length === this.options.replicaCount, "every replica has an address");
     assert(this.dialers.length === 0, "a bus dials once");
     this.addresses = addresses;
     const random = new Prng(this.options.seed);
-    for (let index = this.options.replica + 1; index < addresses.length; index += 1) {
+    const { replica, hasNewAddress } = this.options;
+    for (let index = hasNewAddress ? 0 : replica; index < addresses.length; index += 1) {
+      if (index === replica) continue;
       const dialer = new ReplicaDialer(
         this.sockets,
         random,
@@ -223,7 +227,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       connection.checkTimeouts(receiveTimeoutTicks, sendTimeoutTicks);
       if (connection.idleTicks >= endedSessionTicks) this.endWithSession(connection);
     }
-    for (let at = 0; at < this.dialers.length; at += 1) this.dialers[at]!.tick(this.ticks);
+    for (let at = 0; at < this.dialers.length; at += 1) {
+      const dialer = this.dialers[at]!;
+      dialer.tick(this.ticks, this.isReplicaConnected(dialer.replica));
+    }
     this.acceptor.tick();
   }
 
@@ -365,8 +372,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 
   private dialerOf(replica: number): ReplicaDialer {
-    const dialer = this.dialers[replica - this.options.replica - 1];
-    assert(dialer !== undefined, "replicas above this one are dialled");
+    const { replica: own, hasNewAddress } = this.options;
+    const amongOthers = replica > own ? replica - 1 : replica;
+    const dialer = this.dialers[hasNewAddress ? amongOthers : amongOthers - own];
+    assert(dialer?.replica === replica, "a dialled replica has a dialer");
     return dialer;
   }
 

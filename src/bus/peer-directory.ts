@@ -164,8 +164,10 @@ export class PeerDirectory {
       return false;
     }
     if (connection.peer === Peer.replica && replica === connection.replica) return true;
-    // Replicas with a higher index are dialled: they never connect to this one.
-    if (connection.peer === Peer.replica || connection.peer === Peer.client || replica > own) {
+    // A higher replica connects only from a new address. That never displaces one that answers at its known address.
+    const known = this.replica(replica);
+    const isAtKnownAddress = replica > own && known?.dialled === true && known.messages > 0;
+    if (connection.peer === Peer.replica || connection.peer === Peer.client || isAtKnownAddress) {
       connection.close(CloseCause.peerContradiction);
       return false;
     }

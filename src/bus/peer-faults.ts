@@ -41,7 +41,7 @@ export class PeerFaults {
 
   /**
    * @param replicaCount - Replicas and standbys.
-   * @param addressOf - Where a replica above this one is dialled.
+   * @param addressOf - Where a replica is dialled.
    */
   constructor(
     private readonly cluster: Uint32Array,
@@ -132,8 +132,8 @@ export class PeerFaults {
     }
     if (stated.replica < this.replica) return null;
     return (
-      `replica ${stated.replica} connected to this replica (${this.replica}), but the ` +
-      `connection should go the other way; ${sameOrder}.`
+      `replica ${stated.replica} connected to this replica (${this.replica}), but also answers at its known ` +
+      `address; if it has moved, stop the old process, and otherwise ${sameOrder}.`
     );
   }
 

@@ -73,10 +73,11 @@ export class ReplicaDialer {
     this.dueTick = ticks + Math.ceil(delayMs / tickMs);
   }
 
-  tick(ticks: number): void {
+  /** @param isConnected - If the other side has dialled, the next attempt waits until that connection ends. */
+  tick(ticks: number, isConnected = false): void {
     this.ticks = ticks;
     if (this.giveUpTick !== -1 && ticks >= this.giveUpTick) this.giveUp();
-    if (this.dueTick === -1 || ticks < this.dueTick) return;
+    if (this.dueTick === -1 || ticks < this.dueTick || isConnected) return;
     this.dueTick = -1;
     this.attempts += 1;
     this.giveUpTick = ticks + connectTicksMax;

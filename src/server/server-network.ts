@@ -124,6 +124,7 @@ export class ServerNetwork {
         cluster: format.cluster,
         replica: format.replica,
         replicaCount: this.members.length,
+        hasNewAddress: server.hasNewAddress,
         connectionsMax,
         connectionsSpare,
         largeReceivesMax,

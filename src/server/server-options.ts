@@ -22,6 +22,8 @@ export interface ServerOptions {
   readonly addresses: readonly NamedAddress[];
   /** Addresses of all standbys, by index. */
   readonly standbys: readonly NamedAddress[];
+  /** See `MessageBusOptions`. */
+  readonly hasNewAddress?: boolean;
   readonly backend: "auto" | "uring" | "portable";
   /** "owned" in a dedicated server process; "guest" inside an application. */
   readonly drive: "owned" | "guest";

@@ -124,7 +124,8 @@ export class StatusPort implements Surroundings {
       : undefined;
     const addon = loadAddon() !== null;
     const report = { ...health, addon, reaches, version, expiryMs, copyUnfinished, handoverBegun };
-    writeStatusAnswer(message, bus.cluster, { ...report, sessions });
+    const syncPercent = replica.fetching?.percent;
+    writeStatusAnswer(message, bus.cluster, { ...report, sessions, syncPercent });
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

@@ -51,6 +51,12 @@ test("an answer says whether a copy is unfinished, unless an earlier version has
   ]);
 });
 
+test.each([0, 42, 100])("an answer says that a state sync is at %i percent", (syncPercent) => {
+  const message = frameOf(256);
+  writeStatusAnswer(message, cluster, { ...report, syncPercent });
+  expect(readStatusAnswer(message).syncPercent).toBe(syncPercent);
+});
+
 test.each([true, false])("an answer says whether the addon is loaded: %s", (addon) => {
   const message = frameOf(256);
   writeStatusAnswer(message, cluster, { ...report, addon });

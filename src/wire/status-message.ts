@@ -46,7 +46,9 @@ export const statusHeader = defineLayout(
     ["handover", 1],
     /** 1: the native addon is loaded; 2: it is missing. Versions before 0.4.0 send 0. */
     ["addon", 1],
-    ["padding", 3],
+    /** During a state sync: 1 more than the percentage of the checkpoint that it has. Otherwise 0. */
+    ["synced", 1],
+    ["padding", 2],
     /** Both are 0 while the replica opens, and from versions before 0.5.0. */
     ["sessionsConnected", 4],
     ["sessionsMax", 4],
@@ -109,6 +111,8 @@ export interface StatusReport {
   /** Those whose client is connected to any member, and the limit. Absent if the sender does not tell. */
   readonly sessions?: { readonly connected: number; readonly max: number } | undefined;
   readonly ailment?: Ailment | null;
+  /** Only during a state sync. */
+  readonly syncPercent?: number | undefined;
   /** Only in the answer to a request for a handover. */
   readonly handoverBegun?: boolean | undefined;
   /** Indexes of voting replicas, ascending. */
@@ -180,6 +184,7 @@ export function writeStatusAnswer(
   words[word.sessionsConnected] = report.sessions?.connected ?? 0;
   words[word.sessionsMax] = report.sessions?.max ?? 0;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
+  if (report.syncPercent !== undefined) bytes[at.synced] = 1 + report.syncPercent;
   if (report.handoverBegun !== undefined) {
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
   }
@@ -211,6 +216,7 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     ...(bytes[at.addon] !== 0 && { addon: bytes[at.addon] !== Addon.missing }),
     ...(expiryMs !== 0 && { expiryMs }),
     ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
+    ...(bytes[at.synced] !== 0 && { syncPercent: Math.min(100, bytes[at.synced]! - 1) }),
     ...(version !== "0.0.0" && { version }),
     replica: bytes[frame.at.replica]!,
     replicaCount,

@@ -125,7 +125,7 @@ class ConnectionModel {
     }
     if ([6, 8, 12, 20, 21, 22, 23].includes(command)) return true;
     const replica = header[115]!;
-    if (replica >= replicaCount || replica >= own) return false;
+    if (replica >= replicaCount || replica === own) return false;
     if (this.peer.startsWith("client") && !this.certain) this.peer = "";
     return this.becomes(`replica ${replica}`);
   }

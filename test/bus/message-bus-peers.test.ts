@@ -179,7 +179,6 @@ describe("who is a replica", () => {
     ["outside the cluster", internal(Command.ping, 4).bytes, CloseCause.replicaIndex],
     ["far outside the cluster", internal(Command.ping, 255).bytes, CloseCause.replicaIndex],
     ["our own", internal(Command.commit, 2).bytes, CloseCause.replicaIndex],
-    ["of one that we dial", internal(Command.commit, 3).bytes, CloseCause.peerContradiction],
   ])("an index %s closes the connection", (_, bytes, cause) => {
     const harness = new BusHarness(options);
     const peer = harness.dial();

@@ -61,6 +61,62 @@ function greet(harnesses: BusHarness[]): void {
   run(harnesses, 50);
 }
 
+describe("a replica at a new address", () => {
+  function movedTo(io: FakeIo, port: number, seed = 0): BusHarness {
+    const bus = { replica: 2, replicaCount: 3, hasNewAddress: true };
+    const harness = new BusHarness({ io, port, seed, bus });
+    harness.answer = false;
+    harness.bus.dialReplicas(hosts);
+    return harness;
+  }
+
+  /** All speak on every connection that they have. A fourth is another replica 2. */
+  function talk(harnesses: BusHarness[]): void {
+    for (let round = 0; round < 20; round += 1) {
+      harnesses.forEach((harness, at) => {
+        for (const to of hosts.keys())
+          if (harness.bus.isReplicaConnected(to)) send(harness, to, Math.min(at, 2), 0);
+      });
+      run(harnesses, 50);
+    }
+  }
+
+  test.each([
+    ["do not know it", 3009],
+    ["know it, and dial at the same time", 3003],
+  ])("keeps one connection to replicas that %s", (_, port) => {
+    for (let seed = 1; seed <= 5; seed += 1) {
+      const io = new FakeIo(new Prng(seed));
+      const all = [replicaOf(io, 0, seed), replicaOf(io, 1, seed), movedTo(io, port, seed)];
+      const dials = () => all.map(({ bus }) => bus.counters.dialled + bus.counters.dialsFailed);
+      talk(all);
+      const before = dials();
+      talk(all);
+      greet(all);
+      expect(dials()).toEqual(before);
+      expect(io.handlesOpen).toBe(3 + 6);
+      for (const harness of all) harness.close();
+    }
+  });
+
+  test("does not displace a process that still answers at the old one", () => {
+    const io = new FakeIo(new Prng(1));
+    const all = [0, 1, 2].map((replica) => replicaOf(io, replica));
+    talk(all);
+    all.push(movedTo(io, 3009));
+    talk(all);
+    expect(all[0]!.bus.counters.closes[CloseCause.peerContradiction]).toBeGreaterThan(0);
+    expect(all[0]!.lines).toEqual([
+      expect.stringMatching(
+        /^error replica 2 connected to this .* stop the old process.* index order/,
+      ),
+    ]);
+    expect(all[2]!.lost).toEqual([]);
+    expect(all[3]!.delivered).toEqual([]);
+    for (const harness of all) harness.close();
+  });
+});
+
 describe("three replicas", () => {
   test("find each other, whichever starts first, and talk both ways", () => {
     const io = new FakeIo(new Prng(5));
@@ -314,14 +370,6 @@ describe("mistakes in a cluster's configuration are named", () => {
     expect(said(internal(Command.ping, 4).bytes)).toEqual([
       expect.stringMatching(
         /replica 4, but this cluster has 3 replicas; .* another --replica-count/,
-      ),
-    ]);
-  });
-
-  test("addresses in another order", () => {
-    expect(said(internal(Command.ping, 2).bytes)).toEqual([
-      expect.stringMatching(
-        /^error replica 2 connected to this replica \(1\), but the connection should/,
       ),
     ]);
   });

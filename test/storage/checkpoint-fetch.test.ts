@@ -57,6 +57,23 @@ function expectWhole(world: World, other: World): void {
   expect(world.durable.root).toEqual(other.durable.root);
 }
 
+test("a fetch reports how much of the checkpoint it has", () => {
+  const other = new World(load, machine(1));
+  run(other, 24);
+  const { donor, world, fetch } = follower(other, 2);
+  const percents: number[] = [];
+  world.file.onIdle = () => {
+    percents.push(fetch.percent);
+    return donor.deliver();
+  };
+  world.durable = other.durable;
+  world.fetchWith(fetch, 1);
+  expect(percents[0]).toBe(0);
+  expect(percents).toEqual([...percents].sort((a, b) => a - b));
+  expect(fetch.percent).toBeGreaterThan(50);
+  expect(fetch.percent).toBeLessThan(100);
+});
+
 describe("the next checkpoint", () => {
   test("costs what it has changed: nothing else is read or fetched", () => {
     const other = new World(load, machine(1));

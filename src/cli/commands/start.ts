@@ -1,7 +1,7 @@
 /** `pacioli start`: runs the replica of one data file in the foreground. */
 import { defineCommand } from "../command.ts";
 import { metricsOption } from "../metrics-option.ts";
-import { addresses } from "../options.ts";
+import { addresses, flag } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { commonSettings, startOptions } from "../server-options.ts";
 import { serverTlsOptions } from "../server-tls-options.ts";
@@ -25,6 +25,9 @@ export const startCommand = defineCommand({
       initial: [],
       defaultText: "none",
     }),
+    "new-address": flag(
+      "The other replicas still have this one's old address, so connect to all of them",
+    ),
     metrics: metricsOption,
     ...startOptions,
     ...serverTlsOptions,
@@ -48,6 +51,7 @@ export const startCommand = defineCommand({
         path: userPath(file!),
         addresses: values.addresses,
         standbys: values.standbys,
+        hasNewAddress: values["new-address"],
         ...commonSettings(values),
         development: values.development,
         cacheGridBytes: values["cache-grid"],

@@ -53,7 +53,9 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
 }
 
 function cells(one: ReplicaStatus): string[] {
-  const { address, role, view, op, lag, level, health, ailment, reaches, answer } = one;
+  const { address, role, view, op, lag, level, ailment, reaches, answer, syncPercent } = one;
+  const hasProgress = one.health === "syncing" && syncPercent !== null;
+  const health = hasProgress ? `syncing ${syncPercent}%` : one.health;
   return [
     address,
     ...[role, view, op, lag, level].map((value) => `${value ?? ""}`),

@@ -142,6 +142,11 @@ export class CheckpointFetching {
     return this.ticksWhole >= 0;
   }
 
+  /** For operators. It falls after a move to a newer checkpoint. */
+  get percent(): number {
+    return this.whole ? 100 : this.fetch.percent;
+  }
+
   /** Every 10 ms. */
   tick(): void {
     const { blocks } = this.options;

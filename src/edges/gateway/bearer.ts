@@ -47,6 +47,7 @@ const ownReplica: ReplicaStatus = {
   version,
   certificateExpiry: null,
   copyUnfinished: null,
+  syncPercent: null,
   addon: null,
   sessions: null,
   health: "ready",

@@ -33,6 +33,9 @@ export class CheckpointFetch {
   private readonly reader: BlockReader;
   /** State of the last fetched checkpoint, as far as it was read. */
   private state: CheckpointState | null = null;
+  /** Of the last checkpoint whose skeleton was read. */
+  private missing: MissingBlocks | null = null;
+  private blocks = 0;
 
   /** @param grid - The grid of a storage engine that repairs from peers and is not open yet. */
   constructor(
@@ -46,6 +49,11 @@ export class CheckpointFetch {
   /** True while blocks are read and fetched: then it may be abandoned. */
   get reading(): boolean {
     return this.reader.running;
+  }
+
+  /** How much of the checkpoint is here. The skeleton never counts as passed, so this stays below 100. */
+  get percent(): number {
+    return this.missing === null ? 0 : Math.floor((100 * this.missing.passed) / this.blocks);
   }
 
   /**
@@ -64,7 +72,9 @@ export class CheckpointFetch {
         onDone(error);
         return;
       }
-      reader.run(new MissingBlocks(state, opMin, known), () => {
+      this.blocks = freeSet.acquiredCount - freeSet.releasedCount;
+      this.missing = new MissingBlocks(state, opMin, known);
+      reader.run(this.missing, () => {
         grid.repairs!.whenIdle(() => grid.sync(() => onDone(null)));
       });
     });

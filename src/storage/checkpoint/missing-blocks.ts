@@ -52,6 +52,8 @@ class BlockList {
 const noList = -1;
 
 export class MissingBlocks implements BlockSource {
+  /** Blocks that are in the file, or have been requested. */
+  passed = 0;
   private readonly replaced: RefCursor;
   private replacedRead = false;
   private readonly lists: BlockList[];
@@ -84,6 +86,7 @@ export class MissingBlocks implements BlockSource {
     if (this.replacedRead) return false;
     request.tag = noList;
     while (this.replaced.next(request)) {
+      this.passed += 1;
       if (!this.known.has(request.ref)) return true;
     }
     this.replacedRead = true;
@@ -118,6 +121,7 @@ export class MissingBlocks implements BlockSource {
       const block = list.index;
       list.index += 1;
       if (list.repeats(block)) continue;
+      this.passed += 1;
       list.request(block, request);
       if (!this.known.has(request.ref)) return true;
     }
@@ -134,6 +138,7 @@ export class MissingBlocks implements BlockSource {
   /** Records the blocks before the boundary as known, so that the next checkpoint needs no binary search. */
   private skipOwn(list: BlockList, request: BlockRequest): void {
     for (; list.index < list.low; list.index += 1) {
+      if (!list.repeats(list.index)) this.passed += 1;
       list.request(list.index, request);
       this.known.add(request.ref);
     }

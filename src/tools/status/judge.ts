@@ -34,6 +34,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly reason: string;
   /** What has made it slow within the last 30 s. Versions before 0.4.0 report none. */
   readonly ailment: Ailment | null;
+  /** How much of the checkpoint a state sync has fetched. Versions before 0.5.0 do not report it. */
+  readonly syncPercent: number | null;
   readonly reaches: readonly number[] | null;
 }
 
@@ -86,6 +88,7 @@ function judgeReplica(
     sessions: report?.sessions ?? null,
     ...healthOf(reply),
     ailment: report?.ailment ?? null,
+    syncPercent: report?.syncPercent ?? null,
     reaches: report?.reaches ?? null,
     // `--level-max` does not take a level back.
     answer: answer && {

@@ -1,0 +1,51 @@
+/** Runs the commands of an operator's page as they are written, with local ports for its hosts and a folder for its files. */
+import { strictEqual } from "node:assert";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { pagesIn } from "../../docs/pages.ts";
+import { freePorts } from "../ports.ts";
+import { wordsOf } from "../shell-words.ts";
+import { mainScript, ServerProcess, temporaryFolder } from "./server.ts";
+
+export class ManualSteps {
+  private readonly folder = temporaryFolder();
+
+  private constructor(
+    private readonly lines: readonly string[],
+    /** That of the host `ledger-N` is at N. */
+    readonly ports: readonly number[],
+  ) {}
+
+  static async of(page: string): Promise<ManualSteps> {
+    const lines = pagesIn(page)[0]!.blocks.flatMap(({ text }) => text.split("\n"));
+    return new ManualSteps(lines, await freePorts(10));
+  }
+
+  path(name: string): string {
+    return join(this.folder, name);
+  }
+
+  /** The page's first use of a command. */
+  line(command: string): string {
+    return this.lines.find((line) => line.startsWith(`pacioli ${command} `))!;
+  }
+
+  /** @returns What it has printed. Rejects unless it succeeds. */
+  async run(line: string): Promise<string> {
+    const args = [mainScript, ...this.words(line)];
+    return (await promisify(execFile)(process.execPath, args, { cwd: this.folder })).stdout;
+  }
+
+  /** @param development - Small caches. */
+  start(line: string, development: boolean): Promise<ServerProcess> {
+    const [command, list, ...args] = this.words(line);
+    strictEqual(command, "start");
+    const addresses = list!.replace("--addresses=", "");
+    return ServerProcess.start(this.path(args.pop()!), { addresses, args, development });
+  }
+
+  private words(line: string): string[] {
+    return wordsOf(line.replace(/ledger-(\d):3001/g, (_, host) => `${this.ports[host]}`)).slice(1);
+  }
+}
