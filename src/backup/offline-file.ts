@@ -3,6 +3,8 @@ import type { DataFileError } from "../core/data-file-error.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, type AdoptOptions, adoptCopy } from "../server/adopt-copy.ts";
+import type { FormatOptions } from "../wal/data-file.ts";
+import { formatDataFile, type OnFormatting } from "../wal/format.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { Steps } from "./steps.ts";
 
@@ -16,6 +18,15 @@ export class OfflineFile extends Steps {
     readonly file: FileHandle,
   ) {
     super(path);
+  }
+
+  /** The file gets its id when it is adopted. @throws {DataFileError} */
+  async format(options: FormatOptions, onProgress: OnFormatting): Promise<void> {
+    const { io, file, release } = this;
+    const failure = await this.wait<DataFileError | null>((done) =>
+      formatDataFile(io, file, options, release, done, false, undefined, onProgress),
+    );
+    if (failure !== null) throw failure;
   }
 
   /** Also of a retired file. @throws {DataFileError | BackupError} */

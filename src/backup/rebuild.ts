@@ -16,7 +16,6 @@ import { editionMask } from "../protocol/feed.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
-import { formatDataFile } from "../wal/format.ts";
 import type { Memory } from "../wal/headers.ts";
 import { isOriginal, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
@@ -28,9 +27,11 @@ import type { Draft } from "./host.ts";
 import { formatOf, historyOf } from "./identity.ts";
 import type { LastRows } from "./last-rows.ts";
 import { walkLog } from "./log-files.ts";
+import { OfflineFile } from "./offline-file.ts";
 import { readPack } from "./packs.ts";
 import type { OnProgress, Plan } from "./plan.ts";
 import { type Position, positionOf } from "./prepares.ts";
+import type { NewFormat } from "./reformat.ts";
 import { Replay } from "./replay.ts";
 import { resizeDraft } from "./resize-draft.ts";
 import { Steps } from "./steps.ts";
@@ -74,6 +75,8 @@ export interface RebuildOptions {
   readonly isForAll?: boolean;
   /** The size of the new cluster, for a resize. */
   readonly resizeTo?: number | undefined;
+  /** Its format, if that changes too. */
+  readonly format?: NewFormat | undefined;
   readonly onProgress: OnProgress;
 }
 
@@ -108,7 +111,8 @@ async function onDraft<T>(
 ): Promise<T> {
   const { plan, path, replica } = options;
   const { layout, sizeBytes } = baseFileOf(plan);
-  const request = { path, format: layout.options, sizeBytes, keeps: replica !== null };
+  const keeps = replica !== null && options.format === undefined;
+  const request = { path, format: layout.options, sizeBytes, keeps };
   return plan.catalog.folder.host.withDraft(request, (draft) =>
     use(new Rebuilding(options, layout, draft)),
   );
@@ -153,26 +157,25 @@ class Rebuilding {
       // Separate runs of one undo must agree on its edition.
       if (plan.log !== undefined) words[word.history + 1]! ^= (last.checksum[0]! & editionMask) | 1;
     });
-    const { path, resizeTo, isForAll = false } = this.options;
+    const { path, resizeTo, format, isForAll = false } = this.options;
     const target = { path, op: last.op, replica: replica === "alone" ? 0 : replica, isForAll };
     if (resizeTo === undefined) await this.adopt(target.replica);
     else
       await resizeDraft(plan.catalog.folder.host, this.draft, {
         ...target,
         replicaCount: resizeTo,
+        format,
+        onProgress,
       });
     return replay.lastRows;
   }
 
   private async placeBase(): Promise<Superblock> {
     const { steps, layout } = this;
-    const { plan, onProgress } = this.options;
+    const { plan, path, onProgress } = this.options;
     const { base, catalog } = plan;
     const place = { io: this.draft.quickIo, file: this.draft.file, release: ownRelease };
-    const failure = await steps.wait<DataFileError | null>((done) =>
-      formatDataFile(place.io, place.file, layout.options, ownRelease, done),
-    );
-    if (failure !== null) throw failure;
+    await new OfflineFile(path, place.io, place.file).format(layout.options, onProgress);
     for (const [index, pack] of base.packs.entries()) {
       onProgress("copying", index, base.packs.length);
       for (const { address, bytes } of await readPack(catalog.folder, pack)) {

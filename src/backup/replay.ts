@@ -146,11 +146,16 @@ export class Replay {
     await this.host.sleep(0);
   }
 
-  /** Waits for a checkpoint that has begun to finish. The file is then as after a crash, but without a journal. */
+  /** Waits for a checkpoint that has begun to finish. */
+  async untilCheckpointed(): Promise<void> {
+    while (this.parts.checkpointer.isFinishing)
+      await this.steps.wait<void>((done) => void this.host.sleep(1).then(done));
+  }
+
+  /** The file is then as after a crash, but without a journal. */
   async finish(): Promise<void> {
     const { storage, checkpointer, replies, superblock } = this.parts;
-    while (checkpointer.isFinishing)
-      await this.steps.wait<void>((done) => void this.host.sleep(1).then(done));
+    await this.untilCheckpointed();
     await this.steps.wait<void>((done) =>
       quiesceAll([storage, checkpointer, replies, superblock], done),
     );

@@ -7,6 +7,7 @@ import { promote } from "../tools/restore/promote.ts";
 import { developmentPreset, type FormatOptions } from "../wal/data-file.ts";
 import { CommandError } from "./command-error.ts";
 import { checkNewFile, replicaIndex } from "./new-data-file.ts";
+import { Progress } from "./progress.ts";
 
 interface Settings {
   readonly from: string;
@@ -23,14 +24,19 @@ export async function promoteStandby(settings: Settings, terminal: Terminal): Pr
   const { from, path, replica, levelMax } = settings;
   const inPlace = isSame(from, path);
   if (!inPlace) checkNewFile(path);
+  const progress = new Progress(terminal);
   const { format } = await promote({
     from,
     path: inPlace ? null : path,
     replica,
     levelMax,
     check: (standby) => checkOptions(settings, standby.format),
-    warn: (text) => terminal.error(`warning: ${text}\n`),
-  });
+    warn: (text) => {
+      progress.clear();
+      terminal.error(`warning: ${text}\n`);
+    },
+    onProgress: progress.step,
+  }).finally(() => progress.clear());
   terminal.out(
     `promoted standby ${format.replica}: '${path}' is for replica ${replica} of ${format.replicaCount}, cluster ` +
       `${clusterOf(format)}; start it at that replica's address, and it votes once it has caught up\n`,

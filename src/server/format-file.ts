@@ -17,7 +17,7 @@ import {
   developmentPreset,
   type FormatOptions,
 } from "../wal/data-file.ts";
-import { formatDataFile } from "../wal/format.ts";
+import { formatDataFile, type OnFormatting } from "../wal/format.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
 
 interface FormatFileOptions {
@@ -33,6 +33,7 @@ interface FormatFileOptions {
   readonly levelMax?: number | undefined;
   /** The file replaces a lost one. Its replica participates once it has learned enough from its peers. */
   readonly recovering?: boolean;
+  readonly onProgress?: OnFormatting;
 }
 
 /** @throws {DataFileError} on failure, which leaves no file behind. */
@@ -65,7 +66,16 @@ export async function formatFile(options: FormatFileOptions): Promise<void> {
   const { io } = openIo({ backend: "portable", drive: "guest" });
   io.start(() => {});
   const failure = await new Promise<DataFileError | null>((resolve) => {
-    formatDataFile(io.files, file.fd, format, ownRelease, resolve, recovering, drawFileId());
+    formatDataFile(
+      io.files,
+      file.fd,
+      format,
+      ownRelease,
+      resolve,
+      recovering,
+      drawFileId(),
+      options.onProgress,
+    );
   });
   await new Promise<void>((resolve) => io.stop(resolve));
   const error = failure ?? (draft === null ? null : publishDraft(draft, path));

@@ -27,6 +27,8 @@ import { sealSuperblock, writeFirstSuperblock } from "./superblock-layout.ts";
 /** Slots being written at once. */
 const lanesMax = 4;
 
+export type OnFormatting = (what: "formatting", done: number, all: number) => void;
+
 /**
  * @param file - At least the layout's `gridAt` bytes long, and held exclusively.
  * @param release - This program's release.
@@ -35,6 +37,7 @@ const lanesMax = 4;
  *   part until it has learned enough from its peers (`Superblock.recovering`).
  * @param fileId - A random word and the creation time, by which peers distinguish this file from other files of the
  *   same replica. With zeros they cannot.
+ * @param onProgress - Counts the large writes.
  */
 export function formatDataFile(
   io: FileIo,
@@ -44,10 +47,11 @@ export function formatDataFile(
   onDone: (error: DataFileError | null) => void,
   recovering = false,
   fileId = new Uint32Array(2),
+  onProgress: OnFormatting = () => {},
 ): void {
   assert(checkFormatOptions(options) === null, "format options were checked");
   assert(!recovering || options.replicaCount > 1, "the others know what a lost file held");
-  new Formatting(io, file, options, release, onDone, recovering, fileId).start();
+  new Formatting(io, file, options, release, onDone, recovering, fileId, onProgress).start();
 }
 
 class Formatting {
@@ -66,6 +70,7 @@ class Formatting {
     private readonly onDone: (error: DataFileError | null) => void,
     private readonly recovering: boolean,
     private readonly fileId: Uint32Array,
+    private readonly onProgress: OnFormatting,
   ) {
     this.layout = new DataFileLayout(options);
     this.replyChunks = Math.ceil(this.layout.repliesSize / prepareSlotSize);
@@ -98,6 +103,7 @@ class Formatting {
     const { layout } = this;
     const step = this.next;
     if (step === layout.slotCount + this.replyChunks) return;
+    this.onProgress("formatting", step, layout.slotCount + this.replyChunks);
     this.next += 1;
     this.lanes += 1;
     buffer.bytes.fill(0, 0, sectorSize);

@@ -1,10 +1,10 @@
-/** `pacioli restore --replica-count`: refuses a resize that could lose acknowledged ops, and retires the old files. */
+/** `pacioli resize`: refuses a resize that could lose acknowledged ops, and retires the old files. */
 import type { Identity } from "../../backup/identity.ts";
 import { type Choice, filesAmong } from "../../tools/restore/choose.ts";
 import type { Targets } from "../../tools/restore/new-files.ts";
 import { retireSource, riskOfFork, riskOfLoss } from "../../tools/restore/resize.ts";
-import { developmentPreset } from "../../wal/data-file.ts";
 import { CommandError } from "../command-error.ts";
+import { formatLines } from "./resize-format.ts";
 import type { RestoreRun } from "./restore-run.ts";
 
 /** @param create - Makes the new files. @throws {CommandError} */
@@ -39,7 +39,7 @@ export async function resize(
   if (risk) warn(acceptedLossText);
   else print("every op that was acknowledged before these data files stopped is included");
   if (fork !== null) warn(acceptedForkText);
-  printSmallFormat(source.identity, targets, run);
+  printFormat(source.identity, targets, run);
   if (dryRun) {
     for (const { path } of writable) print(`would retire '${path}'`);
     return;
@@ -47,22 +47,14 @@ export async function resize(
   print(
     "run 'pacioli retire' on every other file of the old ledger, above all the originals of copies",
   );
-  print(
-    `give replicas and clients the new address list; the cluster id stays ${source.identity.cluster}`,
-  );
+  const cluster = `${settings.resize?.cluster ?? source.identity.cluster}`;
+  const verb = cluster === source.identity.cluster ? "stays" : "is now";
+  print(`give replicas and clients the new address list; the cluster id ${verb} ${cluster}`);
+  print("start the backup in a new folder; feeds stop once, and say how to resume");
 }
 
-/** The owner of an embedded ledger never chose this format, and must name it to replace a file. */
-export function printSmallFormat(
-  { slotCount, clientsMax }: Identity,
-  { replicaCount }: Targets,
-  { print }: RestoreRun,
-): void {
-  if (replicaCount === 1 || slotCount !== developmentPreset.slotCount) return;
-  print(
-    `the files keep the small format, for light loads: ${slotCount} journal slots and ${clientsMax} sessions; ` +
-      "give --development to 'recover' and 'format --standby'",
-  );
+export function printFormat(old: Identity, { replicaCount }: Targets, run: RestoreRun): void {
+  for (const line of formatLines(run.settings.resize ?? {}, old, replicaCount)) run.print(line);
 }
 
 const acceptedForkText =

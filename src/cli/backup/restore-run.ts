@@ -1,14 +1,16 @@
 /** One run of `pacioli restore`: its settings, and what it prints whatever the source is. */
+
+import type { Identity } from "../../backup/identity.ts";
 import type { OnProgress, Until } from "../../backup/plan.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { memberText } from "../../formats/terminal/values.ts";
 import { visible } from "../../formats/terminal/visible.ts";
 import type { Targets } from "../../tools/restore/new-files.ts";
-import { progressOf } from "../../tools/restore/open-backup.ts";
 import type { IdSet } from "../../tools/restore/undo/id-set.ts";
 import { CommandError } from "../command-error.ts";
 import { replicaIndex } from "../new-data-file.ts";
 import { Progress } from "../progress.ts";
+import { type FormatChange, newFormat } from "./resize-format.ts";
 
 export interface Without {
   readonly ids: IdSet;
@@ -22,8 +24,8 @@ export interface RestoreSettings {
   readonly paths: readonly string[];
   /** Only with a single path. */
   readonly replica: number | undefined;
-  /** Given for a resize. */
-  readonly replicaCount: number | undefined;
+  /** Null for a plain restore. */
+  readonly resize: (FormatChange & { readonly replicaCount: number | undefined }) | null;
   readonly acceptsLoss: boolean;
   readonly until: Until | null;
   /** The file for the transfers after that; null: none. */
@@ -42,7 +44,7 @@ export class RestoreRun {
     readonly terminal: Terminal,
   ) {
     this.progress = new Progress(terminal);
-    this.onProgress = progressOf(this.progress);
+    this.onProgress = this.progress.step;
   }
 
   readonly print = (line: string): void => {
@@ -56,16 +58,19 @@ export class RestoreRun {
   };
 
   /** @throws {CommandError} unless the paths suit the new cluster. */
-  targets(sourceCount: number): Targets {
-    const { paths, replica, replicaCount = sourceCount } = this.settings;
-    const resizes = this.settings.replicaCount !== undefined;
+  targets(source: Identity): Targets {
+    const { paths, replica, resize } = this.settings;
+    const replicaCount = resize?.replicaCount ?? source.replicaCount;
     if (replica === undefined && paths.length !== replicaCount) {
       const names = Array.from({ length: replicaCount }, (_, index) => `${index}.pacioli`);
       const problem =
         paths.length === 1
           ? `which of the ${replicaCount} replicas is this file for?`
           : `${paths.length} files do not suit a cluster of ${replicaCount}.`;
-      const orResize = resizes || paths.length === 1 ? "" : " To resize it, give --replica-count.";
+      const orResize =
+        resize?.replicaCount !== undefined || paths.length === 1
+          ? ""
+          : " To resize it, give --replica-count.";
       throw new CommandError(
         `${problem} Name one file for each replica, such as ${names.join(" ")}.${orResize}`,
       );
@@ -75,7 +80,8 @@ export class RestoreRun {
       paths,
       replica: replicaIndex(replica ?? 0, replicaCount),
       replicaCount,
-      resizes,
+      resizes: resize !== null,
+      format: newFormat(resize ?? {}, source),
       onProgress,
       warn,
     };

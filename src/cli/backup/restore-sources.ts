@@ -7,7 +7,7 @@ import { riskOfFork } from "../../tools/restore/resize.ts";
 import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";
-import { acceptedLossText, printSmallFormat, resize } from "./restore-resize.ts";
+import { acceptedLossText, printFormat, resize } from "./restore-resize.ts";
 import { RestoreRun, type RestoreSettings } from "./restore-run.ts";
 
 export async function restore(settings: RestoreSettings, terminal: Terminal): Promise<void> {
@@ -19,14 +19,14 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
   };
   try {
     // One backup needs no choice, and damage after --until must not be in the way.
-    const needsProof = settings.replicaCount !== undefined && !settings.acceptsLoss;
+    const needsProof = settings.resize !== null && !settings.acceptsLoss;
     if (from.length === 1 && isFolder(from[0]!) && !needsProof) {
       const catalog = await readCatalog(from[0]!, { id: backupId });
-      const targets = run.targets(catalog.identity.replicaCount);
+      const targets = run.targets(catalog.identity);
       await restoreBackup(catalog, targets, run);
       if (targets.resizes) {
         run.warn(acceptedLossText);
-        printSmallFormat(catalog.identity, targets, run);
+        printFormat(catalog.identity, targets, run);
       }
     } else {
       const options = { from, backupId, damaged, beside: paths[0]!, onProgress, onReaches };
@@ -42,7 +42,7 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
 async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
   const { source } = choice;
   const { from, until } = run.settings;
-  const targets = run.targets(source.identity.replicaCount);
+  const targets = run.targets(source.identity);
   for (const reason of choice.passedOver) run.print(reason);
   if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
   for (const line of borrowedText(choice)) run.print(line);

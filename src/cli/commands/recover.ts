@@ -7,6 +7,7 @@ import { CommandError } from "../command-error.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
+import { Progress } from "../progress.ts";
 import { levelRange } from "../server-options.ts";
 
 const example =
@@ -70,6 +71,7 @@ export const recoverCommand = defineCommand({
     }
     replicaIndex(replica, replicaCount);
     checkNewFile(path);
+    const progress = new Progress(terminal);
     await formatFile({
       path,
       cluster,
@@ -79,7 +81,8 @@ export const recoverCommand = defineCommand({
       clientsMax,
       levelMax,
       recovering: true,
-    });
+      onProgress: progress.step,
+    }).finally(() => progress.clear());
     terminal.out(
       `created '${path}' for replica ${replica} of ${replicaCount}, cluster ${cluster}; start it, and it ` +
         "rebuilds itself from the others\n",

@@ -3,16 +3,26 @@
  * `undo` and `resize` are names for two of its uses.
  */
 import { resolve } from "node:path";
-import { replicasMax } from "../../core/limits.ts";
+import { clientsMaxLimit, replicasMax } from "../../core/limits.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { visible } from "../../formats/terminal/visible.ts";
 import { bookNamePattern } from "../../protocol/books/chart.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
+import type { FormatChange } from "../backup/resize-format.ts";
 import type { Without } from "../backup/restore-run.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
-import { flag, initialValues, integer, type OptionValues, text, texts } from "../options.ts";
+import {
+  choice,
+  flag,
+  initialValues,
+  integer,
+  type OptionValues,
+  text,
+  texts,
+  u128,
+} from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
 
@@ -123,13 +133,27 @@ export const undoCommand = defineCommand({
 
 export const resizeCommand = defineCommand({
   name: "resize",
-  summary: "Change the number of replicas of a stopped cluster",
+  summary: "Change a stopped cluster's size, journal, sessions or id",
   description:
     "Creates new data files, one FILE for each replica in order, and retires the old ones. Stop " +
     "all replicas first, and name each old file with --from.",
   options: {
     from: options.from,
-    "replica-count": { ...options["replica-count"], required: true, defaultText: "" },
+    "replica-count": options["replica-count"],
+    cluster: u128({
+      help: "The new cluster id, a 128-bit number in decimal",
+      defaultText: "as before",
+    }),
+    journal: choice(["large", "small"], {
+      help: "1,024 slots for production, or the 64 of --development and embedded ledgers",
+      defaultText: "as before",
+    }),
+    "clients-max": integer({
+      help: "The new number of client sessions",
+      min: 1,
+      max: clientsMaxLimit,
+      defaultText: "as before",
+    }),
     "accept-loss": options["accept-loss"],
     "backup-id": options["backup-id"],
     replica: options.replica,
@@ -138,9 +162,28 @@ export const resizeCommand = defineCommand({
   },
   positionals: ["FILE..."],
   examples: [
-    "pacioli resize --from=ledger.pacioli --replica-count=3 0.pacioli 1.pacioli 2.pacioli",
+    "pacioli resize --from=ledger.pacioli --replica-count=3 --cluster=7 --journal=large --clients-max=1024 0.pacioli 1.pacioli 2.pacioli",
+    "pacioli resize --from=old.pacioli --clients-max=2048 new.pacioli",
   ],
-  run: (values, ...rest) => run({ ...defaults, ...values }, ...rest),
+  run({ cluster, journal, "clients-max": clientsMax, ...values }, files, terminal, parsed) {
+    const keepsFormat = (cluster ?? journal ?? clientsMax) === undefined;
+    if (keepsFormat && values["replica-count"] === undefined) {
+      throw new CommandError(
+        "resize needs --replica-count, --cluster, --journal or --clients-max; give those that are to change.",
+      );
+    }
+    // Runs with different options would make two clusters of one ledger.
+    if (!keepsFormat && values.replica !== undefined) {
+      throw new CommandError(
+        "--cluster, --journal and --clients-max need all new files in one run; leave out --replica.",
+      );
+    }
+    return run({ ...defaults, ...values }, files, terminal, parsed, {
+      cluster,
+      journal,
+      clientsMax,
+    });
+  },
 });
 
 async function run(
@@ -148,13 +191,15 @@ async function run(
   files: readonly string[],
   terminal: Terminal,
   { given }: { readonly given: ReadonlySet<string> },
+  change?: FormatChange,
 ): Promise<number> {
   const paths = files.map((file) => userPath(file));
   const from = values.from.map((source) => userPath(source));
   const until = timeOrOpOf(values, terminal);
   const { replica, damaged, "dry-run": dryRun, "backup-id": backupId } = values;
   const { "replica-count": replicaCount, "accept-loss": acceptsLoss } = values;
-  if (acceptsLoss && replicaCount === undefined) {
+  const resize = (change ?? replicaCount) === undefined ? null : { ...change, replicaCount };
+  if (acceptsLoss && resize === null) {
     throw new CommandError("--accept-loss is for a resize; give --replica-count, or leave it out.");
   }
   const laterName = values["later-transfers"] ?? `${paths[0]}.later-transfers.csv`;
@@ -179,7 +224,7 @@ async function run(
       backupId,
       paths,
       replica,
-      replicaCount,
+      resize,
       acceptsLoss,
       until,
       later,

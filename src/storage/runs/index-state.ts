@@ -126,7 +126,8 @@ export class IndexesState {
   masksFrom = Number.POSITIVE_INFINITY;
   readonly indexes: readonly IndexPart[];
 
-  constructor(readonly constants: RunConstants) {
+  /** @param constants - Only a resize replaces them, to change the bar. */
+  constructor(public constants: RunConstants) {
     this.cut = constants.origin;
     this.covered = constants.origin;
     this.indexes = indexFormats.map((_, id) => new IndexPart(id, constants));

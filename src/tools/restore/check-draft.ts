@@ -14,6 +14,9 @@ import { loadReplies } from "../../server/at-rest/replies.ts";
 import { DataFileLayout, sectorCeil } from "../../wal/data-file.ts";
 import { inspectJournal, inspectSuperblock, type SuperblockContent } from "../../wal/inspect.ts";
 
+/** Between two reports of progress. */
+const comparedBytes = 64 * 2 ** 20;
+
 /** Returns the first damaged place of a draft, or null. */
 export type DraftCheck = (draft: StoppedFile) => Promise<string | null>;
 
@@ -34,12 +37,16 @@ export function restoredCheck(source: StoppedFile | null, onProgress: OnProgress
 }
 
 /** For a copy that differs from its source only in the superblock. */
-export function copiedCheck(source: StoppedFile): DraftCheck {
-  return withSuperblock(async ({ file, layout }) =>
-    isCopyOf(source, file, layout.headerRingAt, source.sizeBytes)
-      ? null
-      : "it differs from its source",
-  );
+export function copiedCheck(source: StoppedFile, onProgress: OnProgress): DraftCheck {
+  const { sizeBytes } = source;
+  return withSuperblock(async ({ file, layout }) => {
+    for (let at = layout.headerRingAt; at < sizeBytes; at += comparedBytes) {
+      onProgress("verifying", at, sizeBytes);
+      const end = Math.min(at + comparedBytes, sizeBytes);
+      if (!isCopyOf(source, file, at, end)) return "it differs from its source";
+    }
+    return null;
+  });
 }
 
 function withSuperblock(checkRest: (draft: Draft) => Promise<string | null>): DraftCheck {

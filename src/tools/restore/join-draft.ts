@@ -7,6 +7,7 @@
  */
 import type { Draft, Host } from "../../backup/host.ts";
 import { OfflineFile } from "../../backup/offline-file.ts";
+import type { OnProgress } from "../../backup/plan.ts";
 import { Replay } from "../../backup/replay.ts";
 import { formatLevel } from "../../core/format-level.ts";
 import { messageSizeMax, pipelinePrepareMax } from "../../core/limits.ts";
@@ -37,6 +38,7 @@ export async function joinDraft(
   draft: Draft,
   path: string,
   log: readonly Prepare<FileSource>[],
+  onProgress: OnProgress,
 ): Promise<boolean> {
   const file = new OfflineFile(path, draft.quickIo, draft.file);
   const buffer = file.io.allocate(messageSizeMax);
@@ -52,7 +54,10 @@ export async function joinDraft(
   if (replays) {
     const replay = new Replay(host, draft, superblock, file);
     await replay.open();
-    for (const prepare of log) await replay.execute(read(prepare));
+    for (const [index, prepare] of log.entries()) {
+      onProgress("replaying", index, log.length);
+      await replay.execute(read(prepare));
+    }
     await replay.finish();
   }
   const { journal } = await file.wait<OpenCopy>((done) => openCopy(file, file.fail, done));

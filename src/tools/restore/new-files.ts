@@ -26,6 +26,7 @@ import type { LastRows } from "../../backup/last-rows.ts";
 import { OfflineFile } from "../../backup/offline-file.ts";
 import type { OnProgress } from "../../backup/plan.ts";
 import { baseFileOf, type ReplayPlan, rebuild } from "../../backup/rebuild.ts";
+import type { NewFormat } from "../../backup/reformat.ts";
 import { resizeDraft } from "../../backup/resize-draft.ts";
 import { systemHost } from "../../backup/system-host.ts";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
@@ -56,6 +57,7 @@ import {
   publishDraft,
   removeLeftDrafts,
 } from "../../server/draft-file.ts";
+import { DataFileLayout, type FormatOptions } from "../../wal/data-file.ts";
 import { superblockLayout } from "../../wal/superblock-layout.ts";
 import { copiedCheck, type DraftCheck, restoredCheck } from "./check-draft.ts";
 import type { FileSource } from "./file-source.ts";
@@ -70,6 +72,8 @@ export interface Targets {
   readonly replicaCount: number;
   /** The count is the operator's, not the source's. */
   readonly resizes?: boolean;
+  /** Of a resize that changes it. */
+  readonly format?: NewFormat | undefined;
   /** Runs when all files are complete. If it fails, none gets its name. */
   readonly beforeNaming?: () => Promise<void>;
   readonly onProgress: OnProgress;
@@ -81,8 +85,9 @@ const progressMs = 200;
 
 /** @returns The ledger's last transfer and account. @throws {UserError | DataFileError | BackupError} */
 export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<LastRows> {
-  const { paths, replica, replicaCount, onProgress } = targets;
-  const { sizeBytes } = baseFileOf(plan);
+  const { paths, replica, replicaCount, format, onProgress } = targets;
+  const base = baseFileOf(plan);
+  const sizeBytes = base.sizeBytes + addedBytes(base.layout.options, format);
   return new NewFiles(targets, restoredCheck(null, onProgress)).create(sizeBytes, async (files) => {
     const path = files.name(paths[0]!);
     const rows = await rebuild({
@@ -91,6 +96,7 @@ export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<Las
       replica,
       isForAll: paths.length === replicaCount,
       resizeTo: targets.resizes ? replicaCount : undefined,
+      format,
       onProgress,
     });
     files.drafts.push(openDataFile(path, { directIo: false }));
@@ -108,7 +114,7 @@ export function restoreFromFile(
   log: readonly Prepare<FileSource>[],
   targets: Targets,
 ): Promise<void> {
-  const { paths, replica, replicaCount, resizes, onProgress } = targets;
+  const { paths, replica, replicaCount, resizes, format, onProgress } = targets;
   const op = source.checkpointOp + log.length;
   const isForAll = paths.length === replicaCount;
   const nonce = isForAll ? systemHost.randomWords(4) : undefined;
@@ -118,8 +124,10 @@ export function restoreFromFile(
   };
   const isLong = replicaCount > 1 && needsReplay(log.length, source.content.format.slotCount);
   const joins = isLong || !source.hasAlone(log);
-  const check = restoredCheck(source.file, onProgress);
-  return new NewFiles(targets, check).create(source.file.sizeBytes, async (files) => {
+  // In another format, no place is a copy of the source.
+  const check = restoredCheck(format === undefined ? source.file : null, onProgress);
+  const sizeBytes = source.file.sizeBytes + addedBytes(source.content.format, format);
+  return new NewFiles(targets, check).create(sizeBytes, async (files) => {
     if (!joins && !resizes) {
       const { fd } = await files.copy(source.path, paths[0]!, (to) =>
         source.copyTo((bytes, at) => writeAll(to, bytes, at), onProgress),
@@ -128,14 +136,27 @@ export function restoreFromFile(
       return;
     }
     const path = files.name(paths[0]!);
-    await source.withCopy({ path, keeps: true }, onProgress, async (draft) => {
-      const hasReplayed = joins && (await joinDraft(systemHost, draft, path, log));
+    await source.withCopy({ path, keeps: format === undefined }, onProgress, async (draft) => {
+      const hasReplayed = joins && (await joinDraft(systemHost, draft, path, log, onProgress));
       if (resizes)
-        await resizeDraft(systemHost, draft, { path, op, replica, replicaCount, isForAll });
+        await resizeDraft(systemHost, draft, {
+          path,
+          op,
+          replica,
+          replicaCount,
+          isForAll,
+          format,
+          onProgress,
+        });
       else await adopt(new OfflineFile(path, draft.io, draft.file), hasReplayed);
     });
     files.drafts.push(openDataFile(path, { directIo: false }));
   });
+}
+
+/** By how much the zones before the grid grow. It may be negative. */
+function addedBytes(old: FormatOptions, format: NewFormat | undefined): number {
+  return new DataFileLayout({ ...old, ...format }).gridAt - new DataFileLayout(old).gridAt;
 }
 
 type Change = (superblock: Uint32Array) => void;
@@ -147,12 +168,16 @@ export function copyChanged(
   path: string,
   change: Change,
   warn: Targets["warn"],
+  onProgress: OnProgress = () => {},
 ): Promise<void> {
-  const targets = { paths: [path], onProgress: () => {}, warn };
-  return new NewFiles(targets, copiedCheck(source)).create(source.sizeBytes, async (files) => {
-    const { fd } = await files.copy(from, path);
-    await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
-  });
+  const targets = { paths: [path], onProgress, warn };
+  return new NewFiles(targets, copiedCheck(source, onProgress)).create(
+    source.sizeBytes,
+    async (files) => {
+      const { fd } = await files.copy(from, path);
+      await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
+    },
+  );
 }
 
 export async function rewriteInPlace(

@@ -3,6 +3,7 @@
  * came from the primaries like any follower's. So the result equals a file from `recover` that was stopped while it
  * caught up, and it regains the vote by the same rules (docs/internals/replication.md).
  */
+import type { OnProgress } from "../../backup/plan.ts";
 import { UserError } from "../../core/user-error.ts";
 import { isBlockDevice } from "../../io/files.ts";
 import { FileAtRest, readSuperblock, usable } from "../../server/at-rest/file-at-rest.ts";
@@ -35,11 +36,12 @@ interface PromoteOptions {
   /** May throw, before anything has changed. */
   readonly check: (standby: SuperblockContent) => void;
   readonly warn: (text: string) => void;
+  readonly onProgress: OnProgress;
 }
 
 /** @returns What the standby's file was. @throws {UserError | DataFileError | BackupError} */
 export async function promote(options: PromoteOptions): Promise<SuperblockContent> {
-  const { from, path, replica, levelMax, warn } = options;
+  const { from, path, replica, levelMax, warn, onProgress } = options;
   const file = new FileAtRest(from);
   try {
     const content = usable(readSuperblock(from, file), from);
@@ -50,7 +52,8 @@ export async function promote(options: PromoteOptions): Promise<SuperblockConten
       if (levelMax !== undefined) words[word.levelMax] = levelMax;
     };
     if (path === null) await rewriteInPlace(from, file, change);
-    else if (![from, path].some(isBlockDevice)) await copyChanged(from, file, path, change, warn);
+    else if (![from, path].some(isBlockDevice))
+      await copyChanged(from, file, path, change, warn, onProgress);
     else
       throw new UserError(
         `a block device is not copied; give '${from}' as FILE too, to promote it in place.`,

@@ -107,8 +107,7 @@ export class Cluster implements PlaceOwner {
     const options = {
       format,
       memory: smallMemory,
-      // Only sizes of memory: a backup reads checkpoints with the default constants.
-      runs: { roundIds: 128, segmentEntries: 1000 },
+      runs: { roundIds: 128, segmentEntries: 1000, ...this.world.runs },
       pulseEntriesMax: undefined,
       checkpointPace: {
         earlyFinishOps: random.range(1, format.checkpointInterval),

@@ -53,6 +53,19 @@ export class History {
     }
   }
 
+  /** A new format skips op numbers. They count as ops that execute nothing, up to the parent of this prepare. */
+  skipUntil(bytes: Uint8Array): void {
+    const next = readPrepare(bytes);
+    if (typeof next === "string") fail(`the first op of a new format is invalid: ${next}`);
+    if (next.op <= this.head || next.timestamp <= this.timeOf(this.head))
+      fail(`the new format goes back behind op ${this.head}`);
+    for (let op = this.head + 1; op < next.op; op += 1) {
+      const skipped = { ...next, op, checksum: next.parent, requests: [], step: null };
+      this.prepares.push(skipped);
+      this.replay.execute(skipped);
+    }
+  }
+
   private append(prepare: ObservedPrepare): void {
     this.prepares.push(prepare);
     const changes = this.ledger.changes.length;

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Prng } from "../../../src/core/prng.ts";
 import type { ChecksumImplementation } from "../../../src/native/checksum.ts";
+import type { RunConstants } from "../../../src/storage/runs/options.ts";
 import { defaultPreset, type FormatOptions } from "../../../src/wal/data-file.ts";
 import { rightTime, usualClocks } from "../clock.ts";
 import { simulatedCluster } from "../formatted.ts";
@@ -41,7 +42,7 @@ const situations = [
   "refusal excused by damage",
 ] as const;
 
-const journals = [
+export const journals = [
   { slotCount: 32, checkpointInterval: 6, barOps: 2 },
   { slotCount: 48, checkpointInterval: 12, barOps: 4 },
   { slotCount: 48, checkpointInterval: 12, barOps: 2 },
@@ -53,7 +54,10 @@ export const folderPath = "/backup/ledger";
 
 export class World {
   readonly loop = new Loop();
-  readonly format: FormatOptions;
+  /** A resize may change it. */
+  format: FormatOptions;
+  /** A backup reads checkpoints with the default constants, so only resizes have others. */
+  runs: Partial<RunConstants> = {};
   readonly checksum: ChecksumImplementation;
   readonly spoolOps: number;
   readonly spoolsAlways: boolean;

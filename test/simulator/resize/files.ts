@@ -1,8 +1,10 @@
-/** What `format`, `recover` and `restore --replica-count` do to data files, with the real code on simulated disks. */
+/** What `format`, `recover` and `resize` do to data files, with the real code on simulated disks. */
 import type { Draft } from "../../../src/backup/host.ts";
 import { OfflineFile } from "../../../src/backup/offline-file.ts";
+import type { NewFormat } from "../../../src/backup/reformat.ts";
 import { Replay } from "../../../src/backup/replay.ts";
 import { resizeDraft } from "../../../src/backup/resize-draft.ts";
+import { type DataFileError, DataFileErrorCode } from "../../../src/core/data-file-error.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { ownRelease } from "../../../src/protocol/release.ts";
@@ -13,6 +15,8 @@ import { writePromotion } from "../../../src/tools/restore/promote.ts";
 import type { Prepare } from "../../../src/tools/restore/reach.ts";
 import { formatDataFile } from "../../../src/wal/format.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
+import { type Retirement, writeRetirement } from "../../../src/wal/retirement.ts";
+import { Superblock } from "../../../src/wal/superblock.ts";
 import { fileSizeOf, type Image, withDraft } from "../backup/data-files.ts";
 import { FileSystem } from "../backup/file-system.ts";
 import type { History } from "../backup/history.ts";
@@ -64,28 +68,65 @@ export class Files {
     log: readonly Prepare<FileSource>[],
     replicaCount: number,
     history: History,
+    format: NewFormat | undefined,
   ): Promise<Image[]> {
     const op = source.checkpointOp + log.length;
-    const options = { path: "resized", op, replica: 0, replicaCount, isForAll: true };
+    const options = {
+      path: "resized",
+      op,
+      replica: 0,
+      replicaCount,
+      isForAll: true,
+      format,
+      onProgress() {},
+    };
     // A pause that fails never settles, so only code inside it can undo the patch for the next seed.
     const first = await this.world.loop.paused(() => {
       const { execute } = Replay.prototype;
       Replay.prototype.execute = function (prepare) {
+        if (format !== undefined && headerOp(prepare.words, 0) > op) {
+          if (history.head !== op) fail(`the new format has ${history.head} of ${op} ops`);
+          history.skipUntil(prepare.bytes.slice());
+        }
         history.commit(headerOp(prepare.words, 0), prepare.bytes.slice());
         return execute.call(this, prepare);
       };
       return this.changePaused(image, async (draft, host) => {
-        if (!source.hasAlone(log)) await joinDraft(host, draft, options.path, log);
+        if (!source.hasAlone(log))
+          await joinDraft(host, draft, options.path, log, options.onProgress);
         await resizeDraft(host, draft, options);
       }).finally(() => {
         Replay.prototype.execute = execute;
       });
     });
+    this.world.format = { ...this.world.format, ...format };
     const ids = Array.from({ length: replicaCount }, () => this.drawId());
     const images: Image[] = [];
     for (const replica of ids.keys())
       images.push(await this.rewrite(first, (words) => writeMembers(words, replica, ids)));
     return images;
+  }
+
+  /** @param cutUs - The power fails after this time, unless the update has ended. */
+  retire(image: Image, retirement: Retirement | null, cutUs = 60 * second): Promise<Image> {
+    return this.change(image, ({ io, file }, { loop }) =>
+      Promise.race([
+        new OfflineFile("old", io, file).rewrite((words) => writeRetirement(words, retirement)),
+        loop.sleep(cutUs),
+      ]),
+    );
+  }
+
+  /** Whether a replica refuses the file as retired. Any other refusal fails the seed. */
+  async isRetired(image: Image): Promise<boolean> {
+    let isRetired = false;
+    await this.change(image, async ({ io, file }) => {
+      const superblock = new Superblock({ io, file, release: ownRelease, onFatal: fail });
+      const error = await new Promise<DataFileError | null>((done) => superblock.open(done));
+      isRetired = error?.code === DataFileErrorCode.retired;
+      if (error !== null && !isRetired) fail(error.message);
+    });
+    return isRetired;
   }
 
   private drawId(): Uint32Array<ArrayBuffer> {
@@ -100,14 +141,24 @@ export class Files {
     return this.world.loop.paused(() => this.changePaused(image, use));
   }
 
+  /** @returns The changed image, or the file that `use` has made in its place. */
   private async changePaused(image: Image, use: Change): Promise<Image> {
     const { world, random } = this;
     const loop = new Loop(world.loop.nowUs);
+    const withRuns = (draft: Draft): Draft => ({
+      ...draft,
+      resources: () => ({ ...draft.resources(), runs: world.runs }),
+    });
+    const host = new Process(loop, new FileSystem(), random);
+    const lend = host.withDraft.bind(host);
+    host.withDraft = (request, fill) => lend(request, (draft) => fill(withRuns(draft)));
     const changed = withDraft(loop, random, world.format, (draft) => {
       for (const [sector, words] of image)
         draft.write(new Uint8Array(words.buffer), sector * sectorSize);
-      return use(draft, new Process(loop, new FileSystem(), random));
+      return use(withRuns(draft), host);
     });
-    return (await loop.run(changed)).image;
+    const { image: same } = await loop.run(changed);
+    const [made = same] = host.dataFiles.values();
+    return made;
   }
 }

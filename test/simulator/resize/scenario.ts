@@ -4,8 +4,10 @@
  *   serve ▶ stop some replicas and resize from their files │ lose a file and promote the standby ▶ serve ▶ …
  *
  * One model spans all of them, so an op that any replica has executed must stay. The operator is careless: a resize is
- * tried with any set of files, while the other replicas keep running. It may refuse, but must not lose an op.
+ * tried with any set of files, while the other replicas keep running. It may refuse, but must not lose an op. It
+ * may change the format too, and the power may fail while it retires the old files.
  */
+import type { NewFormat } from "../../../src/backup/reformat.ts";
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { reachesOf } from "../../../src/tools/restore/choose.ts";
@@ -15,7 +17,7 @@ import { startClients } from "../backup/clients.ts";
 import type { Image } from "../backup/data-files.ts";
 import { History } from "../backup/history.ts";
 import { fail, second } from "../backup/loop.ts";
-import type { World } from "../backup/world.ts";
+import { journals, type World } from "../backup/world.ts";
 import { FinalState } from "../checkers/final-state.ts";
 import { Money } from "../checkers/money.ts";
 import { type Place, PlaceState } from "../place.ts";
@@ -34,6 +36,14 @@ const situations = [
   "resized while others ran",
   "resized from several journals",
   "resize refused",
+  "same size",
+  "new cluster id",
+  "larger journal",
+  "smaller journal",
+  "other sessions",
+  "new format during a merge",
+  "power cut left a file retired",
+  "power cut left a file in service",
   "standby promoted",
   "standby took the primary's index",
   "promoted standby lacked ops",
@@ -52,6 +62,8 @@ export class ResizeScenario {
   constructor(private readonly world: World) {
     this.files = new Files(world);
     this.random = world.random("course");
+    // So small that a few hundred rows make runs, filters and merges.
+    if (this.random.chance(0.4)) world.runs = { cutRows: 12, blockEntriesLong: 16 };
   }
 
   get committedOps(): number {
@@ -130,6 +142,7 @@ export class ResizeScenario {
     const given = cluster.places.filter((place) => place === sure || random.chance(0.65));
     const images = new Map<FileSource, Image>();
     if (random.chance(0.5)) await this.untilInFlight();
+    const isMerging = sure.parts?.storage.summary().indexes.some(({ merges }) => merges > 0);
     for (const place of given) {
       const image = cluster.stop(place, random.chance(0.5));
       images.set(await files.open(place.name, image), image);
@@ -146,6 +159,7 @@ export class ResizeScenario {
       for (const place of given) cluster.start(place);
       return;
     }
+    if (random.chance(0.25)) return this.interrupt(given, [...images.values()]);
     if (cluster.voters.some((place) => !given.includes(place))) {
       this.reach("resized while others ran");
       await world.loop.sleep(3 * second);
@@ -158,16 +172,60 @@ export class ResizeScenario {
     if (op > history.head) this.reach("resized with uncommitted ops");
     if (source.content.checkpointOp === 0) this.reach("resized at checkpoint 0");
     const before = cluster.voters.length;
+    const format = random.chance(0.65) ? this.drawFormat() : undefined;
+    if (format !== undefined && isMerging) this.reach("new format during a merge");
     const count = anyOf(
       random,
       (before > 4 ? [1, 2, 2, 3, 3, 4] : [1, 2, 3, 3, 4, 5, 5, 6]).filter(
-        (size) => size !== before,
+        (size) => size !== before || format !== undefined,
       ),
     );
-    this.reach(count > before ? "grown" : "shrunk", `to ${count}, from op ${op} of ${source.path}`);
+    const change = count > before ? "grown" : "shrunk";
+    this.reach(
+      count === before ? "same size" : change,
+      `to ${count}, from op ${op} of ${source.path}`,
+    );
     cluster.end();
-    await this.begin(await files.resize(images.get(source)!, source, log, count, history));
+    await this.begin(await files.resize(images.get(source)!, source, log, count, history, format));
     if (random.chance(0.5)) await this.heal();
+  }
+
+  private drawFormat(): NewFormat {
+    const { random } = this;
+    const old = this.world.format;
+    const journal = anyOf(random, journals);
+    const cluster = random.chance(0.6) ? old.cluster.map(() => random.u32()) : old.cluster;
+    const clientsMax = random.range(2, 6);
+    if (cluster !== old.cluster) this.reach("new cluster id");
+    if (clientsMax !== old.clientsMax) this.reach("other sessions");
+    if (journal.slotCount > old.slotCount) this.reach("larger journal");
+    if (journal.slotCount < old.slotCount) this.reach("smaller journal");
+    return { ...journal, cluster, clientsMax };
+  }
+
+  /**
+   * The power fails before the new files have their names, and so takes them along. The old files that can still serve
+   * start again by themselves, and the operator brings the others back later.
+   */
+  private async interrupt(given: readonly Place[], images: readonly Image[]): Promise<void> {
+    const { cluster, files, random, world } = this;
+    const cutAt = random.below(given.length);
+    const retirement = { replicaCount: 3, successors: 0b111 };
+    const retired = new Map<Place, Image>();
+    world.countFault("crash", "of the resize");
+    for (const [at, place] of given.entries()) {
+      const cutUs = at === cutAt ? exponential(random, 6000) : undefined;
+      const image = at > cutAt ? images[at]! : await files.retire(images[at]!, retirement, cutUs);
+      const isRetired = await files.isRetired(image);
+      if (at < cutAt && !isRetired) fail(`${place.name} can serve after its retirement`);
+      if (at === cutAt) this.reach(`power cut left a file ${isRetired ? "retired" : "in service"}`);
+      if (isRetired) retired.set(place, image);
+      else cluster.startOn(place, image);
+    }
+    await world.loop.sleep(exponential(random, second));
+    for (const [place, image] of retired) cluster.startOn(place, await files.retire(image, null));
+    await this.heal();
+    await this.resize();
   }
 
   private async untilInFlight(): Promise<void> {
