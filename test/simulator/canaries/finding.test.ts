@@ -67,6 +67,7 @@ const alone = [
   "guard-misses-holds",
   "section-overtakes",
   "bundle-ends-by-cache",
+  "evict-connected",
 ];
 
 test.each(firstInCi(3, everyNth(5, alone)))("%s is found in a single replica", sweep, isFound);
