@@ -16,6 +16,7 @@ import type { Folder } from "./host.ts";
 import { type Backup, type Identity, identityDifference } from "./identity.ts";
 import {
   backupIdOf,
+  covers,
   identityName,
   type Moment,
   noBackupId,
@@ -29,6 +30,7 @@ import {
   type SegmentName,
   type Stored,
   type StoredMoment,
+  segmentOrder,
 } from "./names.ts";
 import { packSize } from "./packs.ts";
 import { type Hole, holesOf, type Run, runsOf } from "./runs.ts";
@@ -81,6 +83,8 @@ export interface Catalog extends Backup {
   readonly sizeBytes: number;
 }
 
+const listingsMax = 3;
+
 interface CatalogOptions {
   /** Which of several backups in the folder. Default: the newest. */
   readonly id?: string | undefined;
@@ -95,10 +99,8 @@ export async function readCatalog(
   options: CatalogOptions = {},
 ): Promise<Catalog> {
   const folder = typeof place === "string" ? folderAt(place) : place;
-  const listing = await listBackup(folder, options);
-  const { identity, bases, ends, segments, packFiles, notes } = listing;
-  const survey = new Survey({ folder, identity }, new Set(notes));
-  await survey.measure([...packFiles, ...segments], options.damaged);
+  const { listing, survey, segments } = await measureBackup(folder, options);
+  const { identity, bases, ends, packFiles } = listing;
   const whole = segments.filter((segment) => survey.isSound(segment, segment.size));
   const usable = await survey.usableBases(bases);
   await survey.spareOthers(listing.otherBases);
@@ -140,6 +142,23 @@ export function troubleOf(catalog: Catalog): string | null {
   return catalog.problems[0] ?? (reachesEnd(catalog) ? null : noBaseText);
 }
 
+/** A segment that is gone since the listing is no loss if it was joined. Only a new listing may show that. */
+async function measureBackup(folder: Folder, options: CatalogOptions) {
+  for (let listings = 1; ; listings += 1) {
+    const listing = await listBackup(folder, options);
+    const survey = new Survey({ folder, identity: listing.identity }, new Set(listing.notes));
+    await survey.measure([...listing.packFiles, ...listing.segments], options.damaged);
+    let furthest: SegmentName | null = null;
+    const isThere = ({ name }: Stored): boolean => survey.sizes.has(name);
+    const segments = listing.segments.filter((segment) => {
+      if (furthest !== null && covers(furthest, segment)) return isThere(segment);
+      furthest = segment;
+      return true;
+    });
+    if (listings === listingsMax || segments.every(isThere)) return { listing, survey, segments };
+  }
+}
+
 async function listBackup(folder: Folder, { id, identity }: CatalogOptions) {
   const parsed = <T>(names: string[], parse: (name: string) => T | null) =>
     names.map(parse).filter((file) => file !== null);
@@ -157,7 +176,7 @@ async function listBackup(folder: Folder, { id, identity }: CatalogOptions) {
     bases: bases.filter(isOwn),
     otherBases: bases.filter((file) => !isOwn(file)),
     ends: ends.filter(isOwn),
-    segments: segments.filter(isOwn).sort((a, b) => a.first - b.first),
+    segments: segments.filter(isOwn).sort(segmentOrder),
     heads: parsed(notes, parseMomentName).filter(isOwn),
     notes: parsed(notes, parseNoteName)
       .filter(isOwn)
@@ -186,7 +205,8 @@ class Survey {
       const status = statStored(folder, file.name);
       if (status === null) continue;
       this.sizes.set(file.name, status.size);
-      const isSuspect = this.notes.has(noteName(identity.backupId, "damaged", file.digest));
+      const isSuspect =
+        this.notes.size > 0 && this.notes.has(noteName(identity.backupId, "damaged", file.digest));
       if (known?.has(file.digest) || (isSuspect && (await isDamaged(folder, file)))) {
         this.damaged.add(file.digest);
       }

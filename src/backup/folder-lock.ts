@@ -1,6 +1,6 @@
 /**
  * Opens a backup folder for writing. One process writes at a time, under the same lock as a data file's. Readers need no
- * lock, because files never change.
+ * lock, because files never change, and they find a segment again that was joined meanwhile.
  */
 
 import { dirname, join, resolve } from "node:path";

@@ -132,9 +132,11 @@ export class Health {
     return this.survey();
   }
 
-  async onDamage(digest: string): Promise<void> {
-    this.damaged.add(digest);
-    await this.note(digest);
+  async onDamage(...digests: string[]): Promise<void> {
+    for (const digest of digests) {
+      this.damaged.add(digest);
+      await this.note(digest);
+    }
     await this.survey();
   }
 

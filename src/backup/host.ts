@@ -33,9 +33,11 @@ export interface Host {
 export interface Files {
   /** `create` fails if the file exists. `direct` writes past the page cache, or fails with EINVAL. */
   open(path: string, purpose: "read" | "create" | "direct"): Promise<OpenFile>;
-  /** Null if it is absent. A month has half a million files, which only synchronous calls get through quickly. */
+  /** Null if it is absent. Synchronous, because a month of segments that are not joined is half a million files. */
   stat(path: string): FileStatus | null;
   list(path: string): Promise<string[]>;
+  /** On the disk of this folder. Infinity if its file system does not say. */
+  freeBytes(path: string): Promise<number>;
   /** With its parents. Resolves with the first folder that it had to create. */
   makeFolder(path: string): Promise<string | undefined>;
   syncFolder(path: string): Promise<void>;
@@ -52,6 +54,8 @@ export interface Files {
 export interface FileStatus {
   readonly size: number;
   readonly uid: number;
+  /** Of the last write. Milliseconds since 1970. */
+  readonly mtimeMs: number;
   isFile(): boolean;
 }
 

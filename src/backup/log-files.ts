@@ -5,16 +5,26 @@
  * Invariant: an end is written only after the segments that lead up to it.
  */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { assert } from "../core/assert.ts";
 import { messageSizeMax } from "../core/limits.ts";
 import type { Memory } from "../wal/headers.ts";
-import { damagedFile } from "./backup-error.ts";
+import { BackupError, damagedFile } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import type { Backup } from "./identity.ts";
-import { endName, type Moment, type SegmentName, type StoredMoment, segmentName } from "./names.ts";
+import {
+  backupIdOf,
+  covers,
+  endName,
+  type Moment,
+  parseSegmentName,
+  type SegmentName,
+  type StoredMoment,
+  segmentName,
+  segmentOrder,
+} from "./names.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
-import { hexOf, NewFile, readStored, sha256, storeText } from "./stored-files.ts";
+import { hexOf, listStored, NewFile, readStored, sha256, storeText } from "./stored-files.ts";
 
 /** A segment is closed once it has this size, which the last answer may exceed. Bytes. */
 const segmentBytes = 64 * 2 ** 20;
@@ -84,6 +94,12 @@ export function checkEnd(folder: Folder, end: StoredMoment, last: Position): voi
   throw damagedFile(join(folder.path, end.name), "was renamed, or is from another backup");
 }
 
+interface SegmentContent
+  extends Iterable<{ readonly prepare: Memory; readonly position: Position }> {
+  readonly file: SegmentName;
+  readonly bytes: Uint8Array;
+}
+
 /**
  * Reads a segment and checks it against its name. Each prepare is valid until the next one is asked for. The checks of
  * the segment's end run after the last prepare, so a caller must not stop early.
@@ -93,9 +109,47 @@ export async function readSegment(
   folder: Folder,
   cluster: Uint32Array,
   segment: SegmentName,
-): Promise<Iterable<{ readonly prepare: Memory; readonly position: Position }>> {
+): Promise<SegmentContent> {
   const { bytes } = await readStored(folder, segment, segmentSizeMax);
-  return preparesOf(join(folder.path, segment.name), new PrepareSplitter(cluster), segment, bytes);
+  const path = join(folder.path, segment.name);
+  const prepares = () => preparesOf(path, new PrepareSplitter(cluster), segment, bytes);
+  return { file: segment, bytes, [Symbol.iterator]: prepares };
+}
+
+/**
+ * For a reader beside a running backup: if the segment is gone, reads the one that it was joined into (join.ts).
+ * @throws {BackupError}
+ */
+export async function readSegmentOrJoined(
+  folder: Folder,
+  cluster: Uint32Array,
+  segment: SegmentName,
+): Promise<SegmentContent> {
+  try {
+    return await readSegment(folder, cluster, segment);
+  } catch (error) {
+    if (!(error instanceof BackupError && error.isMissing)) throw error;
+    // Each further attempt needs a larger file, so they end.
+    const [joined] = (await listStored(folder, dirname(segment.name), 1))
+      .flatMap((name) => parseSegmentName(name) ?? [])
+      .filter((file) => covers(file, segment) && file.size > segment.size)
+      .filter((file) => backupIdOf(file) === backupIdOf(segment))
+      .sort(segmentOrder);
+    if (joined === undefined) throw error;
+    return readSegmentOrJoined(folder, cluster, joined);
+  }
+}
+
+/** @throws {BackupError} unless this prepare of the segment continues the hash chain. */
+export function checkFollows(
+  folder: Folder,
+  segment: SegmentName,
+  prepare: Memory,
+  last: Position,
+): void {
+  if (follows(prepare.words, last)) return;
+  const what = `does not continue op ${last.op}: it or the file before it is from another backup`;
+  throw damagedFile(join(folder.path, segment.name), what);
 }
 
 function* preparesOf(
@@ -133,15 +187,15 @@ export async function walkLog(
   start: Position,
   visit: (prepare: Memory, position: Position) => Promise<void> | undefined,
 ): Promise<Position> {
+  // A segment that was joined meanwhile may go further than the caller knows.
+  const opMax = segments.at(-1)?.op ?? start.op;
   let last = start;
   for (const segment of segments) {
     if (segment.op <= last.op) continue;
-    for (const { prepare, position } of await readSegment(folder, cluster, segment)) {
-      if (position.op <= last.op) continue;
-      if (!follows(prepare.words, last)) {
-        const what = `does not continue op ${last.op}: it or the file before it is from another backup`;
-        throw damagedFile(join(folder.path, segment.name), what);
-      }
+    const content = await readSegmentOrJoined(folder, cluster, segment);
+    for (const { prepare, position } of content) {
+      if (position.op <= last.op || position.op > opMax) continue;
+      checkFollows(folder, content.file, prepare, last);
       last = position;
       const waiting = visit(prepare, position);
       if (waiting !== undefined) await waiting;

@@ -51,6 +51,16 @@ export interface SegmentName extends Stored, Moment {
   readonly size: number;
 }
 
+/** Whether a segment has all ops of another. */
+export function covers(whole: SegmentName, part: SegmentName): boolean {
+  return whole.first <= part.first && part.op <= whole.op;
+}
+
+/** Oldest first, and a joined segment before its parts. */
+export function segmentOrder(a: SegmentName, b: SegmentName): number {
+  return a.first - b.first || b.op - a.op;
+}
+
 const opText = (op: number): string => String(op).padStart(16, "0");
 const momentText = ({ op, time }: Moment): string =>
   `${opText(op)}-${String(time).padStart(19, "0")}`;

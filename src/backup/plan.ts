@@ -18,7 +18,7 @@ import { prepareHeader } from "../wire/header.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { BackupError } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
-import { type Catalog, type Range, readCatalog } from "./catalog.ts";
+import { type Catalog, type Range, reachesEnd, readCatalog } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
@@ -158,11 +158,10 @@ function isUpTo(moment: Moment, until: Until): boolean {
 }
 
 function latestRange(catalog: Catalog): Range {
-  const { folder, ranges, runs, ends, bases, segments, problems } = catalog;
+  const { folder, ranges, problems } = catalog;
   const range = ranges.at(-1);
   if (range === undefined) throw nothingError(catalog);
-  const known = [ends.at(-1), bases.at(-1), segments.at(-1), runs.at(-1)?.last];
-  if (known.every((file) => file === undefined || file.op <= range.last.op)) return range;
+  if (reachesEnd(catalog)) return range;
   const why = problems[0] ?? "it has a gap there, and no base after it yet.";
   throw new BackupError(
     `'${folder.path}' cannot restore its latest ops. To go back to ${whenText(range.last)}, give ` +

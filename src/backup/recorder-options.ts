@@ -7,6 +7,7 @@ type BackupLogCode =
   | "backup_copy_failed"
   | "backup_damaged"
   | "backup_gap"
+  | "backup_join_failed"
   | "backup_loss"
   | "backup_no_replica"
   | "backup_stuck";
@@ -20,6 +21,8 @@ export interface RecorderOptions {
   /** How often the log is made durable. */
   readonly intervalMs: number;
   readonly baseEveryMs: number;
+  /** How often small segments are joined, and how long they stay after that. A whole number. */
+  readonly joinEveryMs: number;
   readonly baseBytesPerSecond: number;
   readonly scrubBytesPerSecond: number;
   /** Null: keep everything. */

@@ -4,7 +4,7 @@
  *   replicas.ts   asks all replicas for their state
  *   copy-log.ts   copies the log, and waits for nothing else, because replicas keep it only briefly
  *   health.ts     surveys and scrubs the folder
- *   upkeep.ts     repairs, copies bases and prunes
+ *   upkeep.ts     repairs, copies bases, prunes and joins
  *
  * Invariants:
  * - Only the loop in this file extends the log.
@@ -135,8 +135,10 @@ export class Recorder {
       if (error instanceof Diverged && !error.recurs)
         await this.parts?.copy.refuse().catch(() => {});
       // Otherwise no later start would get as far as pruning.
-      if (error instanceof BackupError && error.isDiskFull)
+      if (error instanceof BackupError && error.isDiskFull) {
         await this.parts?.upkeep.prune(signal).catch(() => {});
+        await this.parts?.upkeep.removePartsNow(signal).catch(() => {});
+      }
       throw error;
     } finally {
       await this.parts?.copy.discard();

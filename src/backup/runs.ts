@@ -17,7 +17,10 @@ export interface Run {
   /** The op before the first prepare. */
   readonly start: number;
   last: Moment;
+  /** Each ends later than the one before. */
   readonly segments: SegmentName[];
+  /** The others, which a restore does not need: the parts of joined segments. */
+  readonly covered: SegmentName[];
   /** The usable ones, oldest first. */
   readonly bases: StoredMoment[];
   /** The latest end at `last`, if any. */
@@ -34,7 +37,10 @@ function isSegment(file: SegmentName | StoredMoment): file is SegmentName {
   return "first" in file;
 }
 
-/** A base counts as a segment without prepares, so one with no log around it is a run of its own. */
+/**
+ * A base counts as a segment without prepares, so one with no log around it is a run of its own.
+ * @param segments - In `segmentOrder`.
+ */
 export function runsOf(
   segments: readonly SegmentName[],
   bases: readonly StoredMoment[],
@@ -46,12 +52,13 @@ export function runsOf(
   for (const file of [...bases, ...segments].sort((a, b) => startOf(a) - startOf(b))) {
     let run = runs.at(-1);
     if (run === undefined || startOf(file) > run.last.op) {
-      run = { start: startOf(file), last: file, segments: [], bases: [], end: null };
+      run = { start: startOf(file), last: file, segments: [], covered: [], bases: [], end: null };
       runs.push(run);
     }
     if (file.op > run.last.op) run.last = file;
-    if (isSegment(file)) run.segments.push(file);
-    else run.bases.push(file);
+    if (!isSegment(file)) run.bases.push(file);
+    else if (file.op > (run.segments.at(-1)?.op ?? 0)) run.segments.push(file);
+    else run.covered.push(file);
   }
   // An end in the future is from a wrong clock. The ledger may get earlier timestamps than it promises.
   const timeMax = now + clockErrorMaxNs;

@@ -2,7 +2,7 @@
 
 import { randomFillSync } from "node:crypto";
 import { constants, openSync, statSync } from "node:fs";
-import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, rmdir, statfs } from "node:fs/promises";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { whenFree } from "../io/busy-files.ts";
@@ -25,6 +25,10 @@ const files: Files = {
   },
   stat: (path) => statSync(path, { throwIfNoEntry: false }) ?? null,
   list: (path) => readdir(path),
+  async freeBytes(path) {
+    const disk = await statfs(path).catch(() => null);
+    return disk === null || disk.blocks === 0 ? Number.POSITIVE_INFINITY : disk.bavail * disk.bsize;
+  },
   makeFolder: (path) => mkdir(path, { recursive: true, mode: 0o700 }),
   async syncFolder(path) {
     if (!platform.syncsFolders) return syncDirectory(path);

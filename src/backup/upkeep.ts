@@ -3,6 +3,7 @@
  *
  *   repair   copy lost ops again ▶ copy a base if one is needed ▶ mend older bases ▶ write off what stays lost
  *   prune    remove what `--keep` no longer needs
+ *   join     turn small segments into few
  *   base     copy a checkpoint when the last one is old
  *
  * Invariants:
@@ -20,6 +21,7 @@ import { copyBase } from "./copy-base.ts";
 import type { LogCopy } from "./copy-log.ts";
 import type { Health } from "./health.ts";
 import { storeIdentity } from "./identity.ts";
+import { JoinRound } from "./join.ts";
 import { mendBase, refill } from "./mend.ts";
 import { type Head, storeNote, type Witness } from "./notes.ts";
 import { prune } from "./prune.ts";
@@ -33,6 +35,8 @@ import { Turns } from "./turns.ts";
 /** A single run fails after this many attempts in a row. Their pauses outlast the hold of a backup that was killed. */
 const attemptsMax = 7;
 const pruneEveryMs = 3_600_000;
+/** The pause between two rounds of joining, as a share of `joinEveryMs`. A round delays a base by about as much at most. */
+const joinPauseShare = 0.25;
 const nsPerMs = 1_000_000n;
 
 interface Parts {
@@ -63,6 +67,7 @@ export class Upkeep {
   private copying = new AbortController();
   private basesStored = 0;
   private prunedMs = Number.NEGATIVE_INFINITY;
+  private joinDueMs = Number.NEGATIVE_INFINITY;
   private replayed: { readonly op: number; readonly witness: Witness | null } | null = null;
 
   constructor(
@@ -97,6 +102,7 @@ export class Upkeep {
     if (!hasCaughtUp()) return null;
     // Pruning goes first, or frequent bases would starve it.
     if (folder.host.monotonicMs() - this.prunedMs >= pruneEveryMs) return () => this.prune();
+    if (folder.host.monotonicMs() >= this.joinDueMs) return () => this.join();
     const { op, time } = health.catalog.ranges.at(-1)!.run.bases.at(-1)!;
     const isOld = health.restorable - time >= BigInt(baseEveryMs) * nsPerMs;
     // One base is enough for a single run, however fast the cluster moves on.
@@ -293,6 +299,37 @@ export class Upkeep {
 
   private async removeStaleNotes({ folder, staleNotes }: Catalog): Promise<void> {
     for (const name of staleNotes) await removeStored(folder, name);
+  }
+
+  /** It surveys only afterwards, because that takes long in a folder that needs joining most. */
+  private async join(): Promise<void> {
+    const { folder, follow, joinEveryMs, log } = this.options;
+    const { health, signal } = this.parts;
+    const pauseMs = joinPauseShare * joinEveryMs;
+    const endMs = folder.host.monotonicMs() + pauseMs;
+    const goesOn = (): boolean =>
+      !signal.aborted && health.trouble === null && folder.host.monotonicMs() < endMs;
+    const round = new JoinRound(health.catalog, goesOn);
+    await round.removeParts(joinEveryMs);
+    await round.join(joinEveryMs);
+    const { joined, removed, obstacles } = round;
+    if (joined > 0) log("info", `joined ${joined} files of the log`);
+    if (removed > 0) log("info", `removed ${removed} files that were joined`);
+    // The survey reports missing and damaged files, and a repair follows.
+    const other = obstacles.find(({ damaged, isMissing }) => damaged === null && !isMissing);
+    if (other !== undefined)
+      log("warn", `cannot join some files of the log: ${other.message}`, "backup_join_failed");
+    if (obstacles.some(({ isDiskFull }) => isDiskFull)) await this.removePartsNow();
+    if (joined + removed + obstacles.length > 0 && !signal.aborted)
+      await this.removeStaleNotes(await health.surveyAfresh());
+    const digests = obstacles.flatMap(({ damaged }) => damaged ?? []);
+    if (digests.length > 0) await health.onDamage(...digests);
+    this.joinDueMs = follow ? folder.host.monotonicMs() + pauseMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** On a full disk, room for the log matters more than a copy that may be running. */
+  async removePartsNow(signal = this.parts.signal): Promise<void> {
+    await new JoinRound(await this.parts.health.survey(), () => !signal.aborted).removeParts(0);
   }
 
   async prune(signal = this.parts.signal): Promise<void> {

@@ -14,11 +14,13 @@ import type { Catalog, Range } from "./catalog.ts";
 import { checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { holdsLastRows } from "./last-rows.ts";
-import { readSegment } from "./log-files.ts";
+import { readSegmentOrJoined } from "./log-files.ts";
+import { covers, type SegmentName, segmentOrder } from "./names.ts";
 import { noteDamage } from "./notes.ts";
 import { type OnProgress, planRestore } from "./plan.ts";
 import { rebuild } from "./rebuild.ts";
 import type { Run } from "./runs.ts";
+import { statStored } from "./stored-files.ts";
 
 export interface Verified {
   readonly problems: readonly string[];
@@ -93,14 +95,16 @@ async function checkLog(
     const naming = op + 2 * identity.checkpointInterval + 1;
     expected.set(naming, { name, at: prepareHeader.word.checkpointId, value: id });
   }
-  for (const [index, segment] of run.segments.entries()) {
-    onProgress("checking", index, run.segments.length);
+  const segments = run.segments.concat(run.covered).sort(segmentOrder);
+  let furthest: SegmentName | null = null;
+  for (const [index, segment] of segments.entries()) {
+    onProgress("checking", index, segments.length);
     await attempt(async () => {
-      for (const { prepare, position } of await readSegment(
-        folder,
-        formatOf(identity).cluster,
-        segment,
-      )) {
+      // A joined segment is read once, not for each part that the backup has removed meanwhile.
+      if (furthest && covers(furthest, segment) && !statStored(folder, segment.name)) return;
+      const content = await readSegmentOrJoined(folder, formatOf(identity).cluster, segment);
+      if (content.file.op > (furthest?.op ?? 0)) furthest = content.file;
+      for (const { prepare, position } of content) {
         const base = expected.get(position.op);
         if (base === undefined || u128Equal(prepare.words, base.at, base.value, 0)) continue;
         throw damagedFile(

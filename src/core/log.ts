@@ -16,6 +16,7 @@ export const logCodes = [
   "backup_copy_failed",
   "backup_damaged",
   "backup_gap",
+  "backup_join_failed",
   "backup_loss",
   "backup_no_replica",
   "backup_stuck",

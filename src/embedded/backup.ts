@@ -59,7 +59,8 @@ export async function backUp(
     keepMs: keepMsOf(options),
     signal: access.closed,
     log: (level, text, code) => {
-      if (level === "error" || code === "backup_loss") problems.push(text);
+      if (level === "error" || code === "backup_loss" || code === "backup_join_failed")
+        problems.push(text);
     },
     onProgress: () => {},
   });

@@ -1,6 +1,6 @@
 /** Runs `pacioli backup`: connects the recorder to the replicas or the data file, the log, the signals and the metrics. */
 
-import { backupDefaults } from "../../backup/defaults.ts";
+import { backupDefaults, joinEveryMsFor } from "../../backup/defaults.ts";
 import { clusterWords } from "../../backup/identity.ts";
 import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
 import { folderAt } from "../../backup/system-host.ts";
@@ -75,6 +75,7 @@ async function record(
     links,
     ...local,
     log,
+    joinEveryMs: joinEveryMsFor(settings.baseEveryMs),
     patienceMs: backupDefaults.patienceMs,
     signal: stopping.signal,
     onProgress: (done, all) => progress.show("copying", done, all, 0),

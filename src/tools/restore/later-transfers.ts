@@ -28,8 +28,7 @@ export async function planLater(
   path: string | null,
   onProgress: OnProgress,
 ): Promise<Later | null> {
-  const known = [catalog.runs.at(-1)!.last, catalog.ends.at(-1), catalog.segments.at(-1)];
-  if (path === null || known.every((file) => (file?.op ?? 0) <= restored.last.op)) return null;
+  if (path === null || catalog.opKnown <= restored.last.op) return null;
   const taken = [path, laterBooksPath(path)].find((name) => existsSync(name));
   if (taken !== undefined) {
     throw new UserError(

@@ -13,6 +13,7 @@ import { anyOf } from "../workload/mix.ts";
 import { Checker } from "./checker.ts";
 import type { Cluster } from "./cluster.ts";
 import { FileSystem } from "./file-system.ts";
+import { type JoinStep, joinStepOf } from "./join-steps.ts";
 import { Route } from "./link.ts";
 import { fail, second } from "./loop.ts";
 import { Process } from "./process.ts";
@@ -42,6 +43,8 @@ export interface Run {
 export interface Trap {
   /** Null: any operation that changes something. */
   readonly syscall: string | null;
+  /** Only operations during this step count. */
+  readonly during?: JoinStep;
   skips: number;
   /** @returns Whether the operation fails. */
   spring(): boolean;
@@ -87,6 +90,10 @@ export class Backups {
     }
   }
 
+  get joinStep(): JoinStep | undefined {
+    return this.run === null ? undefined : joinStepOf(this.run.process);
+  }
+
   newFolder(): void {
     this.run?.kill();
     this.world.note("bak", "new folder");
@@ -127,6 +134,7 @@ export class Backups {
     process.operationUs = logarithmicRange(random, 20, 5000);
     process.syncUs = logarithmicRange(random, 500, 100_000);
     process.shortShare = anyOf(random, [0, 0.3]);
+    process.hasQuota = world.random("quota").chance(0.5);
     process.clockAheadUs = this.clockAheadUs;
     process.onOperation = (syscall, path) => this.onOperation(syscall, path);
     const stopping = new AbortController();
@@ -146,8 +154,13 @@ export class Backups {
       links: this.routes.map((route) => route.connect(process)),
       scrubBytesPerSecond: 2 ** 24,
       keepMs: world.keepMs,
+      joinEveryMs: world.joinEveryMs,
       signal: stopping.signal,
-      log: (level, text) => world.note("bak", level, text),
+      log: (level, text) => {
+        world.note("bak", level, text);
+        if (text.startsWith("joined")) world.reach("segments joined");
+        if (text.endsWith("were joined")) world.reach("parts removed");
+      },
       onProgress: () => {},
     });
     let kill = (): void => {};
@@ -181,6 +194,7 @@ export class Backups {
   private onOperation(syscall: string, path: string): boolean {
     if (changes.has(syscall)) this.world.note("file", syscall, path);
     for (const trap of this.traps) {
+      if (trap.during !== undefined && trap.during !== this.joinStep) continue;
       if (trap.syscall === null ? changes.has(syscall) : trap.syscall === syscall) trap.skips -= 1;
     }
     const due = this.traps.findIndex(({ skips }) => skips < 0);
@@ -191,8 +205,8 @@ export class Backups {
   private watch(): void {
     const { run, checker, world } = this;
     const { loop } = world;
-    if (checker.keepIsMisled && (run?.process.operationsInFlight ?? 0) === 0) {
-      checker.keepIsMisled = false;
+    if (checker.removalIsMisled && (run?.process.operationsInFlight ?? 0) === 0) {
+      checker.removalIsMisled = false;
       void loop.paused(() => checker.checkReports(true));
     }
     if (run === null || !run.process.alive) return;

@@ -2,7 +2,10 @@
 import { BulkWriter } from "../../../src/backup/bulk-writer.ts";
 import { LogCopy } from "../../../src/backup/copy-log.ts";
 import { Health } from "../../../src/backup/health.ts";
+import { JoinRound } from "../../../src/backup/join.ts";
+import { parseSegmentName } from "../../../src/backup/names.ts";
 import { Replicas } from "../../../src/backup/replicas.ts";
+import { removeStored } from "../../../src/backup/stored-files.ts";
 import { Upkeep } from "../../../src/backup/upkeep.ts";
 import type { Canary } from "../canaries/canary.ts";
 
@@ -11,7 +14,7 @@ interface BackupCanary extends Pick<Canary, "name" | "what" | "objection" | "rep
   install(): () => void;
 }
 
-function patch<Owner, Key extends keyof Owner>(
+export function patch<Owner, Key extends keyof Owner>(
   owner: Owner,
   key: Key,
   change: (original: Owner[Key]) => Owner[Key],
@@ -102,6 +105,33 @@ export const backupCanaries: readonly BackupCanary[] = [
             const { keepMs } = this["options"];
             Object.assign(this["options"], { keepMs: keepMs && keepMs >> 1 });
             return run.call(this);
+          },
+      ),
+  },
+  {
+    name: "parts-go-first",
+    what: "segments are removed before the joined one is durable",
+    objection: /a lost moment/,
+    replicasMin: 1,
+    install: () =>
+      patch(
+        JoinRound.prototype,
+        "join",
+        (join) =>
+          function (this: JoinRound, periodMs) {
+            const write = this["write"];
+            const { folder } = this["catalog"];
+            this["write"] = async (parts) => {
+              const { rename } = folder.host.files;
+              folder.host.files.rename = async (from, to) => {
+                if (parseSegmentName(to.slice(folder.path.length + 1))?.first === parts[0]!.first)
+                  for (const { name } of parts) await removeStored(folder, name);
+                await rename(from, to);
+              };
+              await write.call(this, parts);
+              folder.host.files.rename = rename;
+            };
+            return join.call(this, periodMs);
           },
       ),
   },

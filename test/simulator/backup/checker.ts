@@ -19,8 +19,8 @@ export class Checker implements Site {
   seenUntilUs = 0;
   /** Of the latest injected damage; −1 without any. */
   damagedUs = -1;
-  /** Damage has struck in the middle of the backup's work, so `keep` may rely on a file that it checked just before. */
-  keepIsMisled = false;
+  /** Damage has struck in the middle of the backup's work, so a removal may rely on a file that was checked just before. */
+  removalIsMisled = false;
   /** The latest state that the folder is sure to restore. */
   held: State | null = null;
   private readonly reported = new Set<bigint>();
@@ -58,7 +58,7 @@ export class Checker implements Site {
       fail(`${lost} needs no damaged file, but the folder restores ${restores.text}`);
   }
 
-  async checkReports(forgives = this.keepIsMisled): Promise<void> {
+  async checkReports(forgives = this.removalIsMisled): Promise<void> {
     const restores = await this.open(this.disk.dependable());
     await restores.sample(0);
     for (const time of this.reported) {
@@ -80,6 +80,11 @@ export class Checker implements Site {
   /** Whether the folder has rows that this ledger lacks. */
   isAheadOf(history: History): boolean {
     return this.held !== null && history.lacks(this.held) !== null;
+  }
+
+  /** Only joining has removed segments so far. */
+  get keepsAll(): boolean {
+    return this.world.keepMs === null && this.damagedUs === -1;
   }
 
   private mayPrune({ ranges }: Restores, time: bigint): boolean {

@@ -6,6 +6,7 @@ import { type Place, PlaceState } from "../place.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { anyOf } from "../workload/mix.ts";
 import type { File } from "./file-system.ts";
+import { joinSteps } from "./join-steps.ts";
 import { second } from "./loop.ts";
 import type { Scenario } from "./scenario.ts";
 import { folderPath } from "./world.ts";
@@ -14,6 +15,7 @@ import { folderPath } from "./world.ts";
 const kinds = {
   kill: [0.5, 8],
   "power-loss": [0.5, 8],
+  "crash-in-join": [0.7, 6],
   stop: [0.5, 8],
   "disk-error": [0.3, 8],
   "disk-full": [0.3, 16],
@@ -84,6 +86,20 @@ class Fault {
         run?.kill();
         disk.losePower(this.random);
       }),
+    "crash-in-join": () => {
+      const { world, backups } = this.scenario;
+      const during = anyOf(this.random, joinSteps);
+      const spring = (): boolean => {
+        this.happen(0, during);
+        world.reach(
+          `crash while ${during === "join" ? "segments are joined" : "parts are removed"}`,
+        );
+        backups.run?.kill();
+        if (this.random.chance(0.6)) backups.disk.losePower(this.random);
+        return false;
+      };
+      backups.traps.push({ syscall: null, during, skips: this.random.below(7), spring });
+    },
     stop: () => this.trap(() => this.scenario.backups.run?.stop()),
     "disk-error": () => this.trap(() => this.failDisk(this.scenario.world.loop.nowUs)),
     "disk-full": (forUs) => {
@@ -206,7 +222,8 @@ class Fault {
     for (const other of path.includes("/notes/") ? disk.filesBelow(folderPath) : []) {
       (disk.find(other) as File).damagedUs &&= world.loop.nowUs;
     }
-    checker.keepIsMisled = world.keepMs !== null && run !== null;
+    const hitsJoin = backups.joinStep === "removeParts" && part === "log";
+    checker.removalIsMisled ||= run !== null && (world.keepMs !== null || hitsJoin);
   }
 
   /** A flipped bit, a shortened file, or a sector that cannot be read. */

@@ -5,12 +5,14 @@
  * - Whatever the copy reports restores to the right books, also after an interrupted transfer.
  * - After a complete transfer, it restores at least what the folder had before. If it also has the files of an earlier
  *   folder, it may refuse instead, but it never passes those off as the latest.
+ * - Joining costs it no op: not in a transfer that is shorter than `joinEveryMs`, and none that it had before, unless
+ *   the tool deletes first.
  */
 import { exponential, logarithmicRange } from "../streams.ts";
 import { anyOf } from "../workload/mix.ts";
 import type { Backups } from "./backups.ts";
 import type { Checker } from "./checker.ts";
-import { FileSystem } from "./file-system.ts";
+import { type File, FileSystem } from "./file-system.ts";
 import type { History, State } from "./history.ts";
 import { fail, second } from "./loop.ts";
 import { Restores, type Site } from "./restores.ts";
@@ -46,6 +48,17 @@ export class Offsite implements Site {
       await loop.sleep(exponential(random, 8 * second));
       const { checker, disk, run } = this.backups;
       const { held } = checker;
+      const [had, durable] = await loop.paused(
+        async () => [await this.open(), await checker.open(disk.dependable())] as const,
+      );
+      // A joined segment's age counts from its last write, which precedes its name.
+      const drafts = disk
+        .filesBelow(`${folderPath}/unfinished`)
+        .map((path) => disk.find(path) as File);
+      const startUs = Math.min(
+        loop.nowUs,
+        ...drafts.map(({ modifiedUs }) => modifiedUs || loop.nowUs),
+      );
       const steps = rsync({ from: disk, to: this.disk, path: folderPath, deletes });
       this.world.note("copy", "start", `deletes ${deletes}`);
       if (run !== null) this.world.reach("copy while the backup runs");
@@ -57,7 +70,18 @@ export class Offsite implements Site {
         missed?.every((path) => path.includes("/ends/")) &&
         checker === this.backups.checker &&
         checker.damagedUs === -1;
-      await loop.paused(() => this.check(isWhole ? held : null, checker));
+      const owed: Restores[] = [];
+      if (checker === this.backups.checker && checker.keepsAll && this.origins.size === 1) {
+        const isQuick = loop.nowUs - startUs < 1000 * this.world.joinEveryMs;
+        if (missed !== null && isQuick && this.backups.diskFailsUntilUs === -1) {
+          owed.push(durable);
+          if (missed.some((path) => path.includes("/log/")))
+            this.world.reach("part vanished during a quick copy");
+        }
+        // A power loss may have taken files from the folder that the copy already had.
+        if (deletes !== "before" && durable.hasOpsOf(had)) owed.push(had);
+      }
+      await loop.paused(() => this.check(isWhole ? held : null, checker, owed));
     }
   }
 
@@ -74,9 +98,16 @@ export class Offsite implements Site {
     return null;
   }
 
-  private async check(held: State | null, origin: Checker): Promise<void> {
+  private async check(
+    held: State | null,
+    origin: Checker,
+    owed: readonly Restores[],
+  ): Promise<void> {
     const restores = await this.open();
     await restores.sample(1);
+    const lost = owed.find((earlier) => !restores.hasOpsOf(earlier));
+    if (lost !== undefined)
+      fail(`the copy should restore ${lost.text}, but restores ${restores.text}`);
     if (held === null) return;
     const isMixed = this.origins.size > 1;
     if (isMixed) this.world.reach("new history copied over an old one");

@@ -28,6 +28,8 @@ export class Process implements Host {
   shortShare = 0;
   clockAheadUs = 0;
   frozenUntilUs = 0;
+  /** The disk's limit shows only when a write fails. */
+  hasQuota = false;
   /** Runs before each file operation. It may kill the process, or return true to make the operation fail. */
   onOperation: (syscall: string, path: string) => boolean = () => false;
   operationsInFlight = 0;
@@ -97,12 +99,13 @@ export class Process implements Host {
       }),
     stat: (path) => {
       const entry = this.disk.find(path);
-      return entry === undefined ? null : statusOf(entry);
+      return entry === undefined ? null : this.statusOf(entry);
     },
     list: (path) =>
       this.call("scandir", path, () =>
         [...this.disk.directory(path, "scandir").names.keys()].reverse(),
       ),
+    freeBytes: async () => (this.hasQuota ? Number.POSITIVE_INFINITY : this.disk.freeBytes),
     makeFolder: (path) => this.call("mkdir", path, () => this.disk.makeFolder(path)),
     syncFolder: (path) =>
       this.call("fsync", path, () => this.disk.sync(this.disk.directory(path, "open"))),
@@ -132,7 +135,7 @@ export class Process implements Host {
         throw error;
       });
     return {
-      stat: () => call("fstat", () => statusOf(file)),
+      stat: () => call("fstat", () => this.statusOf(file)),
       read: (to, at, length, from) =>
         call("read", () => {
           if (file.unreadable) throw systemError("EIO", "read", path);
@@ -178,13 +181,15 @@ export class Process implements Host {
       });
     });
   }
-}
 
-function statusOf(entry: Entry): FileStatus {
-  const isFile = entry instanceof File;
-  return {
-    size: isFile ? entry.bytes.length : 0,
-    uid: process.getuid?.() ?? 0,
-    isFile: () => isFile,
-  };
+  private statusOf(entry: Entry): FileStatus {
+    const isFile = entry instanceof File;
+    const modifiedUs = (isFile ? entry.modifiedUs : 0) + this.clockAheadUs + 1;
+    return {
+      size: isFile ? entry.bytes.length : 0,
+      uid: process.getuid?.() ?? 0,
+      mtimeMs: Number(rightTime(usualClocks, modifiedUs)) / 1e6,
+      isFile: () => isFile,
+    };
+  }
 }

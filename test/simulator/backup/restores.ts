@@ -76,6 +76,13 @@ export class Restores {
     return this.ranges.some(({ first, last }) => first.time <= time && time <= last.time);
   }
 
+  /** Whether it restores every op that the other does. */
+  hasOpsOf(other: Restores): boolean {
+    return other.ranges.every((range) =>
+      this.ranges.some(({ first, last }) => first.op <= range.first.op && range.last.op <= last.op),
+    );
+  }
+
   /** Fails unless this op was a ledger's last at this time. */
   stateAt({ op, time }: Moment, checksum?: string): State {
     const { histories, name } = this.site;

@@ -13,9 +13,10 @@ import { Cluster } from "./cluster.ts";
 import { formatCluster, type Image, imageOf } from "./data-files.ts";
 import { startFaults } from "./faults.ts";
 import { History } from "./history.ts";
+import { watchJoinSteps } from "./join-steps.ts";
 import { fail, second } from "./loop.ts";
 import { Offsite } from "./offsite.ts";
-import type { World } from "./world.ts";
+import { folderPath, type World } from "./world.ts";
 
 /** Enough for a few refusals, the hold of a killed backup, and a scrub. */
 const healingUs = 240 * second;
@@ -36,10 +37,12 @@ export class Scenario {
   }
 
   async run(): Promise<void> {
+    const endWatch = watchJoinSteps();
     try {
       await this.reformat();
       await this.world.loop.run(this.course());
     } finally {
+      endWatch();
       this.endCluster();
     }
   }
@@ -51,6 +54,7 @@ export class Scenario {
     const untilUs = random.range(8, 36) * second;
     loop.spawn(backups.operate());
     loop.spawn(offsite.operate());
+    if (world.keepMs === null) loop.spawn(this.readSlowly());
     startFaults(this, untilUs);
     while (loop.nowUs <= untilUs) {
       await loop.sleep(exponential(random, 3 * second));
@@ -65,6 +69,23 @@ export class Scenario {
       });
     }
     await this.heal(random);
+  }
+
+  /** A restore that lists the folder, and reads the files much later. */
+  private async readSlowly(): Promise<never> {
+    const { world, backups } = this;
+    const { loop } = world;
+    for (;;) {
+      const { checker, disk } = backups;
+      const listed = await loop.paused(() => checker.open());
+      // It would not survive a power loss, which may take files that it has listed.
+      const root = disk.find("/");
+      await loop.sleep(exponential(world.random("readers"), 6 * second));
+      if (checker !== backups.checker || !checker.keepsAll || root !== disk.find("/")) continue;
+      const planned = await loop.paused(() => listed.sample(1));
+      if (planned?.plan.segments.some(({ name }) => !disk.find(`${folderPath}/${name}`)))
+        world.reach("reader outlived its segments");
+    }
   }
 
   private async heal(random: Prng): Promise<void> {

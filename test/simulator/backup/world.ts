@@ -19,6 +19,12 @@ const situations = [
   "run failed",
   "gap",
   "moment removed by keep",
+  "segments joined",
+  "parts removed",
+  "crash while segments are joined",
+  "crash while parts are removed",
+  "reader outlived its segments",
+  "part vanished during a quick copy",
   "folder refused another ledger",
   "folder too damaged for a proof",
   "folder accepted a ledger that has all its rows",
@@ -62,6 +68,7 @@ export class World {
   readonly spoolOps: number;
   readonly spoolsAlways: boolean;
   readonly keepMs: number | null;
+  readonly joinEveryMs: number;
   /** The mean delay between the backup and a replica. */
   readonly linkUs: number;
   readonly reached: Counts = Object.fromEntries(situations.map((name) => [name, 0]));
@@ -91,6 +98,7 @@ export class World {
     this.spoolsAlways = random.chance(0.3);
     this.keepMs = random.chance(0.6) ? logarithmicRange(random, 1000, 20_000) : null;
     this.linkUs = logarithmicRange(random, 100, 20_000);
+    this.joinEveryMs = logarithmicRange(random, 500, 5000);
     const { replicaCount, slotCount } = this.format;
     this.note(
       "seed",
