@@ -121,6 +121,15 @@ test("what a failed step took is given back, and smaller ones are tried", async 
   expect(before).toBeLessThan(sizes[1]!);
 });
 
+test.each([
+  [240, 30],
+  [4096, 256],
+])("a grid of %i MiB gets %i MiB ahead, beside the reserve for a start", async (grid, ahead) => {
+  const file = growth(() => 0, { freeBytes: () => 2 ** 40 });
+  expect(await extend(file, grid * mebibyte)).toBe(0);
+  expect(file.spareBytes(grid * mebibyte)).toBe(ahead * mebibyte);
+});
+
 test("the last room is for a start", async () => {
   const file = growth(() => Errno.noSpace, {
     file: { path, fd, sizeBytes: gridAt + 20 * mebibyte, isDevice: false },

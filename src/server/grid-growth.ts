@@ -23,7 +23,7 @@ import { freeSpaceOf } from "../native/free-space.ts";
 
 /** Maximum growth beyond the requested size. Bytes. */
 const stepMax = 256 * 1024 * 1024;
-/** The extra growth is also limited to the free space divided by this. */
+/** The extra growth is also limited to the grid and to the free space, each divided by this. */
 const stepShare = 8;
 
 /** Bytes reserved for opening the replica. A serving replica does not use them, even if the disk is full. */
@@ -155,7 +155,7 @@ export class GridGrowth {
       this.options.defer(() => end(Errno.canceled));
       return;
     }
-    const step = Math.min(stepMax, Math.max(0, gridBytes), free / stepShare);
+    const step = Math.min(stepMax, Math.max(0, gridBytes) / stepShare, free / stepShare);
     const sizes = [wanted + startReserve + step, wanted + startReserve];
     if (!serves) sizes.push(wanted);
     const error = this.writes ? null : this.allocate(sizes);
