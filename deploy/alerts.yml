@@ -195,6 +195,16 @@ groups:
           summary: "The data file of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit."
           action: Raise the format level (upgrades.md). At the highest level, plan a new ledger (limits.md).
 
+      - alert: PacioliBooksNearLimit
+        expr: >-
+          max by (cluster) (pacioli_books / pacioli_books_max) >= 0.8
+          or max by (cluster) (pacioli_charts_bytes / pacioli_charts_limit_bytes) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The books or charts of cluster {{ $labels.cluster }} are at {{ $value | humanizePercentage }} of their limit."
+          action: Raise the format level (upgrades.md). At the highest level, keep further tenants as branches of one book.
+
       - alert: PacioliSlowDisk
         expr: histogram_quantile(0.99, rate(pacioli_journal_write_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -18,10 +18,13 @@ export const Brand = () => (
   </span>
 );
 
+/** Nobody finds a name in a longer menu, and each page would draw it again. */
+const menuBooksMax = 1000;
+
 function BookChoice({ books, name }: { books: BookList; name: string | undefined }) {
   const open = (book?: string) =>
     go(link("overview", { book, currency: undefined, without: undefined }));
-  if (!books.complete) {
+  if (!books.complete || books.items.length > menuBooksMax) {
     return (
       <form onSubmit={submitted(({ book }) => open(book))}>
         <label>

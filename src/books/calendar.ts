@@ -42,6 +42,19 @@ export function momentOf(what: string, text: unknown): bigint {
   return nanoseconds < 0n ? 0n : nanoseconds < 2n ** 63n ? nanoseconds : 2n ** 63n - 1n;
 }
 
+/** By zone. A format takes tens of kilobytes, so books share them. */
+const formats = new Map<string, Intl.DateTimeFormat>();
+/** More than there are zones, but each has many spellings. */
+const formatsMax = 1000;
+
+function formatIn(timeZone: string): Intl.DateTimeFormat {
+  if (!formats.has(timeZone)) {
+    if (formats.size === formatsMax) formats.clear();
+    formats.set(timeZone, new Intl.DateTimeFormat("en-US", { timeZone, day: "numeric" }));
+  }
+  return formats.get(timeZone)!;
+}
+
 export class Zone {
   private readonly format: Intl.DateTimeFormat;
   /** The last answer of `dayAt`. Every request asks, `Intl` is slow, and days begin at whole seconds. */
@@ -50,7 +63,7 @@ export class Zone {
 
   constructor(name: string) {
     try {
-      this.format = new Intl.DateTimeFormat("en-US", { timeZone: name, day: "numeric" });
+      this.format = formatIn(name);
     } catch {
       throw malformed("zone", 'a time zone that this Node.js knows, such as "Europe/Berlin"', name);
     }

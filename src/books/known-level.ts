@@ -10,7 +10,13 @@
  */
 import { nodePlatform } from "../client/platform.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
-import { levelOfMarks, levelOfSides } from "../core/format-level.ts";
+import {
+  type FormatLevel,
+  formatLevel,
+  levelLatest,
+  levelOfMarks,
+  levelOfSides,
+} from "../core/format-level.ts";
 import { expectWords } from "../protocol/books/entry.ts";
 import {
   BookStatus,
@@ -69,6 +75,12 @@ export class KnownLevel {
   /** Whether guards may miss holds. A pong has shown that, which is sure enough for a warning. */
   get missesHolds(): boolean {
     return (this.send.levelSeen?.() ?? levelOfSides.number) < levelOfSides.number;
+  }
+
+  /** What a pong has shown, which is sure enough for a message. */
+  get seen(): FormatLevel {
+    const level = formatLevel(this.send.levelSeen?.() ?? 0);
+    return level?.keepsBooks ? level : levelLatest;
   }
 
   /** After a sign that the ledger may have been restored. */

@@ -1,6 +1,7 @@
 /** The books of a ledger. */
 
 import type { SendRequest } from "../client/raw-requests.ts";
+import { levelLatest } from "../core/format-level.ts";
 import { checkReply } from "../protocol/books/content.ts";
 import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
@@ -22,7 +23,7 @@ export async function listBooks(
   const page = await new Channel(send, "", "").read({
     kind: ItemKind.listBooks,
     flags,
-    limit: bookLimits.books,
+    limit: levelLatest.booksMax,
   });
   const reader = page.items();
   const names = Array.from({ length: page.count }, () =>

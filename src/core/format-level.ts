@@ -21,6 +21,11 @@ export interface FormatLevel {
   /** Limit on transfers, and separately on used-up ids. */
   readonly transfersMax: number;
   readonly accountsMax: number;
+  readonly booksMax: number;
+  /** Limit on the JSON of the newest charts of all books, which every replica keeps in memory. */
+  readonly chartsBytesMax: number;
+  /** Limit on the groups of all books whose totals are maintained. */
+  readonly groupsMax: number;
   /** The highest block address. */
   readonly gridBlocksMax: number;
   /** A page index stores a page's unit in the word of its address. */
@@ -80,6 +85,9 @@ const level1: FormatLevel = Object.freeze({
   rowNumberWords: 1,
   transfersMax: 2 ** 31 - 2,
   accountsMax: 2 ** 31 - 2,
+  booksMax: 0,
+  chartsBytesMax: 0,
+  groupsMax: 0,
   gridBlocksMax: 2 ** 28 - 1,
   packsPageUnits: true,
   indexesExpiries: false,
@@ -115,6 +123,9 @@ const level2: FormatLevel = Object.freeze({
   rowNumberWords: 2,
   transfersMax: 2 ** 40,
   accountsMax: 2 ** 36,
+  booksMax: 0,
+  chartsBytesMax: 0,
+  groupsMax: 0,
   gridBlocksMax: 2 ** 32 - 1,
   packsPageUnits: false,
   indexesExpiries: true,
@@ -156,6 +167,8 @@ const level4: FormatLevel = Object.freeze({
   fileVersion: 4,
   manifestVersion: 7,
   ledgerSnapshotVersion: 3,
+  booksMax: 1000,
+  chartsBytesMax: 2 ** 24,
   keepsBooks: true,
   readsSkipLog: true,
 });
@@ -164,6 +177,7 @@ const level5: FormatLevel = Object.freeze({
   ...level4,
   number: 5,
   fileVersion: 5,
+  groupsMax: 2 ** 16,
   storesDifferences: true,
   extendsEntries: true,
   keepsTotals: true,
@@ -183,6 +197,9 @@ const level7: FormatLevel = Object.freeze({
   ...level6,
   number: 7,
   fileVersion: 7,
+  booksMax: 10_000,
+  chartsBytesMax: 2 ** 26,
+  groupsMax: 2 ** 20,
   keepsReadQuestions: true,
   takesWindows: true,
   statesSides: true,

@@ -336,6 +336,12 @@ export class StateMachine {
     return !awaitsCopies && u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0;
   }
 
+  get bookUsage(): { count: number; max: number; chartsBytes: number; chartsBytesMax: number } {
+    const { count = 0, chartsBytes = 0 } = this.madeBooks?.directory ?? {};
+    const { booksMax: max, chartsBytesMax } = this.store.settings.level;
+    return { count, max, chartsBytes, chartsBytesMax };
+  }
+
   /** The totals of groups lag behind the books. Pulses work that off, whatever their time. */
   get hasBacklog(): boolean {
     return this.madeBooks?.isBehind ?? false;

@@ -125,7 +125,8 @@ export class StatusPort implements Surroundings {
     const addon = loadAddon() !== null;
     const report = { ...health, addon, reaches, version, expiryMs, copyUnfinished, handoverBegun };
     const syncPercent = replica.fetching?.percent;
-    writeStatusAnswer(message, bus.cluster, { ...report, sessions, syncPercent });
+    const books = isOpen(replica) ? replica.stateMachine.bookUsage : undefined;
+    writeStatusAnswer(message, bus.cluster, { ...report, sessions, books, syncPercent });
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

@@ -52,7 +52,12 @@ export const statusHeader = defineLayout(
     /** Both are 0 while the replica opens, and from versions before 0.5.0. */
     ["sessionsConnected", 4],
     ["sessionsMax", 4],
-    ["reserved", 64],
+    /** All four are 0 while the replica opens, at a level without books, and from versions before 0.5.0. */
+    ["books", 4],
+    ["booksMax", 4],
+    ["chartsBytes", 4],
+    ["chartsBytesMax", 4],
+    ["reserved", 48],
   ],
   128,
 );
@@ -87,6 +92,14 @@ export type Ailment = (typeof ailments)[number];
 export type Role = (typeof roles)[number];
 export type Condition = (typeof conditions)[number];
 
+/** The number of books and the size of their charts, each with its limit at the ledger's format level. */
+export interface BookUsage {
+  readonly count: number;
+  readonly max: number;
+  readonly chartsBytes: number;
+  readonly chartsBytesMax: number;
+}
+
 /** consensus/health.ts explains the fields. */
 export interface StatusReport {
   readonly replica: number;
@@ -102,6 +115,8 @@ export interface StatusReport {
   readonly level: number;
   /** Such as "0.2.0". Absent if the sender does not tell. */
   readonly version?: string;
+  /** Absent if the sender does not tell. */
+  readonly books?: BookUsage | undefined;
   /** The earliest expiry of its certificates, if it tells. Milliseconds since 1970. */
   readonly expiryMs?: number | undefined;
   /** A move or an import has not finished, so plain holds do not expire. Absent if the sender does not tell. */
@@ -174,6 +189,12 @@ export function writeStatusAnswer(
   bytes[at.role] = roles.indexOf(report.role);
   bytes[at.condition] = conditions.indexOf(report.condition);
   bytes[at.level] = report.level;
+  if (report.books !== undefined) {
+    words[word.books] = report.books.count;
+    words[word.booksMax] = report.books.max;
+    words[word.chartsBytes] = report.books.chartsBytes;
+    words[word.chartsBytesMax] = report.books.chartsBytesMax;
+  }
   if (report.expiryMs !== undefined) {
     words[word.certificateExpiry] = Math.max(1, Math.min(report.expiryMs / 1000, 0xffff_ffff));
   }
@@ -205,6 +226,12 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const { at, word } = statusHeader;
   const replicaCount = bytes[at.replicaCount]!;
   const all = Array.from({ length: replicaCount }, (_, replica) => replica);
+  const books = {
+    count: words[word.books]!,
+    max: words[word.booksMax]!,
+    chartsBytes: words[word.chartsBytes]!,
+    chartsBytesMax: words[word.chartsBytesMax]!,
+  };
   const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
   const expiryMs = words[word.certificateExpiry]! * 1000;
   const ailment = ailments[bytes[at.ailment]! - 1];
@@ -217,6 +244,7 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     ...(expiryMs !== 0 && { expiryMs }),
     ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
     ...(bytes[at.synced] !== 0 && { syncPercent: Math.min(100, bytes[at.synced]! - 1) }),
+    ...(books.max !== 0 && { books }),
     ...(version !== "0.0.0" && { version }),
     replica: bytes[frame.at.replica]!,
     replicaCount,

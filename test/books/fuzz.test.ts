@@ -388,7 +388,7 @@ test("a part of the largest hold fits a request, and no line grows beyond the la
 });
 
 test("the most currencies, rules and books", () => {
-  const rig = new Rig(1, { cutRows: 4000 });
+  const rig = new Rig(1, { cutRows: 4000, level: 6 });
   const rules = (count: number, patterns: number) =>
     Object.fromEntries(
       times(count, (index) => [`n${index}${index < patterns ? ":*" : ""}`, { type: "asset" }]),
@@ -404,13 +404,19 @@ test("the most currencies, rules and books", () => {
     rig.submit(change, rig.bodyOf([chartItem(0)], { book: `${book}` }), book === 1001);
   expect(rig.model.seen.get("too_many_books")).toBe(1);
   rig.restart();
+  rig.raise(7);
+  rig.submit(change, rig.bodyOf([chartItem(2)], { book: "1001" }));
+  expect(rig.model.byName.size).toBe(1001);
   expect(
     rig.send(post, entryItem("last", [{ debit: "999 n249:x", credit: "999 n4999", amount: 1n }])),
   ).toEqual(["ok"]);
 });
 
-nightlyTest("the charts of all books have one limit, also after a restart", () => {
-  const rig = new Rig(1, { cutRows: 4000 });
+nightlyTest.each([
+  [6, 32],
+  [7, 128],
+])("the charts of all books have one limit at level %i, also after a restart", (level, count) => {
+  const rig = new Rig(1, { cutRows: 4000, level });
   const define = (book: number, version: number, bytes: number) => {
     const json = '{"zone":"UTC","currencies":{},"accounts":{}}'.padEnd(bytes);
     const body = rig.bodyOf([{ kind: Kind.chart, content: [version].concat(text(json)) }], {
@@ -418,9 +424,9 @@ nightlyTest("the charts of all books have one limit, also after a restart", () =
     });
     return decodeResults(rig.submit(change, body))![0]!.status;
   };
-  expect(new Set(times(32, (book) => define(book, 0, 2 ** 19)))).toEqual(new Set(["ok"]));
+  expect(new Set(times(count, (book) => define(book, 0, 2 ** 19)))).toEqual(new Set(["ok"]));
   rig.restart();
-  expect([define(0, 1, 2 ** 19 - 100), define(32, 0, 101), define(32, 0, 100)]).toEqual([
+  expect([define(0, 1, 2 ** 19 - 100), define(count, 0, 101), define(count, 0, 100)]).toEqual([
     "ok",
     "too_large",
     "ok",

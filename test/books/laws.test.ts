@@ -218,7 +218,7 @@ async function breach(law: Law, levelMax: number): Promise<unknown> {
     };
     await law((await openBooks(ledger, { book: `book-${++books}`, chart })) as Books, world);
   });
-  // A ledger has at most 1,000 books, so no world is shrunk.
+  // A ledger holds only so many books, so no world is shrunk.
   const options = { seed: 93, numRuns: isNightly ? 600 : 40, endOnFailure: true };
   const { failed, errorInstance, counterexample } = await fc.check(property, options);
   await ledger.close();

@@ -345,7 +345,14 @@ const inTables = manual("operating/limits.md")
   .filter((words) => figure.test(words))
   .map(limitOf);
 
-const inGuide = ["books", "guide/charts", "guide/entries", "guide/guards", "guide/reading"]
+const inGuide = [
+  "books",
+  "guide/charts",
+  "guide/entries",
+  "guide/guards",
+  "guide/reading",
+  "guide/tenants",
+]
   .map((page) => manual(`${page}.md`))
   .join(" ")
   .replace(/\s+/g, " ")

@@ -78,6 +78,17 @@ test("the table has each replica's facts, and sentences follow it", () => {
   ]);
 });
 
+test.each([
+  [7999, 10_000, 79, undefined],
+  [8000, 10_000, 1, "8,000 of 10,000 books, and their charts take 1 % of their limit; keep"],
+  [5, 10_000, 80, "5 of 10,000 books, and their charts take 80 % of their limit; keep"],
+  [800, 1000, 1, "800 of 1,000 books, and their charts take 1 % of their limit; raise"],
+])("the warning for %i of %i books with charts at %i percent", (count, max, chartsBytes, note) => {
+  const books = { count, max, chartsBytes, chartsBytesMax: 100 };
+  const { text } = clusterView(reporting({}, { books }, { books }));
+  expect(/the ledger has (.*; \w+)/.exec(text)?.[1]).toBe(note);
+});
+
 test("replicas without the addon are named in one sentence", () => {
   const { text } = clusterView(reporting({ addon: false }, { addon: true }, { addon: false }));
   expect(text).toMatch(/^10.0.0.0:3001, 10.0.0.2:3001: has no native addon, so writes take/m);

@@ -487,6 +487,21 @@ nightlyTest("period, moment and currency stay across pages and a reload", async 
   expect(await follow("Open holds")).toContain("No open holds");
 });
 
+nightlyTest("among more than 1,000 books, one is chosen by typing its name", async () => {
+  const items = Array.from({ length: 1001 }, (_, at) => ({ name: at ? `tenant-${at}` : "main" }));
+  await open("overview");
+  await page.route("**/v1/books", (route) => route.fulfill({ json: { items, complete: true } }), {
+    times: 1,
+  });
+  await page.reload();
+  await page.getByPlaceholder("Name, then Enter").fill("main");
+  await page.keyboard.press("Enter");
+  await page.waitForURL(/book=main/);
+  await shown();
+  await page.reload();
+  await shown();
+});
+
 test("a wrong address says so, and the next one works", async () => {
   expect(await open("account?name=nobody")).toContain("Try again");
   expect(await open("entries?book=none")).toContain("Not found");

@@ -1,8 +1,7 @@
 /** Which books a gateway keeps open, over a ledger in memory. */
 import { expect, onTestFinished, test } from "vitest";
-import { BookBudget, OpenBooks } from "../../src/edges/gateway/open-books.ts";
+import { BookBudget, booksForHeap, OpenBooks } from "../../src/edges/gateway/open-books.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { bookLimits } from "../../src/protocol/books/format.ts";
 import { times } from "../books/items.ts";
 import { chart } from "../books/shop.ts";
 import { startGateway } from "./http.ts";
@@ -17,8 +16,15 @@ async function ledgerWith(names: string[]) {
 
 const get = (open: OpenBooks, name: string) => open.with(name, async (books) => books);
 
-test("the smallest gateway keeps every book of a full ledger open", async () => {
-  const names = times(bookLimits.books, (number) => `tenant-${number}`);
+test("a gateway keeps every book of a full ledger open, unless its heap is small", () => {
+  const heapsMiB = [64, 384, 1024, 4096];
+  expect(heapsMiB.map((size) => booksForHeap(size * 2 ** 20))).toEqual([
+    1000, 4096, 10_000, 10_000,
+  ]);
+});
+
+test("a gateway with one session keeps more books open than level 6 has", async () => {
+  const names = times(1100, (number) => `tenant-${number}`);
   const { gateway, api } = await startGateway(0, {
     ledger: await ledgerWith(names),
     sessionsMax: 1,

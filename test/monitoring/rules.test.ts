@@ -57,6 +57,10 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
     add(replica, "pacioli_requests_not_queued_total", (minute) => minute, 'outcome="forwarded"');
     add(replica, "pacioli_disk_size_bytes", always(100 * gibibyte));
     add(replica, "pacioli_disk_available_bytes", always(11 * gibibyte));
+    add(replica, "pacioli_books", always(7999));
+    add(replica, "pacioli_books_max", always(10_000));
+    add(replica, "pacioli_charts_bytes", always(79));
+    add(replica, "pacioli_charts_limit_bytes", always(100));
     add(replica, "pacioli_grid_used_bytes", always(79));
     add(replica, "pacioli_grid_limit_bytes", always(100));
     add(replica, journal, (minute) => 995 * minute, 'le="0.25"');
@@ -188,6 +192,8 @@ const cases: readonly Case[] = [
   ["a key that is a moment late", [], { [on(1, "pacioli_reload_failed")]: from(20, 0, 1) }],
   ["lasting refusals", ["CallersRefused"], { [forbidden]: (m) => m }],
   ["one refusal", [], { [forbidden]: from(18, 0, 1) }],
+  ["many books", ["BooksNearLimit"], { [on(1, "pacioli_books")]: always(8000) }],
+  ["large charts", ["BooksNearLimit"], { [on(1, "pacioli_charts_bytes")]: always(80) }],
   ["a large file", ["DataFileNearLimit"], { [on(1, "pacioli_grid_used_bytes")]: always(81) }],
   ["slow writes", ["SlowDisk"], { [on(1, journal, 'le="0.25"')]: (m) => 980 * m }],
   ["damage", ["BlocksDamaged"], { [on(1, "pacioli_blocks_damaged_total")]: from(5, 2, 3) }],

@@ -4,7 +4,9 @@
  * Invariant: only `null` for a limit removes anything. So a program may define its chart at every start, also while a newer version
  * of it runs. A part that changes nothing sends no write.
  */
+
 import { isDeepStrictEqual } from "node:util";
+import { levelLatest } from "../../core/format-level.ts";
 import { type Chart, chartFields, isObject, type Rule } from "../../protocol/books/chart.ts";
 import { chartJson, notedChartFault, revisionFault } from "../../protocol/books/chart-notes.ts";
 import { checkReply } from "../../protocol/books/content.ts";
@@ -105,10 +107,16 @@ async function store(
     known?.epoch,
   );
   if (status === BookStatus.outdated) return false;
+  const { booksMax, chartsBytesMax } = channel.level.seen;
   if (status === BookStatus.tooLarge)
-    throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);
-  if (status === BookStatus.tooManyBooks)
-    throw new Refused("too_many_books", `a ledger holds at most ${bookLimits.books} books`);
+    throw tooLarge("the charts of all books together", chartsBytesMax);
+  if (status === BookStatus.tooManyBooks) {
+    const remedy =
+      booksMax < levelLatest.booksMax
+        ? `raise its format level to ${levelLatest.number} for ${levelLatest.booksMax}`
+        : "keep further tenants as branches of one book, or in another ledger";
+    throw new Refused("too_many_books", `this ledger holds at most ${booksMax} books; ${remedy}`);
+  }
   checkReply(status === BookStatus.ok);
   // Without it, the next entry reads the chart itself. The error would claim that nothing was changed.
   await channel.readChart().catch(() => {});

@@ -4,7 +4,8 @@
  */
 
 import { ailmentText } from "../../consensus/fitness/fitness.ts";
-import { formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
+import { levelLatest } from "../../core/format-level.ts";
+import { formatCount, formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
 import { addonCost, addonRemedy } from "../../native/addon-advice.ts";
 import { releaseText } from "../../protocol/release.ts";
 import {
@@ -44,12 +45,29 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, ({ reason }) => reason),
     ...grouped(replicas, ({ ailment }) => (ailment === null ? "" : ailmentText[ailment])),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
+    ...booksNote(replicas),
     ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
     ...grouped(replicas, ({ addon }) => (addon === false ? addonNote : "")),
     ...sessionsNote(replicas),
     verdict(status, replies),
   ];
   return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;
+}
+
+/** From 80 % of either limit on, by the replica that has executed the most. */
+function booksNote(replicas: readonly ReplicaStatus[]): string[] {
+  const [newest] = replicas.filter(({ books }) => books).sort((a, b) => b.commit! - a.commit!);
+  if (!newest?.books) return [];
+  const { count, max, chartsBytes, chartsBytesMax } = newest.books;
+  if (5 * count < 4 * max && 5 * chartsBytes < 4 * chartsBytesMax) return [];
+  const remedy =
+    max < levelLatest.booksMax
+      ? `raise the format level to ${levelLatest.number}`
+      : "keep further tenants as branches of one book, or in another ledger";
+  return [
+    `the ledger has ${formatCount(count)} of ${formatCount(max)} books, and their charts take ` +
+      `${Math.floor((100 * chartsBytes) / chartsBytesMax)} % of their limit; ${remedy}`,
+  ];
 }
 
 function cells(one: ReplicaStatus): string[] {

@@ -11,10 +11,9 @@
 import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { bookLimits } from "../../protocol/books/format.ts";
 import { Bearer, type ClusterOptions } from "./bearer.ts";
 import { limits } from "./limits.ts";
-import { BookBudget } from "./open-books.ts";
+import { BookBudget, booksForHeap } from "./open-books.ts";
 import { overloaded, Problem } from "./problem.ts";
 import { dropSlowest, Pace } from "./slow-readers.ts";
 import { Turns } from "./turns.ts";
@@ -151,7 +150,7 @@ export class Admission {
   private readonly sweeper = setInterval(() => this.closeIdle(), limits.sessionIdleMs).unref();
 
   constructor(private readonly options: ClusterOptions & { readonly sessionsMax: number }) {
-    this.books = new BookBudget(bookLimits.books + limits.books * options.sessionsMax);
+    this.books = new BookBudget(booksForHeap() + limits.books * options.sessionsMax);
     this.reports = new Places(options.timeoutMs);
     this.checks = new Turns(options.timeoutMs, tooMany("too many new tokens are being checked"));
   }

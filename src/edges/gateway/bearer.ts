@@ -45,6 +45,7 @@ const ownReplica: ReplicaStatus = {
   lag: 0,
   level: null,
   version,
+  books: null,
   certificateExpiry: null,
   copyUnfinished: null,
   syncPercent: null,

@@ -6,8 +6,19 @@
  * - A book that the ledger does not have is forgotten with its request, and displaces none.
  * - All sessions of a gateway share one limit. Only the session with the most books loses one.
  */
+import { getHeapStatistics } from "node:v8";
 import { channelOf, openBook } from "../../books/book.ts";
 import type { Books } from "../../books/types.ts";
+import { levelLatest, levelOfBooks } from "../../core/format-level.ts";
+
+/** About three times what an open book with 50 rules takes, which leaves most of the heap to requests. Bytes. */
+const heapPerBook = 96 * 1024;
+
+/** All books of a full ledger, unless they would crowd a small heap. */
+export function booksForHeap(heapBytes = getHeapStatistics().heap_size_limit): number {
+  const fitting = Math.floor(heapBytes / heapPerBook);
+  return Math.min(levelLatest.booksMax, Math.max(levelOfBooks.booksMax, fitting));
+}
 
 export class BookBudget {
   /** The books of each session, oldest first. */

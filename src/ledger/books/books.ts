@@ -12,6 +12,7 @@ import { isRead, Operation } from "../../protocol/operations.ts";
 import type { Request } from "../request.ts";
 import { Booking } from "./booking.ts";
 import { ChangeBook } from "./change-book.ts";
+import type { Directory } from "./directory.ts";
 import type { Disk, Work } from "./disk.ts";
 import { Draft } from "./draft.ts";
 import { ExpireHolds } from "./expire-holds.ts";
@@ -66,6 +67,10 @@ export class Books {
   private get feed(): Feed {
     this.madeFeed ??= this.makeFeed(this.parts);
     return this.madeFeed;
+  }
+
+  get directory(): Pick<Directory, "count" | "chartsBytes"> {
+    return this.parts.directory;
   }
 
   get busy(): boolean {

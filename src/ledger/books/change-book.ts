@@ -21,7 +21,6 @@ import {
   RecordKind,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import { ledgerFirst } from "../../protocol/books/plain-ids.ts";
 import { textAt, WordReader } from "../../protocol/books/words.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { applySettings, bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
@@ -105,16 +104,18 @@ export class ChangeBook {
     // Comparing two charts can take as long as a full request of entries.
     room.spend(Number.POSITIVE_INFINITY);
     if (book !== null && book.rules.conflict(chart) !== null) return BookStatus.chartConflict;
-    if (book === null && directory.count === bookLimits.books) return BookStatus.tooManyBooks;
-    const allBytes = directory.chartBytesBeside(book) + envelope.memory.words[contentAt]!;
-    if (allBytes > bookLimits.allChartsBytes) return BookStatus.tooLarge;
+    const { booksMax, chartsBytesMax } = this.parts.disk.store.settings.level;
+    if (book === null && directory.count === booksMax) return BookStatus.tooManyBooks;
+    const addedBytes = envelope.memory.words[contentAt]! - (book?.chartBytes ?? 0);
+    if (directory.chartsBytes + addedBytes > chartsBytesMax) return BookStatus.tooLarge;
     this.begin(RecordKind.chart, book?.number ?? directory.count + 1, version + 1, contentAt);
     record.copyText(envelope.memory.words, envelope.bookAt);
     const currencies = Object.keys(chart.currencies).length;
-    let claimed = ledgerFirst - 1;
+    let claimed = directory.lastLedger;
     for (let currency = 0; currency < currencies; currency += 1) {
-      claimed = book?.ledgers[currency] ?? (yield* this.freeLedger(claimed + 1));
-      record.word(claimed);
+      const known = book?.ledgers[currency];
+      if (known === undefined) claimed = yield* this.freeLedger(claimed + 1);
+      record.word(known ?? claimed);
     }
     if (!room.fits(cellsFor(record.at))) return again;
     directory.adopt(record.memory, record.append());
@@ -126,7 +127,6 @@ export class ChangeBook {
     const { state, store, onRead } = this.parts.disk;
     const { firstRow } = state.accounts;
     for (let ledger = from; ; ledger += 1) {
-      if (state.bookLedgers.has(ledger)) continue;
       keys[0] = ledger;
       keys[1] = 0;
       cursor.open(store.accountIndexes.ledger, keys, 0, true, firstRow);

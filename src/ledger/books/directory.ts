@@ -1,16 +1,19 @@
 /**
  * The books of a ledger, each with its newest chart and lock. They stay in memory, and a start reads them from the ends
  * of their chains.
+ *
+ * Invariant: only a start and the list of names take time that grows with the number of books.
  */
 
 import { recordHeadWords, recordLayout } from "../../protocol/books/format.ts";
+import { ledgerFirst } from "../../protocol/books/plain-ids.ts";
 import { chartAt } from "../../protocol/books/records.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { Words } from "../../protocol/books/words.ts";
 import { type Disk, none, type Work } from "./disk.ts";
 import { Chain } from "./keys.ts";
 import type { RecordIndex } from "./record-index.ts";
-import type { LoadedRecords } from "./records.ts";
+import { chunkRecords, type LoadedRecords } from "./records.ts";
 
 const head = recordLayout.word;
 
@@ -33,6 +36,10 @@ export interface Book {
 }
 
 export class Directory {
+  /** The sum of all `chartBytes`. */
+  chartsBytes = 0;
+  /** The highest ledger of any book. Each one below it, from `ledgerFirst` on, has a book or a plain account. */
+  lastLedger = ledgerFirst - 1;
   private readonly byName = new Map<string, Book>();
   private readonly byNumber: Book[] = [];
 
@@ -40,11 +47,6 @@ export class Directory {
 
   get count(): number {
     return this.byNumber.length;
-  }
-
-  /** The size of the charts of all other books. */
-  chartBytesBeside(book: Book | null): number {
-    return this.byNumber.reduce((sum, other) => (other === book ? sum : sum + other.chartBytes), 0);
   }
 
   /** In the order of their numbers. */
@@ -60,12 +62,17 @@ export class Directory {
     return this.byNumber[number - 1]!;
   }
 
-  /** Takes over the chart whose record is at the start of `memory`. */
-  adopt(memory: Words, row: number): Book {
+  /** Takes over the chart whose record is at memory.words[at]. */
+  adopt(memory: Words, row: number, at = 0): Book {
     const { words } = memory;
-    const { chart, version: chartVersion, bookName: name, ledgers } = chartAt(memory, 0);
-    const number = words[head.book]!;
-    const { locks = 0, lockedThrough = 0, freezes = 0 } = this.byNumber[number - 1] ?? {};
+    const { chart, version: chartVersion, bookName: name, ledgers } = chartAt(memory, at);
+    const number = words[at + head.book]!;
+    const {
+      locks = 0,
+      lockedThrough = 0,
+      freezes = 0,
+      chartBytes = 0,
+    } = this.byNumber[number - 1] ?? {};
     const book = {
       number,
       name,
@@ -73,7 +80,7 @@ export class Directory {
       ledgers,
       chartVersion,
       chartRow: row,
-      chartBytes: words[recordHeadWords]!,
+      chartBytes: words[at + recordHeadWords]!,
       locks,
       lockedThrough,
       freezes,
@@ -81,21 +88,36 @@ export class Directory {
     this.byNumber[number - 1] = book;
     this.byName.set(name, book);
     for (const ledger of ledgers) this.disk.state.bookLedgers.add(ledger);
+    this.chartsBytes += book.chartBytes - chartBytes;
+    this.lastLedger = Math.max(this.lastLedger, ...ledgers);
     return book;
   }
 
+  /** Books are read in chunks, because several waits for each would add up to a minute on a slow disk. */
   *load(index: RecordIndex, loaded: LoadedRecords): Work {
-    for (let number = 1; ; number += 1) {
-      const chart = yield* index.endOfChain(Chain.charts, number);
-      if (chart.row === none) return;
-      yield* loaded.load(chart.row);
-      const book = this.adopt(loaded.memory, chart.row);
-      book.freezes = (yield* index.endOfChain(Chain.freezes, number)).length;
-      const lock = yield* index.endOfChain(Chain.locks, number);
-      if (lock.row === none) continue;
-      yield* loaded.load(lock.row);
-      book.locks = lock.length;
-      book.lockedThrough = loaded.word(head.day);
+    for (let first = 1; this.count === first - 1; first += chunkRecords) {
+      const charts = rowsOf(yield* index.endsOfChains(Chain.charts, first, chunkRecords));
+      for (let rows = charts; rows.length > 0; ) {
+        const count = yield* loaded.loadAll(rows, rows.length);
+        for (let item = 0; item < count; item += 1)
+          this.adopt(loaded.memory, rows[item]!, loaded.at[item]!);
+        rows = rows.subarray(count);
+      }
+      const freezes = yield* index.endsOfChains(Chain.freezes, first, charts.length);
+      for (const [item, { length }] of freezes.entries())
+        this.numbered(first + item).freezes = length;
+      const locks = rowsOf(yield* index.endsOfChains(Chain.locks, first, charts.length));
+      yield* loaded.loadAll(locks, locks.length, 1);
+      for (let item = 0; item < locks.length; item += 1) {
+        const book = this.numbered(loaded.word(head.book, item));
+        book.locks = loaded.word(head.sequence, item);
+        book.lockedThrough = loaded.word(head.day, item);
+      }
     }
   }
+}
+
+/** Without the empty chains. */
+function rowsOf(ends: readonly { readonly row: number }[]): Float64Array {
+  return Float64Array.from(ends, ({ row }) => row).filter((row) => row !== none);
 }

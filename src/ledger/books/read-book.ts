@@ -1,6 +1,14 @@
 /** `read_book`: answers each item of the request with a page (page.ts), until the request has done enough. */
-import { itemEnd } from "../../protocol/books/envelope.ts";
-import { BookStatus, ItemKind, recordLayout } from "../../protocol/books/format.ts";
+import { assert } from "../../core/assert.ts";
+import { levelLatest } from "../../core/format-level.ts";
+import { itemEnd, roomMax } from "../../protocol/books/envelope.ts";
+import {
+  BookStatus,
+  bookLimits,
+  cellWords,
+  ItemKind,
+  recordLayout,
+} from "../../protocol/books/format.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import { Domain } from "./keys.ts";
@@ -12,6 +20,11 @@ import type { LoadedRecords } from "./records.ts";
 
 /** What opening the cursors of a read costs. */
 const readWork = 64;
+
+assert(
+  levelLatest.booksMax * (1 + bookLimits.bookNameBytes / 4) <= (roomMax - 1) * cellWords,
+  "the names of all books fit one page",
+);
 
 export class ReadBook {
   private readonly page: Page;
@@ -56,7 +69,10 @@ export class ReadBook {
     );
   }
 
-  /** All names fit one page of the largest room. */
+  /**
+   * It ignores the query's limit. Release 0.4.0 asks for 1,000 names and for no further page, so its export would
+   * silently lack the other books. It refuses a longer page instead.
+   */
   *listBooks(): Work {
     const { directory, reply } = this.parts;
     reply.beginResult();

@@ -60,6 +60,34 @@ export interface ChainEnd {
   readonly row: number;
 }
 
+/** Some chains have their keys on the second cell of a record. */
+const recordOfKey = (chain: number, row: number): number =>
+  row !== none && (chain === Chain.followers || chain >= Chain.parts) ? row - 1 : row;
+
+/** Chains have no gaps, so doubling and halving find the end. */
+class EndSearch implements ChainEnd {
+  length = 0;
+  row = none;
+  private absent = Number.POSITIVE_INFINITY;
+
+  constructor(readonly owner: number) {}
+
+  get isDone(): boolean {
+    return this.length + 1 === this.absent;
+  }
+
+  /** The number in the chain to look for. */
+  get next(): number {
+    return Math.min(Math.max(1, 2 * this.length), Math.floor((this.length + this.absent) / 2));
+  }
+
+  /** @param row - Of the record with that number, or `none`. */
+  learn(row: number): void {
+    if (row === none) this.absent = this.next;
+    else [this.length, this.row] = [this.next, row];
+  }
+}
+
 export class RecordIndex {
   readonly hash = new TextHash();
   /** Only the kernel needs them. */
@@ -160,21 +188,28 @@ export class RecordIndex {
   /** The record with this number in a chain, or `none`. */
   *inChain(chain: number, owner: number, sequence: number): Work<number> {
     writeChainKey(this.key, 0, chain, owner, sequence);
-    const row = yield* this.find(this.key);
-    return row !== none && (chain === Chain.followers || chain >= Chain.parts) ? row - 1 : row;
+    return recordOfKey(chain, yield* this.find(this.key));
   }
 
-  /** Chains have no gaps, so doubling and halving find the end. */
   *endOfChain(chain: number, owner: number): Work<ChainEnd> {
-    let length = 0;
-    let row = none;
-    for (let absent = Number.POSITIVE_INFINITY; length + 1 < absent; ) {
-      const sequence = Math.min(Math.max(1, 2 * length), Math.floor((length + absent) / 2));
-      const found = yield* this.inChain(chain, owner, sequence);
-      if (found === none) absent = sequence;
-      else [length, row] = [sequence, found];
+    const search = new EndSearch(owner);
+    while (!search.isDone) search.learn(yield* this.inChain(chain, owner, search.next));
+    return search;
+  }
+
+  /** The same for `count` owners from `first` on, which share their waits for the disk. */
+  *endsOfChains(chain: number, first: number, count: number): Work<ChainEnd[]> {
+    assert(count <= lookupsMax, "the keys are looked up together");
+    const searches = Array.from({ length: count }, (_, index) => new EndSearch(first + index));
+    const keys = new Uint32Array(count * keyWords);
+    const rows = new Float64Array(count);
+    for (let open = searches; open.length > 0; open = open.filter(({ isDone }) => !isDone)) {
+      for (const [index, { owner, next }] of open.entries())
+        writeChainKey(keys, index * keyWords, chain, owner, next);
+      yield* this.findAll(keys, open.length, rows);
+      for (const [index, search] of open.entries()) search.learn(recordOfKey(chain, rows[index]!));
     }
-    return { length, row };
+    return searches;
   }
 
   /** Adds the record at memory.words[at], whose first cell is `row`. */

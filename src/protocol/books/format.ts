@@ -7,8 +7,8 @@ import { defineLayout } from "../../core/layout.ts";
 /** Requests, replies and stored records are whole cells. */
 export const cellWords = 32;
 
+/** `FormatLevel` has the limits on all books together. */
 export const bookLimits = {
-  books: 1000,
   currencies: 1000,
   decimals: 18,
   rules: 5000,
@@ -30,8 +30,6 @@ export const bookLimits = {
   entryBytes: 131_072,
   settingsBytes: 32_768,
   chartBytes: 524_288,
-  /** The newest charts of all books, which every replica keeps in memory. */
-  allChartsBytes: 2 ** 24,
   /** Partial reversals of one entry. The rest can always be reversed. */
   reversals: 1000,
   /** Entries that change one hold and leave it open. It can always be ended. */

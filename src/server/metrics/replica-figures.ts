@@ -266,6 +266,26 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     read: ifOpen(({ stateMachine }) => Number(stateMachine.awaitsCopies)),
   },
   {
+    name: "pacioli_books",
+    help: "Books in the ledger.",
+    read: ifOpen(({ stateMachine }) => stateMachine.bookUsage.count),
+  },
+  {
+    name: "pacioli_books_max",
+    help: "The most books that the format level allows.",
+    read: ifOpen(({ stateMachine }) => stateMachine.bookUsage.max),
+  },
+  {
+    name: "pacioli_charts_bytes",
+    help: "JSON of the newest charts of all books.",
+    read: ifOpen(({ stateMachine }) => stateMachine.bookUsage.chartsBytes),
+  },
+  {
+    name: "pacioli_charts_limit_bytes",
+    help: "The most that the format level allows for those charts.",
+    read: ifOpen(({ stateMachine }) => stateMachine.bookUsage.chartsBytesMax),
+  },
+  {
     name: "pacioli_grid_used_bytes",
     help: "Blocks in use in the data file.",
     read: ifOpen(({ storage }) => storage.grid.freeSet.acquiredCount * blockSize),

@@ -6,7 +6,7 @@
  * inferred, from the views.
  */
 import { conditionText } from "../../consensus/health.ts";
-import type { Ailment, Condition, Role } from "../../wire/status-message.ts";
+import type { Ailment, BookUsage, Condition, Role } from "../../wire/status-message.ts";
 import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
 
 export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
@@ -19,6 +19,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   /** Ops that any of the asked replicas knows to be committed, and that this one has not executed. */
   readonly lag: number | null;
   readonly level: number | null;
+  /** Versions before 0.5.0 do not report them. */
+  readonly books: BookUsage | null;
   /** Of the program. Version 0.1.0 does not report it. */
   readonly version: string | null;
   /** The earliest of its chains and CAs, in ISO 8601. */
@@ -81,6 +83,7 @@ function judgeReplica(
     commit: report?.commit ?? null,
     lag: report === undefined ? null : committed - report.commit,
     level: report?.level ?? answer?.levels.level ?? null,
+    books: report?.books ?? null,
     version: report?.version ?? null,
     certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
     copyUnfinished: report?.copyUnfinished ?? null,

@@ -126,11 +126,11 @@ export class Write {
     if (version !== book.charts.length) return "outdated";
     this.room.work = Number.NEGATIVE_INFINITY;
     if (version > 0 && conflicts(book.chart, chart)) return "chart_conflict";
-    if (book.number > 1000) return "too_many_books";
+    if (book.number > (books.level < 7 ? 1000 : 10_000)) return "too_many_books";
     const others = [...books.byName.values()].filter((other) => other !== book);
     if (
       others.reduce((bytes, { charts }) => bytes + charts.at(-1)!.words[16]!, content[1]!) >
-      2 ** 24
+      (books.level < 7 ? 2 ** 24 : 2 ** 26)
     )
       return "too_large";
     const used = new Set([...books.ledger.accounts.values()].map(({ ledger }) => ledger));

@@ -64,7 +64,7 @@ export class Enrolment {
     const book = loaded.word(recordLayout.word.book, item);
     const name = textAt(loaded.memory, loaded.at[item]! + recordHeadWords);
     const prefix = directory.numbered(book).rules.prefixOf(name);
-    const { number } = groups.open({
+    const number = groups.open({
       book,
       currency: accounts.words(row)[accounts.at(row) + field.currency]!,
       type: accounts.words(row)[accounts.at(row) + field.type]!,

@@ -11,7 +11,7 @@ import { postingLayout, postingWords } from "../postings.ts";
 import { cellsFor } from "../records.ts";
 import { Groups } from "./groups.ts";
 import { PostingSpan, spanPostingsMax } from "./posting-span.ts";
-import { groupTotals, heldChange, type Rollup, Rollups } from "./rollups.ts";
+import { groupTotals, heldChange, type Rollup, Rollups, warmGroupsMax } from "./rollups.ts";
 import { addAmount, addWide, carryInto, wideWords } from "./wide-sums.ts";
 
 const posting = postingLayout.word;
@@ -73,9 +73,12 @@ export class GroupSums {
     const words = new Uint32Array(query.results * groupSum.words);
     this.lanes = new Float64Array(words.length);
     this.versions = new Uint32Array(2 * query.results);
-    for (const [group, place] of query.places) {
+    const groups = [...query.places.keys()];
+    for (const [index, group] of groups.entries()) {
       if (this.disk.waits > query.waitsMax) return null;
-      yield* this.addRolledUp(query, rollup, group, place);
+      if (index % warmGroupsMax === 0)
+        yield* this.rollups.warm(rollup, groups.slice(index, index + warmGroupsMax));
+      yield* this.addRolledUp(query, rollup, group, query.places.get(group)!);
     }
     yield* this.span.load(rollup.postings, count);
     this.addSpan(query, count, next === null);

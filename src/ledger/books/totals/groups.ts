@@ -6,15 +6,13 @@
  * has the row number of its book account.
  */
 import { defineLayout } from "../../../core/layout.ts";
-import { bookLimits } from "../../../protocol/books/format.ts";
-import { defineWords } from "../../../protocol/books/items.ts";
-import { allocateWords, textAt, WordWriter } from "../../../protocol/books/words.ts";
+import { allocateWords, WordWriter } from "../../../protocol/books/words.ts";
 import { RowPlaces } from "../../indexes/row-places.ts";
 import type { PagedTable } from "../../store.ts";
-import type { Disk, Work } from "../disk.ts";
+import { type Disk, none, type Work } from "../disk.ts";
+import { BookGroups, type Group, type GroupKey, groupHead } from "./book-groups.ts";
 
-/** Of the ledger, and of one book. Both are part of the format. */
-export const groupsMax = 2 ** 16;
+/** Part of the format. The level has the limit for all books together. */
 const bookGroupsMax = 2 ** 14;
 
 export const Reach = {
@@ -25,22 +23,11 @@ export const Reach = {
   rest: 3,
 } as const;
 
-export interface GroupKey {
-  readonly book: number;
-  readonly currency: number;
-  readonly type: number;
-  readonly reach: number;
-  readonly prefix: string;
-}
-
-export interface Group extends GroupKey {
-  readonly number: number;
-}
-
-/** A row of the table of groups. The prefix follows as a text. */
-const groupHead = defineWords({ book: 1, currency: 1, type: 1, reach: 1 });
 const groupWords = 64;
-const chunkGroups = 256;
+/** Rows that a start reads at a time. */
+const chunkGroups = 8192;
+/** Groups that stay unpacked for the next reads. */
+const unpackedMax = 2 ** 16;
 
 export const memberLayout = defineLayout("Member", 64, [
   /** As of the last rollup. */
@@ -53,16 +40,15 @@ export const memberLayout = defineLayout("Member", 64, [
 ]);
 const memberWords = memberLayout.size / 4;
 
-const textOf = ({ book, currency, type, reach, prefix }: GroupKey): string =>
-  `${book} ${currency} ${type} ${reach} ${prefix}`;
-
 export class Groups {
-  readonly all: Group[] = [];
   readonly members: PagedTable;
-  private readonly byBook = new Map<number, Group[]>();
-  private readonly byKey = new Map<string, Group>();
+  private readonly byBook = new Map<number, BookGroups>();
+  /** By book, oldest first. Only speed depends on it. */
+  private readonly unpacked = new Map<number, readonly Group[]>();
+  private unpackedCount = 0;
   private readonly places: RowPlaces;
-  private readonly memory = allocateWords(chunkGroups * groupWords);
+  private readonly row = allocateWords(groupWords);
+  private readonly writer = new WordWriter();
 
   constructor(private readonly disk: Disk) {
     this.members = disk.books.members;
@@ -75,7 +61,19 @@ export class Groups {
   }
 
   ofBook(book: number): readonly Group[] {
-    return this.byBook.get(book) ?? [];
+    let groups = this.unpacked.get(book);
+    if (groups !== undefined) return groups;
+    groups = this.packed(book).unpack();
+    this.unpacked.set(book, groups);
+    this.unpackedCount += groups.length;
+    while (this.unpackedCount > unpackedMax) this.forget(this.unpacked.keys().next().value!);
+    return groups;
+  }
+
+  /** By number. It takes much memory, so it is only for tools. */
+  unpackAll(): Group[] {
+    const all = [...this.byBook.values()].flatMap((groups) => groups.unpack());
+    return all.sort((a, b) => a.number - b.number);
   }
 
   memberWords(account: number): Uint32Array {
@@ -91,51 +89,61 @@ export class Groups {
     return this.memberWords(account)[this.memberAt(account) + memberLayout.word.group]!;
   }
 
-  /** The group with this key, which is added if it is new. */
-  open(wanted: GroupKey): Group {
-    const known = this.byKey.get(textOf(wanted));
-    if (known !== undefined) return known;
+  /** The number of the group with this key, which is added if it is new. */
+  open(wanted: GroupKey): number {
     const { book } = wanted;
+    const ofBook = this.packed(book);
+    const known = ofBook.find(this.rowOf(wanted));
+    if (known !== none) return known;
+    const { groupsMax, booksMax } = this.disk.store.settings.level;
     // Each book can still get a group for the rest.
-    const isFull =
-      this.all.length >= groupsMax - bookLimits.books || this.ofBook(book).length >= bookGroupsMax;
-    const key = isFull ? { book, currency: 0, type: 0, reach: Reach.rest, prefix: "" } : wanted;
-    return this.byKey.get(textOf(key)) ?? this.append(key);
+    if (this.disk.books.groups.count < groupsMax - booksMax && ofBook.count < bookGroupsMax)
+      return this.append(wanted);
+    const key = { book, currency: 0, type: 0, reach: Reach.rest, prefix: "" };
+    const rest = ofBook.find(this.rowOf(key));
+    return rest === none ? this.append(key) : rest;
   }
 
   /** At a start. */
   *load(): Work {
-    const { disk, memory } = this;
-    const { groups } = disk.books;
-    while (this.all.length < groups.count) {
-      const count = yield* disk.fetchRun(groups, this.all.length, chunkGroups, memory.words);
-      for (let index = 0; index < count; index += 1) this.adopt(index * groupWords);
+    const { groups } = this.disk.books;
+    const rows = new Uint32Array(Math.min(chunkGroups, groups.count) * groupWords);
+    for (let number = 0; number < groups.count; ) {
+      const end = number + (yield* this.disk.fetchRun(groups, number, chunkGroups, rows));
+      for (let at = 0; number < end; number += 1, at += groupWords)
+        this.packed(rows[at + groupHead.book]!).add(number, rows, at);
     }
   }
 
-  private append({ book, currency, type, reach, prefix }: GroupKey): Group {
-    const { groups } = this.disk.books;
-    const { words } = this.memory;
-    words.fill(0, 0, groupWords).set([book, currency, type, reach]);
-    new WordWriter().open(this.memory, groupHead.words).text(prefix);
-    groups.append();
-    groups.tailWords.set(words.subarray(0, groupWords), groups.tailAt);
-    return this.adopt(0);
+  private packed(book: number): BookGroups {
+    if (!this.byBook.has(book)) this.byBook.set(book, new BookGroups(book));
+    return this.byBook.get(book)!;
   }
 
-  private adopt(at: number): Group {
-    const { words } = this.memory;
-    const group = {
-      number: this.all.length,
-      book: words[at + groupHead.book]!,
-      currency: words[at + groupHead.currency]!,
-      type: words[at + groupHead.type]!,
-      reach: words[at + groupHead.reach]!,
-      prefix: textAt(this.memory, at + groupHead.words),
-    };
-    this.all.push(group);
-    this.byKey.set(textOf(group), group);
-    if (!this.byBook.get(group.book)?.push(group)) this.byBook.set(group.book, [group]);
-    return group;
+  private forget(book: number): void {
+    this.unpackedCount -= this.unpacked.get(book)?.length ?? 0;
+    this.unpacked.delete(book);
+  }
+
+  /** Valid until the next call. */
+  private rowOf({ book, currency, type, reach, prefix }: GroupKey): Uint32Array {
+    const words = this.row.words.fill(0);
+    words[groupHead.book] = book;
+    words[groupHead.currency] = currency;
+    words[groupHead.type] = type;
+    words[groupHead.reach] = reach;
+    this.writer.open(this.row, groupHead.words).text(prefix);
+    return words;
+  }
+
+  private append(key: GroupKey): number {
+    const { groups } = this.disk.books;
+    const number = groups.count;
+    const row = this.rowOf(key);
+    groups.append();
+    groups.tailWords.set(row, groups.tailAt);
+    this.packed(key.book).add(number, row, 0);
+    this.forget(key.book);
+    return number;
   }
 }

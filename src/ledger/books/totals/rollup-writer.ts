@@ -10,15 +10,9 @@ import { cellWords, dayBits, dayMax } from "../../../protocol/books/format.ts";
 import { type Disk, none, type Work } from "../disk.ts";
 import { Places } from "../places.ts";
 import { postingLayout, postingWords } from "../postings.ts";
-import { type Groups, groupsMax, memberLayout } from "./groups.ts";
+import { type Groups, memberLayout } from "./groups.ts";
 import { type PostingSpan, rollupPostingsMax } from "./posting-span.ts";
-import {
-  type Changed,
-  directoryRowsMax,
-  groupTotals,
-  heldChange,
-  type Rollups,
-} from "./rollups.ts";
+import { type Changed, groupRange, groupTotals, heldChange, type Rollups } from "./rollups.ts";
 import { addAmount, carryInto, wideWords } from "./wide-sums.ts";
 
 const posting = postingLayout.word;
@@ -86,8 +80,9 @@ export class RollupWriter {
     this.groupCount = 0;
     this.dayCount = 0;
     this.heldCount = 0;
+    const { each, shared } = this.rollups.directoryRowsMax;
     let index = 0;
-    for (; index < countMax && this.fitsAnother(rowsMax); index += 1) {
+    for (; index < countMax && this.fitsAnother(rowsMax - shared, 1 + each); index += 1) {
       const group = span.group(index);
       this.newest[this.placeOf(group)] = index;
       if (span.posts(index)) this.addToDay(group, index * postingWords);
@@ -101,10 +96,9 @@ export class RollupWriter {
   }
 
   /** Whether one more posting fits, even if it brings a group, a day and a change of what is held. */
-  private fitsAnother(rowsMax: number): boolean {
+  private fitsAnother(rowsMax: number, groupRows: number): boolean {
     const rows =
-      directoryRowsMax.shared +
-      (this.groupCount + 1) * (1 + directoryRowsMax.each) +
+      (this.groupCount + 1) * groupRows +
       (this.dayCount + 1) * this.rollups.tree.nodeCellsMax +
       ((this.heldCount + 1) * heldChange.words) / cellWords;
     return rows <= rowsMax && this.groupCount < placesMax && this.dayCount < placesMax;
@@ -122,7 +116,7 @@ export class RollupWriter {
     const { words } = this.span;
     const day = words[at + posting.day]!;
     // The odd factor spreads the days of one group over the slots.
-    const key = day * groupsMax + ((group + 40_503 * day) % groupsMax);
+    const key = day * groupRange + ((group + 40_503 * day) % groupRange);
     let place = this.dayPlaces.claim(key, this.dayCount);
     if (place === none) {
       place = this.dayCount;
@@ -150,7 +144,9 @@ export class RollupWriter {
     const days = this.days.subarray(0, this.dayCount).sort();
     const changed: Changed[] = [];
     let end = 0;
-    for (const group of this.numbers.slice(0, this.groupCount).sort()) {
+    const groups = this.numbers.slice(0, this.groupCount).sort();
+    yield* rollups.warm(rollups.last, groups);
+    for (const group of groups) {
       const place = this.placeOf(group);
       const from = end;
       while (end < days.length && days[end]! < (group + 1) * 2 ** dayBits * placesMax) end += 1;

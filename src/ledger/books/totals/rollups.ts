@@ -5,18 +5,20 @@
  *   directory ─▶ three more levels of 16 branches, by the group's number ─▶ its totals ─▶ its sums by day (day-tree.ts)
  *   the changes of what is held, since the rollup before
  *
+ * Once the ledger has more groups than those four levels can tell apart, new rollups have a fifth level on top.
+ *
  * A rollup writes only the paths to the groups that have changed, and shares all others. References are a row plus one,
  * or 0.
  */
 import { assert } from "../../../core/assert.ts";
 import { copyWords } from "../../../core/copy-words.ts";
+import { levelLatest } from "../../../core/format-level.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../../core/u128.ts";
 import { cellWords } from "../../../protocol/books/format.ts";
 import { defineWords } from "../../../protocol/books/items.ts";
 import { DayTree } from "../day-tree.ts";
 import type { Disk, Work } from "../disk.ts";
 import { cellsFor } from "../records.ts";
-import { groupsMax } from "./groups.ts";
 import { carryInto, wideWords } from "./wide-sums.ts";
 
 export interface Rollup {
@@ -25,9 +27,31 @@ export interface Rollup {
   /** The first row of its changes of what is held, and their number. */
   readonly heldRow: number;
   readonly heldChanges: number;
+  /** Of its directory. */
+  readonly levels: number;
 }
-const rollupFields = ["postings", "directory", "heldRow", "heldChanges"] as const;
-const beforeAll: Rollup = { postings: 0, directory: 0, heldRow: 0, heldChanges: 0 };
+const rollupRow = defineWords({
+  postings: 2,
+  directory: 2,
+  heldRow: 2,
+  heldChanges: 1,
+  addedLevels: 1,
+});
+
+const levelsMin = 4;
+const levelsMax = 5;
+const levelBits = 4;
+const groupsIn = (levels: number): number => 1 << (levels * levelBits);
+/** More than the number of any group. */
+export const groupRange = groupsIn(levelsMax);
+
+const beforeAll: Rollup = {
+  postings: 0,
+  directory: 0,
+  heldRow: 0,
+  heldChanges: 0,
+  levels: levelsMin,
+};
 
 /** The totals of one group, in one row. `version` is the time of its newest posting. */
 export const groupTotals = defineWords({
@@ -44,13 +68,13 @@ export const groupTotals = defineWords({
 /** `index` is the posting's position in the rollup's span. */
 export const heldChange = defineWords({ index: 1, amount: 4 });
 
-const levels = 4;
-const levelBits = 4;
 assert(groupTotals.words === cellWords, "the totals of a group fill a row");
-assert(2 ** (levels * levelBits) === groupsMax, "the directory has a place for each group");
+assert(levelLatest.groupsMax <= groupRange, "the directory has a place for each group");
 
-/** Rows of the directory that a rollup writes at most: for each group, and for the two highest levels. */
-export const directoryRowsMax = { each: levels - 2, shared: 1 + 2 ** levelBits } as const;
+/** The totals of a ledger with no more groups stay in the caches, so `warm` would only take time. */
+const cachedGroupsMax = 4096;
+/** Groups that are warmed together. */
+export const warmGroupsMax = 1024;
 
 /** Where a node of this level, counted from 0 at the bottom, has the group's branch. */
 const branchAt = (group: number, level: number): number =>
@@ -62,15 +86,27 @@ export class Rollups {
   readonly totals = new Uint32Array(cellWords);
   last = beforeAll;
   /** For each level: the node that was used last, and its reference. */
-  private readonly nodes = Array.from({ length: levels }, () => new Uint32Array(cellWords));
-  private readonly references = new Float64Array(levels);
-  private readonly row = new Uint32Array(2 * rollupFields.length);
+  private readonly nodes = Array.from({ length: levelsMax }, () => new Uint32Array(cellWords));
+  private readonly references = new Float64Array(levelsMax);
+  private readonly row = new Uint32Array(rollupRow.words);
+  private warmed: Uint32Array | null = null;
 
   constructor(private readonly disk: Disk) {
     this.tree = new DayTree(disk, disk.books.sums, {
       words: 2 * wideWords,
       add: (target, to, source, at) => carryInto(target, to, source, at, 2),
     });
+  }
+
+  /** Of the next rollup's directory. */
+  private get levels(): number {
+    return this.disk.books.groups.count > groupsIn(levelsMin) ? levelsMax : levelsMin;
+  }
+
+  /** Rows of the directory that the next rollup writes at most: for each group, and for the two highest levels. */
+  get directoryRowsMax(): { each: number; shared: number } {
+    const { levels } = this;
+    return { each: levels - 2, shared: 1 + 2 ** levelBits + levels - this.last.levels };
   }
 
   /** At a start. */
@@ -92,13 +128,39 @@ export class Rollups {
   }
 
   /** A group that had no postings by then has zeros. Groups in the order of their numbers take the fewest reads. */
-  *loadTotals({ directory }: Rollup, group: number): Work {
-    let reference = directory;
+  *loadTotals({ directory, levels }: Rollup, group: number): Work {
+    let reference = group < groupsIn(levels) ? directory : 0;
     for (let level = levels - 1; level >= 0; level -= 1) {
       if (this.references[level] !== reference) yield* this.loadNode(level, reference);
       reference = u64ReadNumber(this.nodes[level]!, branchAt(group, level));
     }
     yield* this.loadRow(reference, this.totals);
+  }
+
+  /**
+   * Brings the totals of these groups and the roots of their days into the caches, with one wait for each level instead
+   * of several for each group. Only speed depends on it.
+   */
+  *warm({ directory, levels }: Rollup, groups: ArrayLike<number>): Work {
+    const { disk } = this;
+    if (disk.books.groups.count <= cachedGroupsMax) return;
+    assert(groups.length <= warmGroupsMax, "groups are warmed in chunks");
+    this.warmed ??= new Uint32Array(warmGroupsMax * cellWords);
+    const references = Array.from(groups, (group) => (group < groupsIn(levels) ? directory : 0));
+    // Level −1 is the totals, and −2 the roots.
+    for (let level = levels - 1; level >= -2; level -= 1) {
+      const rows: number[] = [];
+      const places = references.map((reference) => {
+        if (reference !== 0 && rows.at(-1) !== reference - 1) rows.push(reference - 1);
+        return rows.length - 1;
+      });
+      yield* disk.fetch(disk.books.sums, rows, rows.length, this.warmed);
+      for (let index = 0; level >= -1 && index < groups.length; index += 1) {
+        if (references[index] === 0) continue;
+        const at = level < 0 ? groupTotals.tree : branchAt(groups[index]!, level);
+        references[index] = u64ReadNumber(this.warmed, places[index]! * cellWords + at);
+      }
+    }
   }
 
   /** Appends whole rows to the table of sums. Returns the number of the first. */
@@ -114,13 +176,26 @@ export class Rollups {
   }
 
   /** @param changed - Groups with the rows of their new totals, in the order of their numbers. */
-  *append(rollup: Omit<Rollup, "directory">, changed: readonly Changed[]): Work {
+  *append(rollup: Omit<Rollup, "directory" | "levels">, changed: readonly Changed[]): Work {
     const { rollups } = this.disk.books;
-    const directory = yield* this.writeNode(levels - 1, this.last.directory, changed);
-    this.last = { ...rollup, directory };
+    const { levels, last } = this;
+    const old = levels > last.levels ? this.appendAbove(last.directory) : last.directory;
+    const directory = yield* this.writeNode(levels - 1, old, changed);
+    this.last = { ...rollup, directory, levels };
     rollups.append();
-    for (const [index, name] of rollupFields.entries())
-      u64WriteNumber(rollups.tailWords, rollups.tailAt + 2 * index, this.last[name]);
+    const { tailWords, tailAt } = rollups;
+    u64WriteNumber(tailWords, tailAt + rollupRow.postings, rollup.postings);
+    u64WriteNumber(tailWords, tailAt + rollupRow.directory, directory);
+    u64WriteNumber(tailWords, tailAt + rollupRow.heldRow, rollup.heldRow);
+    tailWords[tailAt + rollupRow.heldChanges] = rollup.heldChanges;
+    tailWords[tailAt + rollupRow.addedLevels] = levels - levelsMin;
+  }
+
+  /** Returns a directory with one more level, whose first branch is this one. */
+  private appendAbove(directory: number): number {
+    const node = new Uint32Array(cellWords);
+    u64WriteNumber(node, 0, directory);
+    return this.appendWords(node, cellWords) + 1;
   }
 
   private *writeNode(level: number, old: number, changed: readonly Changed[]): Work<number> {
@@ -152,10 +227,13 @@ export class Rollups {
     if (number === 0) return beforeAll;
     const { disk, row } = this;
     yield* disk.fetchRun(disk.books.rollups, number - 1, 1, row);
-    const rollup = { ...beforeAll };
-    for (const [index, name] of rollupFields.entries())
-      rollup[name] = u64ReadNumber(row, 2 * index);
-    return rollup;
+    return {
+      postings: u64ReadNumber(row, rollupRow.postings),
+      directory: u64ReadNumber(row, rollupRow.directory),
+      heldRow: u64ReadNumber(row, rollupRow.heldRow),
+      heldChanges: row[rollupRow.heldChanges]!,
+      levels: levelsMin + row[rollupRow.addedLevels]!,
+    };
   }
 }
 

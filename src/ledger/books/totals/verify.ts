@@ -9,8 +9,9 @@ import { recordConstants } from "../../record-constants.ts";
 import { heldTotal, incomingTotal, Total } from "../amounts.ts";
 import { bookAccountLayout, bookAccountWords } from "../book-accounts.ts";
 import type { Disk, Work } from "../disk.ts";
+import type { Group } from "./book-groups.ts";
 import { GroupSums, groupSum, type Sums } from "./group-sums.ts";
-import { type Group, type Groups, Reach } from "./groups.ts";
+import { type Groups, Reach } from "./groups.ts";
 import { groupTotals } from "./rollups.ts";
 import { addAmount, carryInto, wideWords } from "./wide-sums.ts";
 
@@ -29,7 +30,7 @@ export interface TotalsReport {
 export function* verifyTotals(disk: Disk): Work<TotalsReport> {
   const sums = new GroupSums(disk);
   yield* sums.load();
-  const { all } = sums.groups;
+  const all = sums.groups.unpackAll();
   const counts = { groups: all.length, accounts: disk.books.accounts.count };
   const kept = yield* sums.run({
     places: new Map(all.map(({ number }) => [number, number])),
@@ -42,7 +43,7 @@ export function* verifyTotals(disk: Disk): Work<TotalsReport> {
   });
   if (kept === null) return { ...counts, complete: false, wrong: [] };
   const wrong = new Set<Group>();
-  const found = yield* sumAccounts(disk, sums.groups, wrong);
+  const found = yield* sumAccounts(disk, sums.groups, all, wrong);
   const { rollups } = sums;
   for (const group of all) {
     const { number } = group;
@@ -64,11 +65,16 @@ export function* verifyTotals(disk: Disk): Work<TotalsReport> {
 }
 
 /** @param wrong - Receives the groups that have a member of another currency or type. */
-function* sumAccounts(disk: Disk, groups: Groups, wrong: Set<Group>): Work<Sums> {
+function* sumAccounts(
+  disk: Disk,
+  groups: Groups,
+  all: readonly Group[],
+  wrong: Set<Group>,
+): Work<Sums> {
   const { state } = disk;
   const { accounts } = disk.books;
-  const words = new Uint32Array(groups.all.length * groupSum.words);
-  const versions = new Uint32Array(2 * groups.all.length);
+  const words = new Uint32Array(all.length * groupSum.words);
+  const versions = new Uint32Array(2 * all.length);
   const lanes = new Float64Array(groupSum.words);
   const slabRows = 2 ** accounts.slabShift;
   const rowOf = (row: number): Uint32Array => {
@@ -86,7 +92,7 @@ function* sumAccounts(disk: Disk, groups: Groups, wrong: Set<Group>): Work<Sums>
     yield* disk.bring();
     for (let row = first; row < end; row += 1) {
       const account = rowOf(row);
-      const group = groups.all[groups.numberOf(row)]!;
+      const group = all[groups.numberOf(row)]!;
       const type = account[field.type]!;
       const fits = group.type === type && group.currency === account[field.currency];
       if (!fits && group.reach !== Reach.rest) wrong.add(group);

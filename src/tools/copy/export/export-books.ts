@@ -25,6 +25,8 @@ import type { Exported, ExportOptions } from "./export-file.ts";
 export type Written = Exclude<BookRecord, { type: "account" }>;
 
 const chunkSize = 2 ** 20;
+/** A search for the first record of a range takes 46 requests. So a book's newest records are tried first. */
+const fewRecords = [1, 256];
 
 /** A read at a moment within a list of entries sees all of it. @param from - A row, or backwards from the end. */
 function recordsAt(channel: Channel, until: bigint | undefined, from: number | "newest") {
@@ -51,12 +53,16 @@ export async function outsideLists(
   return timestamp;
 }
 
-/** A book's records in a range of time, without those that only note the first use of a name. */
-export async function* recordsOf(
+async function recordsBetween(
   channel: Channel,
-  since = 0n,
-  until?: bigint,
-): AsyncGenerator<Written> {
+  since: bigint,
+  until: bigint | undefined,
+): Promise<Iterable<BookRecord> | AsyncIterable<BookRecord>> {
+  for (const limit of since === 0n ? [] : fewRecords) {
+    const { items, next } = await recordsAt(channel, until, "newest").page({ limit });
+    const recent = items.filter(({ recorded }) => momentOf("recorded", recorded) >= since);
+    if (next === undefined || recent.length < items.length) return recent.reverse();
+  }
   const from = (row: number) => recordsAt(channel, until, row);
   // Times rise with the rows.
   let first = 0;
@@ -66,9 +72,18 @@ export async function* recordsOf(
     if (record !== undefined && momentOf("recorded", record.recorded) < since) first = middle + 1;
     else end = middle;
   }
+  return from(first);
+}
+
+/** A book's records in a range of time, without those that only note the first use of a name. */
+export async function* recordsOf(
+  channel: Channel,
+  since = 0n,
+  until?: bigint,
+): AsyncGenerator<Written> {
   // First uses precede their entry, and have its time.
   let held: Written | undefined;
-  for await (const record of from(first)) {
+  for await (const record of await recordsBetween(channel, since, until)) {
     if (record.type === "account") continue;
     if (held !== undefined && held.recorded !== record.recorded) yield held;
     held = record;

@@ -43,7 +43,7 @@ import { hadSideOf } from "../guard-sides.ts";
 import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
-import { extensionIn, markIn, type Needs, sideIn } from "./needed-level.ts";
+import { ChartSizes, extensionIn, markIn, type Needs, sideIn } from "./needed-level.ts";
 
 export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly line: number;
@@ -103,6 +103,7 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
   const holds = new Map<string, OpenHold>();
   const locks = new Map<string, string>();
   const charts = new Map<string, Rules>();
+  const chartSizes = new ChartSizes();
   /** By account: the last line that expects a maximum of it. Below level 6, that is judged, on the available balance. */
   const bounded = new Map<string, number>();
   const onEnd = ({ since, until }: Summary, isEdited: boolean): void => {
@@ -117,7 +118,10 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
     };
     try {
       checkValues(record);
-      if (record.type === "chart") charts.set(book, new Rules(record.chart));
+      if (record.type === "chart") {
+        charts.set(book, new Rules(record.chart));
+        need(...chartSizes.add(book, record.chart));
+      }
       const [totals, rules] = [checked.totals.get(book), charts.get(book)];
       totals?.add(record);
       need(levelOfMarks, markIn(record, totals && rules && { totals, rules }));

@@ -1,9 +1,17 @@
 /** Finds the records of a file that need format level 5 or later, so that a cluster below it is refused before any write. */
 import { listBooks } from "../../../books/list-books.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
-import { type FormatLevel, formatLevel } from "../../../core/format-level.ts";
+import {
+  type FormatLevel,
+  formatLevel,
+  formatLevels,
+  levelOfBooks,
+} from "../../../core/format-level.ts";
 import { oneLine } from "../../../formats/sheets/text-forms.ts";
 import { errorAt } from "../../../formats/tables/table.ts";
+import type { Chart } from "../../../protocol/books/chart.ts";
+import { chartJson } from "../../../protocol/books/chart-notes.ts";
+import { Refused } from "../../../protocol/books/refused.ts";
 import type { Rules } from "../../../protocol/books/rules.ts";
 import type { Day } from "../../../protocol/books/values.ts";
 import type { Written } from "../export/export-books.ts";
@@ -54,6 +62,26 @@ export function sideIn(record: Written, isJudged: boolean): string | undefined {
   const guard = expect.find(({ side }) => side != null);
   if (guard !== undefined) return `the side of the expectation on ${oneLine(guard.account)}`;
   return !isJudged && lines.some(({ side }) => side != null) ? "the side of an upTo" : undefined;
+}
+
+/** The newest chart of each book of a file, as far as it was read. */
+export class ChartSizes {
+  private readonly byBook = new Map<string, number>();
+  private bytes = 0;
+
+  /** Returns the lowest level that holds them all, and for what it is needed. @throws {Refused} if none does. */
+  add(book: string, chart: Chart): [FormatLevel, string | undefined] {
+    const { byBook } = this;
+    const bytes = Buffer.byteLength(chartJson(chart));
+    this.bytes += bytes - (byBook.get(book) ?? 0);
+    byBook.set(book, bytes);
+    const level = formatLevels.find(
+      ({ booksMax, chartsBytesMax }) => byBook.size <= booksMax && this.bytes <= chartsBytesMax,
+    );
+    const all = `${byBook.size} books with ${this.bytes} bytes of charts`;
+    if (level === undefined) throw new Refused("too_large", `no ledger holds ${all}`);
+    return [level, level === levelOfBooks ? undefined : `a ledger of ${all}`];
+  }
 }
 
 /** Undefined if the client cannot tell. @throws {RequestError} */

@@ -28,6 +28,7 @@ import {
   recordLayout,
 } from "../../../protocol/books/format.ts";
 import { listPosition, listSize } from "../../../protocol/books/marks.ts";
+import { chartAt } from "../../../protocol/books/records.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { allocateWords, textAt } from "../../../protocol/books/words.ts";
 import { isOfBooks, isRead } from "../../../protocol/operations.ts";
@@ -115,7 +116,8 @@ export class WatchedBooks {
   private readonly sides = new Map<string, GuardSides>();
   private readonly channels = new Map<string, Channel>();
   private readonly view = new EntryView();
-  private knownNames: readonly string[] = [];
+  /** By number less one. A new book adds itself, so that all books are listed at most once. */
+  private knownNames: string[] = [];
 
   constructor(private readonly send: SendRequest) {}
 
@@ -182,6 +184,8 @@ export class WatchedBooks {
       if (kind === RecordKind.entry || kind === RecordKind.expiry)
         this.records.set(readU64(words, at + head.time), at);
       if (kind === RecordKind.expiry) this.expiries.add(readU64(words, at + head.time));
+      if (kind === RecordKind.chart)
+        this.knownNames[words[at + head.book]! - 1] ??= chartAt(this.cells, at).bookName;
       if (kind !== RecordKind.account) continue;
       const time = readU64(words, at + head.time);
       if (!this.openings.has(time)) this.openings.set(time, []);
@@ -219,7 +223,7 @@ export class WatchedBooks {
   /** The hold that one of `records` has expired. */
   async holdOf(time: bigint): Promise<{ book: string; key: string }> {
     const number = this.cells.words[this.records.get(time)! + head.book]!;
-    if (number > this.knownNames.length) this.knownNames = await this.names();
+    if (this.knownNames[number - 1] === undefined) this.knownNames = await this.names();
     return { book: this.knownNames[number - 1]!, key: textAt(this.cells, this.open(time).linkAt) };
   }
 
@@ -232,7 +236,7 @@ export class WatchedBooks {
     return record;
   }
 
-  async names(): Promise<readonly string[]> {
+  async names(): Promise<string[]> {
     return (await listBooks(this.send)).names;
   }
 
