@@ -40,6 +40,7 @@ export class ItemScope implements Scope {
     readonly book: string,
     readonly follows: boolean,
     private readonly items: readonly Item[],
+    readonly turn: number | undefined,
   ) {}
 
   accounts(): readonly string[] | null {

@@ -8,6 +8,8 @@
  * Invariants:
  * - Items execute in the order of their calls. Those that a request has left return to the front, together with what
  *   later requests have left. Until then, the lane supplies nothing.
+ * - Writes that the ledger has skipped keep the turn of their request, so no later call of the client passes them. No
+ *   other item joins them there. They give it up if they need a read first.
  * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never
  *   changes the book.
  * - An item with `parts` is one item until its request is written. So its parts are sent, and fail, together.
@@ -18,7 +20,7 @@
  */
 
 import type { Request } from "../client/forms.ts";
-import type { Source } from "../client/queue.ts";
+import type { KeptTurn, Source } from "../client/queue.ts";
 import { type LastReply, offer, type SendRequest, type Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { sectionsMax, tableCells } from "../protocol/books/bundle.ts";
@@ -37,7 +39,7 @@ import type { CallLimits } from "./call-limits.ts";
 import { ItemScope } from "./item-scope.ts";
 import type { KnownChart } from "./known-chart.ts";
 import type { KnownLevel } from "./known-level.ts";
-import { resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
+import { resultsOf, sectionsOf, shareSection, skipsSection, wordsOf } from "./sections.ts";
 import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
 import { isRequestError } from "./writes/refusals.ts";
 
@@ -231,6 +233,8 @@ export class Lane implements Source {
   private withdrawn = 0;
   /** Oldest first. */
   private readonly flights: Flight[] = [];
+  /** From the reply that skipped these waiters, until the last of them is in the queue again. */
+  private skipped: { readonly kept: KeptTurn; readonly waiters: Set<Waiter> } | null = null;
   /** More calls of this turn may come, and share a request. */
   private gathers = false;
   /** False for good once the client has lacked one of the rights that a request needed. */
@@ -318,13 +322,31 @@ export class Lane implements Source {
       }
       if (step !== null && isBusy) this.putBack(open);
       else void this.carry(open, step);
-      return;
+      break;
     }
+    if (this.turnOf(this.waiters[this.first]) === undefined) this.releaseTurn();
+  }
+
+  private keepTurn(flight: Flight): void {
+    if (this.skipped !== null || flight !== this.flights[0]) return;
+    const kept = flight.ticket?.keepTurn?.();
+    if (kept !== undefined) this.skipped = { kept, waiters: new Set(flight.waiters) };
+  }
+
+  private turnOf(waiter: Waiter | undefined): number | undefined {
+    return waiter && this.skipped?.waiters.has(waiter) ? this.skipped.kept.turn : undefined;
+  }
+
+  private releaseTurn(): void {
+    const { skipped } = this;
+    this.skipped = null;
+    skipped?.kept.release();
   }
 
   /** The ledger keeps a request behind others only while those are in flight. After a reply, that is up to the lane. */
   private get mayFollow(): boolean {
-    if (this.gathers || this.idleRequests > 0 || this.wasRejected) return false;
+    if (this.gathers || this.idleRequests > 0 || this.wasRejected || this.skipped !== null)
+      return false;
     return this.flights.every(({ ticket }) => ticket?.isSent());
   }
 
@@ -351,13 +373,17 @@ export class Lane implements Source {
     this.flights.push(flight);
     try {
       if (step !== null) {
+        this.releaseTurn();
         await step();
       } else {
         const results = await this.exchange(flight);
         owner.level.observe(waiters, results);
         flight.waiters = this.settle(waiters, results);
         // Some had an outdated chart, or a restore has lowered the level.
-        if (flight.waiters.length > waiters.length - results.length) await owner.readChart();
+        if (flight.waiters.length > waiters.length - results.length) {
+          this.releaseTurn();
+          await owner.readChart();
+        }
       }
     } catch (error) {
       owner.onFailure(error);
@@ -386,6 +412,7 @@ export class Lane implements Source {
     flight.hasEnded = true;
     if (flight.waiters.length === 0) flights.splice(flights.indexOf(flight), 1);
     while (flights.at(-1)?.hasEnded) this.putBack(flights.pop()!.waiters);
+    flights[0]?.ticket?.onOldest?.();
     offer(this.send, this);
   }
 
@@ -396,6 +423,7 @@ export class Lane implements Source {
     const { waiters, first } = this;
     if (waiters.length === 0) return [];
     const firstItem = waiters[first]!.item;
+    const turn = this.turnOf(waiters[first]);
     let words = 0;
     let rows = 0;
     for (let items = 0; this.first < waiters.length; this.first += 1) {
@@ -405,6 +433,7 @@ export class Lane implements Source {
       rows += item.rows;
       const fits = words <= itemWordsMax && rows <= roomMax && items <= itemsMax;
       const mayJoin =
+        this.turnOf(waiters[this.first]) === turn &&
         (this.mixesRights || needSameRight(item, firstItem)) &&
         (shareSection(item, firstItem) || this.send.takesBundles?.());
       if (this.first > first && !(mayJoin && fits)) break;
@@ -471,7 +500,12 @@ export class Lane implements Source {
     const travelsAlone =
       sections.length === 1 &&
       (this.wasRejected || items.some(isChart) || sections[0]!.head.book === "");
-    const scope = new ItemScope(this.owner.book, this.flights.length > 1, items);
+    const scope = new ItemScope(
+      this.owner.book,
+      this.flights.length > 1,
+      items,
+      this.turnOf(waiters[0]),
+    );
     let lastReply: LastReply | undefined;
     const reply = await this.fly(flight, {
       operation: items[0]!.operation,
@@ -485,7 +519,9 @@ export class Lane implements Source {
       },
       read: (memory, at, count) => {
         lastReply = this.send.lastReply?.();
-        return memory.words.slice(at, at + count * cellWords);
+        const words = memory.words.slice(at, at + count * cellWords);
+        if (this.writes && skipsSection(words, sections)) this.keepTurn(flight);
+        return words;
       },
     });
     if (reply === null || (scope.follows && reply.length === 0)) return [];

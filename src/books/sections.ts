@@ -83,6 +83,18 @@ export function sectionsOf(
   return sections;
 }
 
+/** Whether the results end just before a section, as when its op has met overdue holds. The reply need not be sound. */
+export function skipsSection(reply: Uint32Array, sections: readonly ItemSection[]): boolean {
+  let at = 0;
+  for (const section of sections) {
+    const count = reply[at++] ?? 0;
+    if (count !== section.items.length || section === sections.at(-1)) return count === 0;
+    for (let left = count; left > 0; left -= 1) at += 2 + (reply[at + 1] ?? 0);
+    at = cellWords * Math.ceil(at / cellWords);
+  }
+  return false;
+}
+
 /** @param memory - The replies of the first sections, each padded to cells. */
 export function resultsOf(
   memory: Words,

@@ -50,6 +50,10 @@ export interface BatchCall {
   readonly scope?: Scope | undefined;
   /** It is in flight. The queue changes this. */
   isSent: boolean;
+  /** Of its batch, if it has one to itself. The queue sets this too. */
+  turn: number;
+  /** Of a read that `follows`: the queue's last turn when those before it had ended. Infinity until then. */
+  oldestSince: number;
   /** The application already has the call's result or error. This one does change. */
   readonly settled: boolean;
   /** Delivers `count` results, starting at memory.words[at]. */

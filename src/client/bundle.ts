@@ -17,7 +17,7 @@ import {
 } from "../protocol/books/bundle.ts";
 import { roomMax } from "../protocol/books/envelope.ts";
 import { cellWords } from "../protocol/books/format.ts";
-import { bundleFor } from "../protocol/operations.ts";
+import { bundleFor, operationResultSize } from "../protocol/operations.ts";
 import type { Batch, BatchCall, Section } from "./batch.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Rejection } from "./link.ts";
@@ -71,6 +71,21 @@ export function pack(members: readonly Batch[]): Batch | Bundle {
   if (members.length > 1 || ownTableCells(first.calls[0]!) > 0) return new Bundle(members);
   first.seal();
   return first;
+}
+
+/** Gives each call its results. A member of a bundle that has none was not executed, and stays open. */
+export function answerCalls(
+  request: Batch | Bundle,
+  reply: Memory,
+  counts: readonly number[],
+): void {
+  const isBundle = request instanceof Bundle;
+  const resultWords = operationResultSize[request.operation]! / 4;
+  let at = isBundle ? request.resultsAt : headerWords;
+  for (const [index, count] of counts.entries()) {
+    if (count > 0 || !isBundle) request.calls[index]!.answer(reply, at, count);
+    at += count * resultWords;
+  }
 }
 
 export class Bundle {

@@ -85,6 +85,8 @@ function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): Reques
 class Call<Result> implements BatchCall {
   settled = false;
   isSent = false;
+  turn = 0;
+  oldestSince = Number.POSITIVE_INFINITY;
   private deadline: Deadline | null = null;
   private stopListening: (() => void) | null = null;
 

@@ -9,8 +9,11 @@
  * | read    | read  | is sent behind it, and is repeated if it has seen an older state          |
  * | read    | write | waits for the reply, because a read that is repeated would see that write |
  *
- * The last rule spares a read that `follows`. With one request in flight it would still be in its lane, where writes
- * pass it. So a steady stream of reads delays no write.
+ * All reads are related, even those of different books: another client may write to both.
+ *
+ * The last rule spares a read that `follows`, until it is the oldest of its source. With one request in flight it would
+ * be in its lane until then, where writes pass it. A write that `follows` passes it even afterwards. Otherwise a stream
+ * of reads and one of writes would keep holding each other up.
  */
 import { operationMutates } from "../protocol/operations.ts";
 import type { Batch } from "./batch.ts";
@@ -21,6 +24,8 @@ export interface Scope {
   readonly book: string;
   /** An earlier request of its source was in flight. If that leaves a rest, this write is answered with no cells. */
   readonly follows?: boolean;
+  /** It repeats a write whose turn was kept for it. */
+  readonly turn?: number | undefined;
   /** It reads or changes no balances but those at and below these names. Null if it may concern anything else. */
   accounts?(): readonly string[] | null;
 }
@@ -44,15 +49,23 @@ function areRelated(a: Batch, b: Batch): boolean {
   return read.some((one) => written.some((other) => contains(one, other) || contains(other, one)));
 }
 
+function isBefore(earlier: Batch, later: Batch): boolean {
+  const { isSent, oldestSince } = earlier.calls[0]!;
+  const isSpared = isSent && follows(earlier) && !isWrite(earlier) && isWrite(later);
+  return isSpared ? !follows(later) && oldestSince < later.turn : earlier.turn < later.turn;
+}
+
 /** By book, because a client may have thousands. */
 export class BatchSet {
   private readonly byBook = new Map<string, Batch[]>();
+  private readTurnMin = Number.POSITIVE_INFINITY;
 
   constructor(batches: readonly Batch[] = []) {
     for (const batch of batches) this.add(batch);
   }
 
   add(batch: Batch): void {
+    if (!isWrite(batch)) this.readTurnMin = Math.min(this.readTurnMin, batch.turn);
     const others = this.byBook.get(bookOf(batch));
     if (others === undefined) this.byBook.set(bookOf(batch), [batch]);
     else others.push(batch);
@@ -62,8 +75,9 @@ export class BatchSet {
   precedes(batch: Batch): boolean {
     const { byBook } = this;
     if (byBook.size === 0) return false;
+    if (!isWrite(batch) && this.readTurnMin < batch.turn) return true;
     const book = bookOf(batch);
-    const matches = (other: Batch): boolean => other.turn < batch.turn && areRelated(other, batch);
+    const matches = (other: Batch): boolean => isBefore(other, batch) && areRelated(other, batch);
     for (const name of book === "" ? byBook.keys() : [book, ""])
       if (byBook.get(name)?.some(matches)) return true;
     return false;
@@ -79,9 +93,7 @@ export function unblocked(
   sent: readonly Batch[],
   rule: ReadRule,
 ): Batch[] {
-  const holdWrites = new BatchSet(
-    sent.filter((batch) => !isWrite(batch) && !follows(batch) && isAwaited(batch)),
-  );
+  const holdWrites = new BatchSet(sent.filter((batch) => !isWrite(batch) && isAwaited(batch)));
   const holdReads = new BatchSet(rule === "waits" ? sent.filter(isWrite) : []);
   let writesWait = false;
   return waiting.filter((batch) => {

@@ -15,6 +15,7 @@
  * Invariants:
  * - `batches` is in the order of turns. A batch that was sent in vain returns to its place, and takes no more calls.
  * - When a write leaves a rest or fails, every write that `follows` returns to its source, which sends the rest first.
+ * - While a source keeps the turn of a write, no later batch is sent, except reads on full disks.
  *
  * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
  * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
@@ -25,12 +26,11 @@ import {
   needsBookLevel,
   operationCreates,
   operationMultiBatch,
-  operationResultSize,
 } from "../protocol/operations.ts";
 import { extraRequestSizeMax, lanesMax, stopsWindow, windowBytesMax } from "../wire/window.ts";
 import { Batch, type BatchCall, countResults, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
-import { Bundle, gather, mayShare, membersOf, ownTableCells, pack, packedSize } from "./bundle.ts";
+import { answerCalls, Bundle, gather, mayShare, membersOf, ownTableCells, pack, packedSize } from "./bundle.ts";
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { Request } from "./flight.ts";
@@ -77,6 +77,12 @@ export interface Source {
   supply(): void;
 }
 
+/** The place of a write that must be sent again. Its source must release it before it waits for any other request. */
+export interface KeptTurn {
+  readonly turn: number;
+  release(): void;
+}
+
 /** Options that apply to all calls. */
 interface QueueOptions {
   /** The ledger is in this process. */
@@ -99,6 +105,7 @@ export class Queue implements SessionOwner {
   private open = 0;
   private batches: Batch[] = [];
   private turns = 0;
+  private readonly keptTurns = new Set<number>();
   /** Requests in flight, oldest first. */
   private sent: (Batch | Bundle)[] = [];
   /** Busy sources that have more calls. */
@@ -196,6 +203,27 @@ export class Queue implements SessionOwner {
     }
   }
 
+  keepTurn({ turn }: BatchCall): KeptTurn {
+    this.keptTurns.add(turn);
+    const release = (): void => {
+      this.keptTurns.delete(turn);
+      this.sendNext();
+    };
+    return { turn, release };
+  }
+
+  onOldest(call: BatchCall): void {
+    call.oldestSince = Math.min(call.oldestSince, this.turns);
+  }
+
+  /** The batches that wait for no kept turn. */
+  private get inTurn(): readonly Batch[] {
+    if (this.keptTurns.size === 0) return this.batches;
+    const turnMax = Math.min(...this.keptTurns);
+    const { letsReadPass } = this.session;
+    return this.batches.filter((batch) => batch.turn <= turnMax || (letsReadPass && !isWrite(batch)));
+  }
+
   /** A ledger in this process has no round trips to save. */
   get wantsWindow(): boolean {
     return !this.options.embedded;
@@ -270,8 +298,9 @@ export class Queue implements SessionOwner {
     const batch = new Batch(operation, this.spare);
     this.spare = undefined;
     batch.take(call, write);
-    batch.turn = ++this.turns;
-    this.batches.push(batch);
+    batch.turn = call.turn = call.scope?.turn ?? ++this.turns;
+    if (batch.turn === this.turns) this.batches.push(batch);
+    else this.putBack([batch]);
   }
 
   /** Members of a bundle return to their old places. In front, they could keep a batch that they passed waiting forever. */
@@ -356,7 +385,7 @@ export class Queue implements SessionOwner {
   }
 
   private sendAlone(): boolean {
-    const { batches, bookLevel } = this;
+    const { inTurn: batches, bookLevel } = this;
     if (this.sent.length > 0 && !this.session.letsReadPass) return false;
     let free = this.sent.length > 0 ? batches.filter((batch) => !isWrite(batch)) : batches;
     // Other batches pass those that wait for the format level.
@@ -384,7 +413,7 @@ export class Queue implements SessionOwner {
       if (!source.hasCalls) this.offers.delete(source);
     }
     this.filling -= 1;
-    const { batches, sent } = this;
+    const { inTurn: batches, sent } = this;
     const isAlone = batches.length === 1 && sent.length === 0;
     const free = isAlone ? batches : unblocked(batches, sent.flatMap(membersOf), this.readRule);
     return free.some(isOfKind) && this.send(this.companyOf(free.filter(isOfKind)));
@@ -521,24 +550,23 @@ export class Queue implements SessionOwner {
     if (isWrite(batch)) this.bookLevel.onOp(this.session.replyView);
     // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
-    if (isBundle) this.putBack(batch.members.filter((_, index) => counts?.[index] === 0));
+    if (isBundle && counts?.includes(0)) {
+      this.putBack(batch.members.filter((_, index) => counts[index] === 0));
+      // The reads in flight are later than those that were left, so they must not see an older state.
+      if (!isWrite(batch)) this.session.dropReads();
+    }
     this.recall();
     if (isWrite(batch) && (counts === null || stopsWindow(memory.bytes))) this.handBackFollowers();
     if (sends === 1)
       this.paces[isWrite(batch) ? 1 : 0].onReply(latencyMs, Math.max(batch.bodySize, length));
-    // The cluster works on the next request while the client reads these results.
-    this.sendNext();
-    if (counts === null) {
-      for (const call of calls) call.fail(ErrorCodes.ERR_INVALID_REPLY, "unknown");
-      return;
-    }
-    const resultWords = operationResultSize[operation]! / 4;
-    let at = isBundle ? batch.resultsAt : headerSize / 4;
-    for (const [index, count] of counts.entries()) {
-      if (count > 0 || !isBundle) calls[index]!.answer(memory, at, count);
-      at += count * resultWords;
-    }
-    this.options.onRequest?.({ operation, events, calls: calls.length, latencyMs, sends });
+    // The cluster works on the next request while the client reads these results. But a source may keep its turn.
+    const mayKeepTurn = isWrite(batch) && calls[0]!.scope !== undefined;
+    if (!mayKeepTurn) this.sendNext();
+    if (counts === null) for (const call of calls) call.fail(ErrorCodes.ERR_INVALID_REPLY, "unknown");
+    else answerCalls(batch, memory, counts);
+    if (mayKeepTurn) this.sendNext();
+    if (counts !== null)
+      this.options.onRequest?.({ operation, events, calls: calls.length, latencyMs, sends });
   }
 
   /** Fails the calls that are not allowed. The others go first in the next request, unless they could execute twice. */

@@ -4,13 +4,17 @@ import { ErrorCodes, type Reason } from "../core/request-error.ts";
 import { wideAt } from "../protocol/books/integers.ts";
 import { begin } from "./call.ts";
 import type { Request } from "./forms.ts";
-import type { CallClock, Queue, Source } from "./queue.ts";
+import type { CallClock, KeptTurn, Queue, Source } from "./queue.ts";
 
 /** For a library that puts calls with different deadlines into one request. Valid until its promise settles. */
 export interface Ticket {
   isSent(): boolean;
   /** Fails the request with `ERR_TIMEOUT`, and withdraws it unless it was sent. */
   abandon(): void;
+  /** For a write, while its reply is read. A client of an older package lacks this method and the next. */
+  keepTurn?(): KeptTurn;
+  /** The earlier requests of its source have ended. */
+  onOldest?(): void;
 }
 
 /** What the client's newest reply shows about the history of the ledger. Times are nanoseconds. */
@@ -73,6 +77,8 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
         isSent: () => call.isSent,
         abandon: () =>
           call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call), queue.trouble, queue.reason),
+        keepTurn: () => queue.keepTurn(call),
+        onOldest: () => queue.onOldest(call),
       });
     });
   const readOlderServers = (): void => {

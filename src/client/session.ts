@@ -254,6 +254,11 @@ export class Session implements LinkOwner {
       if (!this.flights.isInChain(flight) || flight.account.unaccounted === 0) this.cancel(flight);
   }
 
+  /** Gives up the reads of a window. */
+  dropReads(): void {
+    this.flights.drop(({ reads, lane }) => reads && lane !== 0);
+  }
+
   pingAll(): void {
     this.peers.pingAll();
   }

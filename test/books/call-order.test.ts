@@ -1,14 +1,19 @@
 /** Calls that do not wait for each other keep their order, with one request in flight and with a window. */
+import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { type NewEntry, openBooks } from "../../src/books/index.ts";
+import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { Connection } from "../../src/client/connection.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Pace } from "../../src/client/pace.ts";
+import { DueHolds } from "../../src/consensus/due-holds.ts";
+import { Primary } from "../../src/consensus/primary.ts";
+import { headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { openLedger } from "../../src/embedded/index.ts";
 import { isRead, Operation } from "../../src/protocol/operations.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import { lanesMax } from "../../src/wire/window.ts";
-import { cleanUp, startFresh } from "../support/processes/server.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../support/processes/server.ts";
 import { times } from "./items.ts";
 import { ada, all, bob, chart, codeOf, line } from "./shop.ts";
 
@@ -47,13 +52,17 @@ async function setUp(level: number) {
   return { books, second, book, other: await openBooks(connect(level), { book }) };
 }
 
-/** Delays all reads or all writes on their way, until the result is called. That returns how many there were. */
-function delay(kind: "reads" | "writes"): () => Promise<number> {
+/**
+ * Delays reads or writes on their way, until the result is called. That returns how many there were.
+ * @param text - Only those that contain it.
+ */
+function delay(kind: "reads" | "writes", text = ""): () => Promise<number> {
   const held = new Map<string, () => void>();
   const spy = vi.spyOn(Connection.prototype, "send");
   spy.mockImplementation(function (this: Connection, bytes) {
     const reads = isRead(bytes[requestHeader.at.operation]!);
-    if (bytes[frame.at.command] === Command.request && reads === (kind === "reads"))
+    const matches = reads === (kind === "reads") && Buffer.from(bytes).includes(text, headerSize);
+    if (bytes[frame.at.command] === Command.request && matches)
       held.set(bytes.subarray(0, 16).join(), () => send.call(this, bytes));
     else send.call(this, bytes);
   });
@@ -74,6 +83,23 @@ async function apart<T>(calls: (() => Promise<T>)[]): Promise<Promise<T>[]> {
     for (let step = 0; step < 5; step += 1) await null;
   }
   return started;
+}
+
+/** The entry shares a request with two other sections. A read sees all three but no later post, and a post to another book comes later. */
+async function expectInTurn(books: Books, second: Books, entry: NewEntry, posted: string) {
+  const first = books.post("first", entry);
+  const lock = books.lock({ through: "2020-01-01" });
+  const last = books.post("last", topUp(bob));
+  const reads = Promise.all([books.balance(ada, "USD"), books.entry("last")]);
+  await apart([async () => {}]);
+  const [elsewhere] = await Promise.all([
+    second.post("later", topUp()),
+    books.post("later", topUp()),
+    first,
+    lock,
+  ]);
+  expect(await reads).toMatchObject([{ posted }, { key: "last" }]);
+  expect(elsewhere.recorded > (await last).recorded).toBe(true);
 }
 
 describe.each([6, 7])("at level %i", (level) => {
@@ -111,6 +137,41 @@ describe.each([6, 7])("at level %i", (level) => {
     await post;
   });
 
+  test("a read does not show a post that was called after the read before it had ended", async () => {
+    const { books } = await setUp(level);
+    const read = () => books.balance(ada, "USD");
+    const [first] = await apart([read]);
+    const release = delay("reads");
+    const second = read();
+    await first;
+    const post = books.post("new", topUp());
+    await release();
+    expect((await second).posted).toBe("1.00 USD");
+    await post;
+  });
+
+  test("a read sees no older state than an earlier one of another book", async () => {
+    const { books, second, book, other } = await setUp(level);
+    const otherSecond = await openBooks(connect(level), { book: `${book}-2` });
+    await otherSecond.post("ready", topUp(bob));
+    const release = delay("reads", `${book}-2`);
+    const reads = await apart([second, books].map((each) => () => each.balance(ada, "USD")));
+    // A later read that wrongly overtakes has run after this.
+    await other.post("ready", topUp(bob));
+    for (const each of [other, otherSecond]) await each.post("new", topUp());
+    await release();
+    expect((await Promise.all(reads)).map(({ posted }) => posted)).toEqual([
+      "2.00 USD",
+      "2.00 USD",
+    ]);
+  });
+
+  test("a post that must be sent again keeps its turn", async () => {
+    const { books, second } = await setUp(level);
+    await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
+    await expectInTurn(books, second, { settles: "hold" }, "201.00 USD");
+  });
+
   test.each(["a changed chart", "an entry that needs more room"])(
     "posts keep their order behind %s",
     async (cause) => {
@@ -128,6 +189,42 @@ describe.each([6, 7])("at level %i", (level) => {
       expect((await all(books.entries())).map(({ key }) => key).slice(3)).toEqual(keys);
     },
   );
+});
+
+test("a post keeps its turn while more holds are overdue than its op can end", async () => {
+  const sent: number[] = [];
+  const ledger = await openLedger(join(temporaryFolder(), "books.pacioli"), {
+    onRequest: ({ operation }) => void sent.push(operation),
+  });
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger, { chart });
+  // One hold is enough if the timer leaves it alone, and the step has no rows.
+  const timer = vi.spyOn(Primary.prototype as unknown as { tickPulse(): void }, "tickPulse");
+  timer.mockReturnValue();
+  await books.post("cart", { hold: { seconds: 1 }, ...topUp(bob) });
+  await new Promise((resolve) => setTimeout(resolve, 1100));
+  vi.spyOn(DueHolds.prototype, "rowsFor").mockImplementationOnce(() => {
+    timer.mockRestore();
+    return 0;
+  });
+  sent.length = 0;
+  const [, { posted }] = await Promise.all([books.post("new", topUp()), books.balance(ada, "USD")]);
+  expect(posted).toBe("1.00 USD");
+  expect(sent).toEqual([Operation.postEntries, Operation.postEntries, Operation.readBook]);
+});
+
+test("a post gives up its turn if it needs a new chart", async () => {
+  const { books, other } = await setUp(7);
+  await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
+  const [both] = await apart([
+    () =>
+      Promise.all([books.post("new", { settles: "hold" }), books.lock({ through: "2020-01-01" })]),
+  ]);
+  const release = delay("writes", "hold");
+  await other.define({ currencies: { EUR: 2 } });
+  await release();
+  await both;
+  expect((await books.balance(ada, "USD")).posted).toBe("201.00 USD");
 });
 
 test("a read waits for no write to other accounts or books", async () => {

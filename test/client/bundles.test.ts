@@ -94,6 +94,17 @@ test("a call that was omitted waits again behind those that it had passed", asyn
   expect(await Promise.all(ends)).toEqual([1, 2, 3]);
 });
 
+test("a read in flight behind an omitted one is sent again with it", async () => {
+  const { call, calls, next } = await setUp({ level: 7, operation: readBook });
+  const ends = calls(1, 2);
+  const bundle = await next(1, 2);
+  const later = call(3);
+  await next(3);
+  echo(bundle, 2);
+  echo(await next(2, 3));
+  expect([await ends, await later]).toEqual([[1, 2], 3]);
+});
+
 test("a bundle keeps to the cluster's limit on size", async () => {
   const { replica, calls, next } = await setUp();
   replica.batchSizeLimit = 3 * 128;
