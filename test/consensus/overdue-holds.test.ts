@@ -1,5 +1,5 @@
 /** No entry or read meets a hold of a book beyond its deadline, however many are overdue, and whatever the primary knows. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { messageSizeMax } from "../../src/core/limits.ts";
 import { itemSpan } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
@@ -21,6 +21,7 @@ import {
   second,
 } from "../reference/books/wire.ts";
 import { TestClient } from "../replica/test-client.ts";
+import { primaryBugs } from "../simulator/canaries/expiry.ts";
 import { Cluster, fromClient } from "./cluster.ts";
 import { commandOf, otherClient, reach, wait } from "./schedules.ts";
 
@@ -51,6 +52,10 @@ class Shop extends Cluster {
     const asset = { type: "asset" };
     this.call(change, chartItem(1, { a: asset, b: asset, till: { ...asset, min: "0" } }));
     this.book(entryItem("sale", [{ debit: "0 till", credit: "0 b", amount: 1n }]));
+  }
+
+  plant(bug: keyof typeof primaryBugs): void {
+    for (const { parts } of this.nodes) primaryBugs[bug].install(parts!);
   }
 
   /** Gives the primary a request, once. */
@@ -246,17 +251,32 @@ describe("expiry costs no round trip", () => {
     expect(replica.op).toBe(op + ops);
   });
 
-  test("a write ends the hold of an op that is still in the pipeline", () => {
-    const shop = new Shop(3);
-    const client = shop.join();
-    shop.rows = 20;
-    shop.lost.add(Command.prepareOk);
-    shop.give(shop.client, post, reserve(1));
-    wait(shop, 1.1);
-    expect(shop.opsFor(client, post, payout)).toBe(1);
-    shop.lost.clear();
-    expect(shop.results(client)).toMatchObject([{ status: "ok" }]);
-  });
+  test.each([false, true])(
+    "a write with all rows is booked at once; with the canary: %s",
+    (isPlanted) => {
+      const shop = new Shop(3);
+      if (isPlanted) shop.plant("full-op-without-pulse");
+      overdue(shop);
+      shop.opsFor(shop.client, post, payout);
+      expect(shop.results()).toMatchObject(isPlanted ? [] : [{ status: "ok" }]);
+    },
+  );
+
+  test.each([false, true])(
+    "a write ends the hold of an op in the pipeline; with the canary: %s",
+    (isPlanted) => {
+      const shop = new Shop(3);
+      if (isPlanted) shop.plant("pipeline-has-no-holds");
+      const client = shop.join();
+      shop.rows = 20;
+      shop.lost.add(Command.prepareOk);
+      shop.give(shop.client, post, reserve(1));
+      wait(shop, 1.1);
+      expect(shop.opsFor(client, post, payout)).toBe(1);
+      shop.lost.clear();
+      expect(shop.results(client)).toMatchObject(isPlanted ? [] : [{ status: "ok" }]);
+    },
+  );
 
   test("a plain write waits for no hold", () => {
     const shop = new Shop(3);
@@ -268,39 +288,66 @@ describe("expiry costs no round trip", () => {
   });
 
   test.each([
-    [2, 0],
-    [3, 1],
-  ])("a read after %i s adds %i pulses to an op that ends the holds of 2 s", (seconds, pulses) => {
-    const shop = new Shop(3);
-    const reader = shop.join();
-    const start = shop.time.now;
-    shop.book(reserve(seconds));
-    for (const seconds of [1, 2])
-      shop.book(entryItem(`cart ${seconds}`, [one], { hold: true, seconds }));
-    shop.pass(start + 2n * second);
-    shop.lost.add(Command.prepareOk);
-    shop.rows = 20;
-    expect(shop.opsFor(shop.client, post, entryItem("other", [one]))).toBe(1);
-    wait(shop, 1);
-    const { replica } = shop.primary!;
-    expect(shop.opsFor(reader, read, openHolds)).toBe(pulses);
-    const { op } = replica;
-    shop.lost.clear();
-    expect(decodePage(shop.results(reader)[0]!.content)!.count).toBe(0);
-    expect(replica.op).toBe(op);
-  });
+    [2, 0, false],
+    [3, 1, false],
+    [3, 0, true],
+  ])(
+    "a read after %i s adds %i pulses to an op that ends the holds of 2 s; with the canary: %s",
+    (seconds, pulses, isPlanted) => {
+      const shop = new Shop(3);
+      if (isPlanted) shop.plant("read-without-pulse");
+      const reader = shop.join();
+      const start = shop.time.now;
+      shop.book(reserve(seconds));
+      for (const seconds of [1, 2])
+        shop.book(entryItem(`cart ${seconds}`, [one], { hold: true, seconds }));
+      shop.pass(start + 2n * second);
+      shop.lost.add(Command.prepareOk);
+      shop.rows = 20;
+      expect(shop.opsFor(shop.client, post, entryItem("other", [one]))).toBe(1);
+      wait(shop, 1);
+      const { replica } = shop.primary!;
+      expect(shop.opsFor(reader, read, openHolds)).toBe(pulses);
+      const { op } = replica;
+      shop.lost.clear();
+      expect(decodePage(shop.results(reader)[0]!.content)!.count).toBe(0);
+      expect(replica.op).toBe(isPlanted ? op + 1 : op);
+    },
+  );
 });
 
-test("a step takes only the rows that its op's requests leave", () => {
-  const shop = new Shop(1);
-  const lines = times(1000, () => one);
-  for (let cart = 0; cart < 5; cart += 1)
-    shop.book(entryItem(`cart ${cart}`, lines, { hold: true, seconds: 60 }));
-  shop.time.now += weekend;
-  shop.rows = 4000;
-  expect(shop.opsFor(shop.client, post, payout)).toBe(1);
-  expect(shop.results()).toEqual([]);
-});
+test.each([false, true])(
+  "a step takes only the rows that its op leaves; with the canary: %s",
+  (isPlanted) => {
+    const shop = new Shop(1);
+    const lines = times(1000, () => one);
+    for (let cart = 0; cart < 5; cart += 1)
+      shop.book(entryItem(`cart ${cart}`, lines, { hold: true, seconds: 60 }));
+    shop.time.now += weekend;
+    shop.rows = 4000;
+    if (isPlanted) shop.plant("step-takes-all-rows");
+    expect(shop.opsFor(shop.client, post, payout)).toBe(1);
+    expect(shop.results()).toHaveLength(isPlanted ? 1 : 0);
+  },
+);
+
+test.each([false, true])(
+  "a skipped write waits for the backlog; with the canary: %s",
+  (isPlanted) => {
+    const shop = new Shop(1);
+    shop.holdMuch();
+    shop.time.now += weekend;
+    shop.rows = 4000;
+    if (isPlanted) shop.plant("entries-meet-backlog");
+    // Otherwise the backlog would end between the two requests.
+    const pulses = vi.spyOn(shop.primary!.replica.primary, "pulseIfDue").mockReturnValue();
+    shop.give(shop.client, post, payout);
+    expect(shop.results()).toEqual([]);
+    shop.opsFor(shop.client, post, payout);
+    pulses.mockRestore();
+    expect(shop.results()).toMatchObject(isPlanted ? [] : [{ status: "ok" }]);
+  },
+);
 
 test("the ledger skips entries that would meet an overdue hold, whatever the primary expects", () => {
   const shop = new Shop(1);

@@ -1,9 +1,50 @@
 /** Bugs in the expiry step of an op. */
+import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import { eventsMax } from "../../../src/protocol/operations.ts";
 import { noExpiry } from "../../../src/wire/expiry.ts";
 import { bookCanary } from "./books.ts";
 import type { Canary } from "./canary.ts";
 
+/** They need thousands of overdue lines, or only cost a round trip. consensus/overdue-holds.test.ts builds each situation. */
+export const primaryBugs = {
+  "step-takes-all-rows": {
+    what: "the primary gives an expiry step more rows than its op has left",
+    install({ replica }: ReplicaParts) {
+      const holds = replica.primary["holds"];
+      const rowsFor = holds.rowsFor.bind(holds);
+      holds.rowsFor = (item, wall) => rowsFor(item, wall) && eventsMax;
+    },
+  },
+  "pipeline-has-no-holds": {
+    what: "the primary expects no deadline from ops that have not executed",
+    install({ replica }: ReplicaParts) {
+      replica.primary["holds"].onEntries = () => {};
+    },
+  },
+  "full-op-without-pulse": {
+    what: "a request that leaves its step no rows gets no pulse before it",
+    install({ replica }: ReplicaParts) {
+      replica.primary["holds"].needPulseBefore = () => false;
+    },
+  },
+  "entries-meet-backlog": {
+    what: "the primary logs entries although the last step has left overdue holds",
+    install({ stateMachine }: ReplicaParts) {
+      Object.defineProperty(stateMachine, "leftOverdueHolds", { value: false });
+    },
+  },
+  "read-without-pulse": {
+    what: "a read waits for an op that is too early to end its overdue hold",
+    install({ replica }: ReplicaParts) {
+      replica.primary["holds"].needPulseForRead = () => false;
+    },
+  },
+};
+
 const bugs: readonly Canary[] = [
+  ...Object.entries(primaryBugs).map(
+    ([name, bug]): Canary => ({ name, ...bug, replicasMin: 1, hasOwnTest: true }),
+  ),
   bookCanary(
     "entries-pass-overdue",
     "an op executes its entries although its step has left an overdue hold",
