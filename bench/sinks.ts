@@ -1,7 +1,7 @@
 /**
  * `pacioli feed` against a bare COPY into the same table, and `pacioli amqp` against TigerBeetle's job.
  * Both jobs read the same Pacioli server. They are timed from their first message, and the feed from the start of its
- * process. Run scripts/feed-sinks.mjs first.
+ * process. Run scripts/download.mjs feed-sinks first.
  *
  *   node scripts/bench.mjs sinks [--rows=N] [--messages=N] [--runs=N] [--tigerbeetle=PROGRAM]
  */

@@ -158,7 +158,7 @@ function walk(check) {
 }
 
 if (!works(join(build, "spin"), "spin", "-V")) {
-  fail("Spin is missing; run 'node scripts/spin.mjs'");
+  fail("Spin is missing; run 'node scripts/download.mjs spin'");
   process.exit();
 }
 rmSync(work, { recursive: true, force: true });

@@ -40,7 +40,7 @@ jobs:
       - if: matrix.stage == 'systems'
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix qemu-user musl debian-archive-keyring
       - if: matrix.stage == 'model'
-        run: node scripts/spin.mjs
+        run: node scripts/download.mjs spin
       # Some tests mount file systems, and a skipped test fails the run.
       - run: sudo --preserve-env env "PATH=$PATH" npm run test:nightly -- --stage=${{ matrix.stage }}
         env:

@@ -1,5 +1,5 @@
 /**
- * An S3 bucket for tests: SeaweedFS from scripts/off-site.mjs. Every listener is on loopback or in a temporary folder,
+ * An S3 bucket for tests: SeaweedFS from scripts/download.mjs. Every listener is on loopback or in a temporary folder,
  * and its telemetry is off.
  */
 import { spawn } from "node:child_process";
@@ -18,7 +18,8 @@ const [accessKey, secretKey] = ["test-key", "test-secret"];
 /** Returns at once; the store answers a few seconds later. It has no bucket yet, and ends at `cleanUp`. */
 export async function startStore() {
   const weed = join(programs, "weed");
-  if (!existsSync(weed)) throw new Error(`${weed} is missing: run 'node scripts/off-site.mjs'`);
+  if (!existsSync(weed))
+    throw new Error(`${weed} is missing: run 'node scripts/download.mjs off-site'`);
   const folder = temporaryFolder();
   const identity = { name: "test", credentials: [{ accessKey, secretKey }], actions: ["Admin"] };
   writeFileSync(join(folder, "s3.json"), JSON.stringify({ identities: [identity] }));

@@ -1,4 +1,4 @@
-/** Chromium from the PATH (scripts/chromium.mjs installs it), for the console's test and benchmark. */
+/** Chromium from the PATH (scripts/download.mjs installs it), for the console's test and benchmark. */
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { type Browser, chromium, type Page } from "playwright-core";
@@ -6,7 +6,8 @@ import { type Browser, chromium, type Page } from "playwright-core";
 export function launchChromium(): Promise<Browser> {
   const places = (process.env["PATH"] ?? "").split(delimiter);
   const executablePath = places.map((folder) => join(folder, "chromium")).find(existsSync);
-  if (executablePath === undefined) throw new Error("run 'node scripts/chromium.mjs' first");
+  if (executablePath === undefined)
+    throw new Error("run 'node scripts/download.mjs chromium' first");
   return chromium.launch({
     executablePath,
     args: [

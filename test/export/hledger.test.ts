@@ -28,7 +28,9 @@ const env = {
   LC_ALL: "C.UTF-8",
 };
 const isMissing = spawnSync("hledger", ["--version"], { env }).status !== 0;
-beforeEach(({ skip }) => skip(isMissing, "hledger is missing; run node scripts/hledger.mjs"));
+beforeEach(({ skip }) =>
+  skip(isMissing, "hledger is missing; run node scripts/download.mjs hledger"),
+);
 
 function hledger(input: string, ...args: string[]): Record<string, string>[] {
   return parse(

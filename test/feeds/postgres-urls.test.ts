@@ -150,7 +150,7 @@ async function makeCertificates(): Promise<void> {
 }
 
 beforeAll(async () => {
-  expect(existsSync(psql), "run scripts/psql.mjs").toBe(true);
+  expect(existsSync(psql), "run scripts/download.mjs psql").toBe(true);
   expect(String(execFileSync(psql, ["--version"]))).toContain(" 17.");
   folder = temporaryFolder();
   postgres = await Postgres.create();

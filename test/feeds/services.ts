@@ -1,4 +1,4 @@
-/** Private PostgreSQL and RabbitMQ servers from scripts/feed-sinks.mjs. All their ports are on loopback. */
+/** Private PostgreSQL and RabbitMQ servers from scripts/download.mjs. All their ports are on loopback. */
 import {
   type ChildProcess,
   execFile,
@@ -69,7 +69,7 @@ export class Child {
 
 function unpacked(): string {
   const root = join(projectRoot, "build", "feed-sinks");
-  if (!existsSync(root)) throw new Error("run 'node scripts/feed-sinks.mjs' first");
+  if (!existsSync(root)) throw new Error("run 'node scripts/download.mjs feed-sinks' first");
   return root;
 }
 

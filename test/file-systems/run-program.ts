@@ -6,7 +6,7 @@ import { expect, type TestContext } from "vitest";
 /** As in disks.mjs. */
 const cannotRun = 77;
 
-/** Filled by scripts/xfsprogs.mjs. */
+/** Filled by scripts/download.mjs. */
 const unpacked = join(import.meta.dirname, "..", "..", "build", "xfsprogs");
 
 export function expectProgramPasses(context: TestContext, name: string, ...args: string[]): void {

@@ -16,7 +16,9 @@ await withMounts((folder) => {
   truncateSync(image, 320 * mebibyte);
   const hasDriver = spawnSync("grep", ["-qw", "xfs", "/proc/filesystems"]).status === 0;
   if (!hasDriver || spawnSync("mkfs.xfs", ["-V"]).status !== 0) {
-    console.log("cannot run here: it takes XFS in the kernel, and xfsprogs (scripts/xfsprogs.mjs)");
+    console.log(
+      "cannot run here: it takes XFS in the kernel, and xfsprogs (scripts/download.mjs xfsprogs)",
+    );
     process.exit(cannotRun);
   }
   run("mkfs.xfs", "-q", image);

@@ -66,7 +66,7 @@ async function check(
 test("Go models post, capture and release, and their unset fields remove no limit", () =>
   check("go", (sources, url) => run("go", ["run", ...sources, url])));
 
-// It needs a JDK, and `scripts/http-clients.mjs --java`.
+// It needs a JDK, and `scripts/download.mjs jackson`.
 releaseTest("Java models post, capture and release, and their unset fields remove no limit", () =>
   check("java", async (sources, url) => {
     const classes = temporaryFolder();

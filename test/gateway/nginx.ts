@@ -1,4 +1,4 @@
-/** nginx with the manual's configuration, before a gateway with tokens. scripts/http-clients.mjs gets the programs. */
+/** nginx with the manual's configuration, before a gateway with tokens. scripts/download.mjs gets the programs. */
 import { execFile, spawn } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";

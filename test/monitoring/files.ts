@@ -26,7 +26,7 @@ export const dashboardQueries = (
   JSON.parse(deployText("dashboard.json")) as Dashboard
 ).panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
 
-/** Finds the programs that scripts/prometheus.mjs has unpacked, or those of the machine. */
+/** Finds the programs that scripts/download.mjs has unpacked, or those of the machine. */
 export const prometheusEnv = {
   ...process.env,
   PATH: `${join(root, "build", "prometheus")}${delimiter}${process.env["PATH"]}`,
@@ -39,7 +39,7 @@ export function promtool(args: readonly string[], input = ""): string {
   const missing = (result.error as NodeJS.ErrnoException | undefined)?.code === "ENOENT";
   throw new Error(
     missing
-      ? "promtool is missing: run 'node scripts/prometheus.mjs' before this test"
+      ? "promtool is missing: run 'node scripts/download.mjs prometheus' before this test"
       : `promtool ${args.join(" ")}: ${result.stdout}${result.stderr}`,
   );
 }

@@ -47,7 +47,7 @@ function lacking(fileSystems: readonly FileSystem[]): string | null {
   if (fileSystems.includes("ext4") && !runs("mkfs.ext4", "-V"))
     return "'mkfs.ext4' on the PATH; install e2fsprogs";
   if (fileSystems.includes("xfs") && !runs("mkfs.xfs", "-V"))
-    return "'mkfs.xfs'; run 'node scripts/xfsprogs.mjs', or give --fs=ext4";
+    return "'mkfs.xfs'; run 'node scripts/download.mjs xfsprogs', or give --fs=ext4";
   return null;
 }
 
