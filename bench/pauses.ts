@@ -11,6 +11,7 @@
  *   --trials=N        of each fault; default 5
  *   --only=FAULT,...  a wrong name lists them
  *   --rate=N          entries a second; default 2000
+ *   --official        the pauses are those of an official client, with 200 calls a second beside that load
  *   --json            prints every trial instead of the table
  *   --log             prints each trial's pauses among what the replicas logged
  */
@@ -26,12 +27,14 @@ import { median } from "./cluster/load.ts";
 import { Calls } from "./pauses/calls.ts";
 import { Cluster } from "./pauses/cluster.ts";
 import { type Fault, faults, followersOf } from "./pauses/faults.ts";
+import { officialCalls } from "./pauses/official.ts";
 
 const { values } = parseArgs({
   options: {
     trials: { type: "string", default: "5" },
     rate: { type: "string", default: "2000" },
     only: { type: "string" },
+    official: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
   },
@@ -44,7 +47,8 @@ if (!only.every((name) => Object.hasOwn(faults, name)) || !(trials >= 1 && entri
   process.exit(1);
 }
 
-const readsPerSecond = 200;
+/** Reads, or calls of the official client. */
+const watchedPerSecond = 200;
 /** Milliseconds. The warm-up is up to a third longer, so that faults meet the replicas' timers at any phase. */
 const [warmUpMs, settleMs, rateMs, returnMs] = [1500, 2000, 2000, 500];
 /** Only for a cluster that is stuck. */
@@ -69,6 +73,7 @@ const connect = (): Promise<Books> =>
 const [writer, reader] = [await connect(), await connect()];
 const orders = new ApplicationOrders(1000);
 await openWallets(writer, orders, 1000);
+const official = values.official ? await officialCalls(cluster.ports) : null;
 
 let areLarge = false;
 
@@ -88,7 +93,8 @@ async function trial(fault: Fault): Promise<Trial> {
   await cluster.prepare(fault.needs);
   const writes = new Calls(entriesPerSecond, post);
   const read = () => reader.balance("income:fees", "USD");
-  const watched = fault.ofReads ? new Calls(readsPerSecond, read) : writes;
+  const call = fault.ofReads ? (official?.read ?? read) : official?.write;
+  const watched = call === undefined ? writes : new Calls(watchedPerSecond, call);
   const note = (text: string) => watched.log.push(`${new Date().toISOString()} --- ${text}`);
   await writes.untilServed();
   await sleep(warmUpMs * (1 + Math.random() / 3));

@@ -4,7 +4,6 @@
  */
 import { ok, strictEqual } from "node:assert";
 import { readFileSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
@@ -12,7 +11,8 @@ import type * as booksModule from "../../src/books/index.ts";
 import type * as clientModule from "../../src/client/index.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { freePorts } from "../../test/support/ports.ts";
-import { Program, temporaryFolder } from "../peers/processes.ts";
+import { commandOf, Launcher, type StartOptions } from "../cluster/launcher.ts";
+import type { Program } from "../peers/processes.ts";
 import { type Order, type Orders, openWallets } from "./orders.ts";
 
 /** Totals since the start. */
@@ -33,35 +33,22 @@ export class BooksServer {
   books!: booksModule.Books;
   /** Of the first replica. */
   port!: string;
-  private programs: Program[] = [];
-  private startWords: string[][] = [];
-  private readonly killed = new WeakSet<Program>();
+  private startOptions: StartOptions[] = [];
   private metricsPorts: number[] = [];
   private client!: ReturnType<typeof clientModule.createClient>;
-  private readonly files: string[];
 
   private constructor(
     readonly orders: Orders,
     private readonly checkout: string,
-    replicas: number,
-  ) {
-    const folder = temporaryFolder(tmpdir());
-    this.files = Array.from({ length: replicas }, (_, index) => join(folder, `ledger-${index}`));
-  }
+    private readonly launcher: Launcher,
+  ) {}
 
   static async create(orders: Orders, checkout = projectRoot, replicas = 1): Promise<BooksServer> {
-    const server = new BooksServer(orders, checkout, replicas);
-    for (const [index, file] of server.files.entries()) {
-      const place = ["--cluster=0", `--replica=${index}`, `--replica-count=${replicas}`];
-      await server.run("format", ...place, file).output();
-    }
+    const launcher = await Launcher.format(commandOf(checkout), replicas);
+    const server = new BooksServer(orders, checkout, launcher);
     await server.start();
     await openWallets(server.books, orders, BooksServer.callers);
     return server;
-  }
-
-  private run(...words: string[]): Program {
-    return new Program([process.execPath, join(this.checkout, "scripts/pacioli.mjs"), ...words]);
   }
 
   private load<Module>(folder: string): Promise<Module> {
@@ -69,15 +56,13 @@ export class BooksServer {
   }
 
   async start(...options: string[]): Promise<void> {
-    const { files } = this;
-    const ports = await freePorts(2 * files.length);
-    this.metricsPorts = ports.splice(files.length);
+    const { ports } = this.launcher;
+    this.metricsPorts = await freePorts(ports.length);
     this.port = String(ports[0]);
-    this.startWords = files.map((file, index) => {
-      const metrics = `--metrics=${this.metricsPorts[index]}`;
-      return ["start", `--addresses=${ports.join(",")}`, metrics, ...options, file];
-    });
-    await Promise.all(files.map((_, index) => this.launch(index).printed("listening on")));
+    this.startOptions = this.metricsPorts.map((port) => ({
+      words: [`--metrics=${port}`, ...options],
+    }));
+    await this.launcher.startAll((index) => this.startOptions[index]!);
     const { createClient } = await this.load<typeof clientModule>("client");
     const { openBooks } = await this.load<typeof booksModule>("books");
     this.client = createClient({ cluster_id: 0n, replica_addresses: ports.map(String) });
@@ -86,19 +71,11 @@ export class BooksServer {
 
   /** Starts one replica, which is not running. */
   launch(index: number): Program {
-    const program = this.run(...this.startWords[index]!);
-    this.programs[index] = program;
-    // After a crash the client would wait for ever. The unhandled rejection ends the benchmark instead.
-    void program.output().catch((error: unknown) => {
-      if (!this.killed.has(program)) throw error;
-    });
-    return program;
+    return this.launcher.start(index, this.startOptions[index]);
   }
 
-  async kill(index: number): Promise<void> {
-    const program = this.programs[index]!;
-    this.killed.add(program);
-    await program.stop("SIGKILL");
+  kill(index: number): Promise<void> {
+    return this.launcher.stop(index, "SIGKILL");
   }
 
   /** Waits until all replicas are ready. Returns the index of their primary. */
@@ -107,7 +84,7 @@ export class BooksServer {
       const ask = () => fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
       while (!(await ask())?.ok) await sleep(200);
     }
-    return numberAfter("pacioli_view(?!_)", await this.metrics(0)) % this.files.length;
+    return numberAfter("pacioli_view(?!_)", await this.metrics(0)) % this.launcher.files.length;
   }
 
   private async metrics(index: number): Promise<string> {
@@ -128,7 +105,7 @@ export class BooksServer {
   }
 
   async usage(): Promise<Usage> {
-    const pages = await Promise.all(this.files.map((_, index) => this.metrics(index)));
+    const pages = await Promise.all(this.launcher.files.map((_, index) => this.metrics(index)));
     const cpu = pages.map((page) => numberAfter("process_cpu_seconds_total", page));
     return {
       cpuSeconds: cpu.reduce((sum, seconds) => sum + seconds),
@@ -138,18 +115,18 @@ export class BooksServer {
   }
 
   private ofProcess(name: string): string {
-    return readFileSync(`/proc/${this.programs[0]!.pid}/${name}`, "utf8");
+    return readFileSync(`/proc/${this.launcher.programs[0]!.pid}/${name}`, "utf8");
   }
 
   sizes(): string {
     const peakMiB = numberAfter("VmHWM", this.ofProcess("status")) >> 10;
-    const fileMiB = Math.round(statSync(this.files[0]!).size / 2 ** 20);
+    const fileMiB = Math.round(statSync(this.launcher.files[0]!).size / 2 ** 20);
     return `peak memory ${peakMiB} MiB, data file ${fileMiB} MiB`;
   }
 
   async stop(): Promise<void> {
     strictEqual((await this.books.balance("income:fees", "USD")).posted, this.orders.fees);
     this.client.destroy();
-    await Promise.all(this.programs.map((program) => program.stop("SIGTERM")));
+    await this.launcher.stopAll();
   }
 }

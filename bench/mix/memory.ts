@@ -24,10 +24,10 @@ export async function watchMemory(build: string, minutes: number, rateMax: numbe
       await Promise.all([pause, ...callers.map((call) => call())]);
       entries += callers.length;
     }
-    const replicas = site.replicas.map(({ pid }) => resident(pid!)).join(", ");
+    const replicas = site.replicas.programs.map(({ pid }) => resident(pid!)).join(", ");
     console.log(
       `minute ${minute}: ${entries} entries; library ${resident(process.pid)} MiB; replicas ${replicas} MiB; ` +
-        `each file ${mib(statSync(site.files[0]!).size)} MiB`,
+        `each file ${mib(statSync(site.replicas.files[0]!).size)} MiB`,
     );
   }
   await site.finish();

@@ -38,7 +38,7 @@ async function drive(callers: readonly Caller[]): Promise<number> {
 }
 
 async function usage({ kind }: Load) {
-  const replicas = site.replicas.map(({ pid }) => pid!);
+  const replicas = site.replicas.programs.map(({ pid }) => pid!);
   const sum = (pids: number[], of: (pid: number) => number | null | undefined): number =>
     pids.reduce((total, pid) => total + (of(pid) ?? Number.NaN), 0);
   const cpuUs = (pids: number[]): number => 1e6 * sum(pids, (pid) => processUsage(pid)?.cpuS);

@@ -12,9 +12,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as booksModule from "../../src/books/index.ts";
 import type * as clientModule from "../../src/client/index.ts";
-import { processUsage } from "../../src/tools/benchmark/process-usage.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { FaultyNetwork } from "../../test/support/processes/faulty-network.ts";
+import { commandOf, Launcher, type StartOptions } from "../cluster/launcher.ts";
 import { Connection } from "../gateway/load.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
 import { random, Shop, times } from "./shop.ts";
@@ -36,12 +36,11 @@ interface Equipment {
 export class Site {
   /** Of all clients in this process. */
   requests = 0;
-  replicas: Program[] = [];
+  /** Set by `format`. */
+  replicas!: Launcher;
   gateway: Program | undefined;
   network: FaultyNetwork | undefined;
   private readonly library: typeof booksModule & typeof clientModule;
-  private readonly folder = temporaryFolder(tmpdir());
-  readonly files = times(3, (replica) => join(this.folder, `replica-${replica}`));
   private readonly shops = new Map<string, Shop>();
   private local: OpenShop | undefined;
   private ports: number[] = [];
@@ -62,35 +61,32 @@ export class Site {
   }
 
   async format(): Promise<void> {
-    const words = ["format", "--cluster=0", `--replica-count=${this.files.length}`];
-    await Promise.all(
-      this.files.map((file, at) => this.run([...words, `--replica=${at}`, file]).output()),
-    );
+    this.replicas = await Launcher.format(commandOf(this.build), 3);
+    this.ports = [...this.replicas.ports];
+    this.volumePorts = await freePorts(this.ports.length + 1);
+    this.httpPort = this.volumePorts.pop()!;
   }
 
   async start(): Promise<void> {
-    this.ports = await freePorts(2 * this.files.length + 1);
-    this.httpPort = this.ports.pop()!;
-    this.volumePorts = this.ports.splice(this.files.length);
     const { proxies, volumes } = this.equipment;
     if (proxies) this.network = await FaultyNetwork.open(this.ports, random);
-    this.replicas = await Promise.all(this.files.map((_, replica) => this.startReplica(replica)));
+    await this.replicas.startAll((replica) => this.optionsOf(replica));
     if (volumes !== undefined) await this.limitVolumes(volumes);
     // A replica listens before the cluster has a primary.
     await this.newClient().lookupAccounts([1n]);
   }
 
-  private startReplica(replica: number): Promise<Program> {
-    const addresses = this.network?.addressesOf(replica) ?? this.ports;
-    const words = ["start", `--addresses=${addresses}`, ...this.caches, this.files[replica]!];
-    if (this.equipment.volumes === undefined) return this.serve(words);
-    const preload = new URL("on-volume.js", import.meta.url);
-    return this.serve([...words, "--backend=portable", "--direct-io=off"], {
-      NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${preload}`,
-      VOLUME_PORT: `${this.volumePorts[replica]}`,
-      // So that the volume gets many calls at once, as it would through io_uring.
-      UV_THREADPOOL_SIZE: "64",
-    });
+  private optionsOf(replica: number): StartOptions {
+    const addresses = this.network?.addressesOf(replica);
+    if (this.equipment.volumes === undefined) return { addresses, words: this.caches };
+    return {
+      addresses,
+      words: [...this.caches, "--backend=portable", "--direct-io=off"],
+      disk: {
+        nodeOption: `--import=${new URL("on-volume.js", import.meta.url)}`,
+        variables: { VOLUME_PORT: `${this.volumePorts[replica]}` },
+      },
+    };
   }
 
   /** Returns the mean of the replicas' writes since their start. */
@@ -117,18 +113,16 @@ export class Site {
 
   /** Followers may still replay their journals when the primary answers. That is no cost of a load. */
   private async untilIdle(): Promise<void> {
-    const cpuS = () =>
-      this.replicas.reduce((sum, { pid }) => sum + (processUsage(pid!)?.cpuS ?? 0), 0);
     for (let looks = 0; looks < 100; looks += 1) {
-      const beforeS = cpuS();
+      const beforeS = this.replicas.cpuS;
       await sleep(200);
-      if (cpuS() - beforeS < 0.08) return;
+      if (Number.isNaN(beforeS) || this.replicas.cpuS - beforeS < 0.08) return;
     }
   }
 
   private async stop(): Promise<void> {
     for (const each of [...this.connections.splice(0), ...this.clients.splice(0)]) each.destroy();
-    await Promise.all([this.gateway, ...this.replicas].map((each) => each?.stop("SIGTERM")));
+    await Promise.all([this.gateway?.stop("SIGTERM"), this.replicas.stopAll()]);
     this.gateway = undefined;
     await this.network?.close();
   }
@@ -171,7 +165,7 @@ export class Site {
 
   async embeddedShop(wallets: number): Promise<OpenShop> {
     if (this.local !== undefined) return { ...this.local, isNew: false };
-    const books = await this.library.openBooks(join(this.folder, "embedded"));
+    const books = await this.library.openBooks(join(temporaryFolder(tmpdir()), "embedded"));
     this.local = { shop: new Shop(wallets), books, isNew: true };
     await this.local.shop.create(books);
     return this.local;
@@ -185,13 +179,8 @@ export class Site {
     return connections;
   }
 
-  private run(words: readonly string[], variables: NodeJS.ProcessEnv = {}): Program {
-    const command = [process.execPath, join(this.build, "scripts", "pacioli.mjs"), ...words];
-    return new Program(command, { env: { ...process.env, ...variables } });
-  }
-
-  private async serve(words: readonly string[], variables?: NodeJS.ProcessEnv): Promise<Program> {
-    const program = this.run(words, variables);
+  private async serve(words: readonly string[]): Promise<Program> {
+    const program = new Program([...commandOf(this.build), ...words]);
     await program.printed("listening on");
     // A crash is an unhandled rejection, which ends the benchmark.
     void program.output();

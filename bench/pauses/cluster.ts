@@ -2,17 +2,15 @@
  * Three replicas with production files. The files last for the whole benchmark, because formatting takes longer than a
  * trial. The processes are replaced as a trial needs it.
  */
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript } from "../../src/cli/paths.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { askCluster } from "../../src/tools/status/cluster-status.ts";
 import type { StatusReport } from "../../src/wire/status-message.ts";
-import { freePorts } from "../../test/support/ports.ts";
 import { FaultyNetwork } from "../../test/support/processes/faulty-network.ts";
 import { slowableDisk } from "../../test/support/processes/sickness.ts";
-import { Program, temporaryFolder } from "../peers/processes.ts";
+import { Launcher } from "../cluster/launcher.ts";
+import { Program } from "../peers/processes.ts";
 
 export const replicas = [0, 1, 2];
 
@@ -25,27 +23,26 @@ export const pacioli = (...words: string[]): Promise<string> =>
   new Program([process.execPath, mainScript, ...words]).output();
 
 export class Cluster {
-  readonly programs: Program[] = [];
-  private readonly stopped = new WeakSet<Program>();
+  readonly programs: readonly Program[];
+  readonly files: readonly string[];
+  readonly ports: readonly number[];
   /** Those that have run since `beginLog`. */
   private logged: { readonly replica: number; readonly program: Program }[] = [];
   private logBegan = "";
   private equipment: Equipment | null = null;
 
   private constructor(
-    readonly files: readonly string[],
-    readonly ports: readonly number[],
+    private readonly launcher: Launcher,
     readonly network: FaultyNetwork,
-  ) {}
+  ) {
+    this.programs = launcher.programs;
+    this.files = launcher.files;
+    this.ports = launcher.ports;
+  }
 
   static async format(): Promise<Cluster> {
-    const folder = temporaryFolder(tmpdir());
-    const files = replicas.map((replica) => join(folder, `${replica}.pacioli`));
-    for (const [replica, file] of files.entries()) {
-      await pacioli("format", "--cluster=0", `--replica=${replica}`, "--replica-count=3", file);
-    }
-    const ports = await freePorts(replicas.length);
-    return new Cluster(files, ports, await FaultyNetwork.open(ports, new Prng(42)));
+    const launcher = await Launcher.format([process.execPath, mainScript], replicas.length);
+    return new Cluster(launcher, await FaultyNetwork.open(launcher.ports, new Prng(42)));
   }
 
   /** A replica that was slow rests for 30 s or more, which would change the next trial. A new process does not. */
@@ -62,32 +59,19 @@ export class Cluster {
   }
 
   start(replica: number): void {
-    const slowable = this.equipment === "slowable disks";
-    const linked = this.equipment === "faulty links";
-    const program = new Program(
-      [
-        process.execPath,
-        ...(slowable ? [slowableDisk.nodeOption] : []),
-        mainScript,
-        "start",
-        `--addresses=${linked ? this.network.addressesOf(replica) : this.ports}`,
-        ...(slowable ? [slowableDisk.startOption] : []),
-        this.files[replica]!,
-      ],
-      // So that a slow disk takes many calls at once, as it does through io_uring.
-      slowable ? { env: { ...process.env, UV_THREADPOOL_SIZE: "64" } } : {},
-    );
-    this.programs[replica] = program;
-    this.logged.push({ replica, program });
-    // The unhandled rejection ends the benchmark.
-    void program.crash().catch((error: unknown) => {
-      if (!this.stopped.has(program)) throw error;
+    const { equipment } = this;
+    const program = this.launcher.start(replica, {
+      ...(equipment === "faulty links" && { addresses: this.network.addressesOf(replica) }),
+      ...(equipment === "slowable disks" && {
+        words: [slowableDisk.startOption],
+        disk: slowableDisk,
+      }),
     });
+    this.logged.push({ replica, program });
   }
 
   stop(replica: number, signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
-    this.stopped.add(this.programs[replica]!);
-    return this.programs[replica]!.stop(signal);
+    return this.launcher.stop(replica, signal);
   }
 
   async ask(): Promise<StatusReport[]> {
