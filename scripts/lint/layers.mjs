@@ -33,10 +33,11 @@ const layers = {
 
   formats: ["io", "service"],
   "formats/sheets": ["formats", "books"],
+  "formats/columns": ["formats", "books"],
 
   "tools/copy": ["formats/sheets"],
-  "tools/journal-import": ["formats/sheets"],
-  "tools/reconcile": ["tools/journal-import"],
+  "tools/journal-import": ["formats/sheets", "formats/columns"],
+  "tools/reconcile": ["formats/sheets", "formats/columns"],
   "tools/restore": ["embedded", "tools/copy"],
   "tools/status": ["client", "consensus"],
   "tools/inspect": ["formats", "server"],

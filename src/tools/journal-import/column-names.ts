@@ -3,8 +3,8 @@
  *
  * Add a name at the end of its list. An earlier one would take the role from a column that past imports have used.
  */
-import { nameKey } from "./cell-kinds.ts";
-import type { FileKind } from "./column-file.ts";
+import { nameKey } from "../../formats/columns/cell-kinds.ts";
+import type { FileKind } from "../../formats/columns/column-file.ts";
 
 const list = (...lines: string[]): string[] => lines.flatMap((line) => line.split(", "));
 

@@ -9,16 +9,16 @@
  * Invariant: a row with an amount is part of a voucher, a total that has been verified, a problem or a notice.
  */
 
+import { ifReadable } from "../../formats/columns/journal-values.ts";
+import { unknownStatusText } from "../../formats/columns/statuses.ts";
 import { CellError, shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
 import { fileLimits, type JournalFile, tooLarge, type WrittenRow } from "./journal-file.ts";
-import { ifReadable } from "./journal-values.ts";
 import type { FileCurrency } from "./posting.ts";
 import { type RowAmounts, sideIn } from "./row-amounts.ts";
-import { unknownStatusText } from "./statuses.ts";
 import {
   joined,
   type Notice,

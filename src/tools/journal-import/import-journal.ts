@@ -7,12 +7,12 @@
 import type { Books } from "../../books/types.ts";
 import { ErrorCodes } from "../../core/request-error.ts";
 import { UserError } from "../../core/user-error.ts";
+import type { FileRules } from "../../formats/columns/column-file.ts";
 import { shown } from "../../formats/tables/table.ts";
 import { type Chart, isNameText } from "../../protocol/books/chart.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Money } from "../../protocol/books/values.ts";
-import type { FileRules } from "./column-file.ts";
 import { copiesIn } from "./copies.ts";
 import { EarlierImports } from "./earlier-imports.ts";
 import { type ColumnUse, JournalFile } from "./journal-file.ts";

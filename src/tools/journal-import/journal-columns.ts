@@ -2,9 +2,10 @@
  * Finds the layout of a journal's file, and the roles that depend on it. There are two layouts: a row has one account
  * and belongs to a voucher, or it has a *pair* of accounts and is an entry by itself.
  */
+
+import { isFigureLike, nameKey } from "../../formats/columns/cell-kinds.ts";
+import { type Column, type ColumnFile, labelOf } from "../../formats/columns/column-file.ts";
 import { shown } from "../../formats/tables/table.ts";
-import { isFigureLike, nameKey } from "./cell-kinds.ts";
-import { type Column, type ColumnFile, labelOf } from "./column-file.ts";
 import { type Role, secondRoles } from "./column-names.ts";
 
 type File = ColumnFile<Role>;

@@ -1,15 +1,20 @@
 /** Gives the rows of a journal's file as text by role. journal-columns.ts and spare-columns.ts judge its columns. */
 import { UserError } from "../../core/user-error.ts";
+import {
+  type Column,
+  type ColumnFile,
+  type FileRules,
+  labelOf,
+} from "../../formats/columns/column-file.ts";
+import { plain } from "../../formats/columns/find-start.ts";
+import { openColumns } from "../../formats/columns/open-columns.ts";
+import { Statuses } from "../../formats/columns/statuses.ts";
+import type { Words } from "../../formats/columns/words.ts";
 import { withoutGuards } from "../../formats/sheets/text-forms.ts";
 import type { RawRow } from "../../formats/tables/table.ts";
-import { type Column, type ColumnFile, type FileRules, labelOf } from "./column-file.ts";
 import { journalKind, type Role } from "./column-names.ts";
-import { plain } from "./find-start.ts";
 import { chooseLayout, isClassicMemo } from "./journal-columns.ts";
-import { openColumns } from "./open-columns.ts";
 import { SpareColumns, type Stray } from "./spare-columns.ts";
-import { Statuses } from "./statuses.ts";
-import type { Words } from "./words.ts";
 
 /** Vouchers are held in memory, because they are checked and sorted before the first is booked. */
 export const fileLimits = { rows: 2_000_000, vouchers: 1_000_000, characters: 128 * 2 ** 20 };

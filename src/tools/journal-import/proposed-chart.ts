@@ -3,13 +3,13 @@
  * only where the file states it. Elsewhere it is "?", which `define` refuses.
  */
 import { isDeepStrictEqual } from "node:util";
+import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { rulesInForce } from "../../protocol/books/inheritance.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { JournalFile } from "./journal-file.ts";
-import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
 import type { FileAccount } from "./posting.ts";
 
 export interface ProposedChart extends Pick<Chart, "zone" | "currencies" | "inherit"> {

@@ -4,14 +4,14 @@
  * Most files are read once. Only if a date or an amount needs later rows to settle its meaning is there a second pass.
  */
 
+import { dateReader, otherDaysOf, WrittenDates } from "../../formats/columns/file-dates.ts";
+import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import { shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
-import { dateReader, otherDaysOf, WrittenDates } from "./file-dates.ts";
 import { Grouping, voucherRowsMax } from "./grouping.ts";
 import type { JournalFile } from "./journal-file.ts";
-import { AmountReader, ifReadable, type ValueRules } from "./journal-values.ts";
 import type { Doubts } from "./other-readings.ts";
 import { pairUp } from "./pairing.ts";
 import type { FileCurrency, Posting } from "./posting.ts";

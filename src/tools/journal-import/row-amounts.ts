@@ -1,9 +1,14 @@
 /** Reads what a row debits and credits. Where a row says a thing twice, both must agree. */
+
+import { type Side, sideOf } from "../../formats/columns/cell-kinds.ts";
+import {
+  type Amount,
+  type AmountReader,
+  ifReadable,
+} from "../../formats/columns/journal-values.ts";
+import { unknownSideError } from "../../formats/columns/words.ts";
 import { CellError, shown } from "../../formats/tables/table.ts";
-import { type Side, sideOf } from "./cell-kinds.ts";
 import type { JournalFile, WrittenRow } from "./journal-file.ts";
-import { type Amount, type AmountReader, ifReadable } from "./journal-values.ts";
-import { unknownSideError } from "./words.ts";
 
 /** Either side may be negative. A signed amount is in `debit`. */
 export interface Sides {

@@ -4,11 +4,17 @@
  * Invariant: each of their values is known to be harmless, or makes its column `unknown`. `--skip-unknown-columns`
  * accepts that, but never a side, or a status that says that a row was not posted.
  */
+
+import { isCurrencyLike, sideOf } from "../../formats/columns/cell-kinds.ts";
+import {
+  type Column,
+  type ColumnFile,
+  labelOf,
+  positionOf,
+} from "../../formats/columns/column-file.ts";
+import { Statuses } from "../../formats/columns/statuses.ts";
 import { type RawRow, shown } from "../../formats/tables/table.ts";
-import { isCurrencyLike, sideOf } from "./cell-kinds.ts";
-import { type Column, type ColumnFile, labelOf, positionOf } from "./column-file.ts";
 import { harmlessValues, type Role } from "./column-names.ts";
-import { Statuses } from "./statuses.ts";
 
 /** A currency in an unknown column. */
 export interface Stray {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { nameKey } from "../journal-import/cell-kinds.ts";
+import { nameKey } from "../../formats/columns/cell-kinds.ts";
 import { dateOf } from "./items.ts";
 import { readStatement, type StatementRules } from "./read-statement.ts";
 import { names } from "./statement-names.ts";

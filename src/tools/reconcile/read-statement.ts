@@ -3,18 +3,19 @@
  *
  * Invariant: a row with a figure is a payment, is listed as set apart, or is an error.
  */
-import { withoutGuards } from "../../formats/sheets/text-forms.ts";
-import { CellError, type RawRow } from "../../formats/tables/table.ts";
-import { isMoneyLike } from "../journal-import/cell-kinds.ts";
+
+import { isMoneyLike } from "../../formats/columns/cell-kinds.ts";
 import {
   type Column,
   type FileRules,
   looksLikeRow,
   positionOf,
-} from "../journal-import/column-file.ts";
-import { ifReadable } from "../journal-import/journal-values.ts";
-import { openColumns } from "../journal-import/open-columns.ts";
-import type { Status } from "../journal-import/statuses.ts";
+} from "../../formats/columns/column-file.ts";
+import { ifReadable } from "../../formats/columns/journal-values.ts";
+import { openColumns } from "../../formats/columns/open-columns.ts";
+import type { Status } from "../../formats/columns/statuses.ts";
+import { withoutGuards } from "../../formats/sheets/text-forms.ts";
+import { CellError, type RawRow } from "../../formats/tables/table.ts";
 import { byDay, none, referenceKey, type StatementItem, shortened } from "./items.ts";
 import { Usage } from "./limits.ts";
 import { mentionsInRow } from "./mentions.ts";

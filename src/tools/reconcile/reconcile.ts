@@ -7,13 +7,13 @@ import { signOfSide } from "../../books/totals.ts";
 import type { Books, Period } from "../../books/types.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";
+import { AmountReader } from "../../formats/columns/journal-values.ts";
 import { refuseExisting } from "../../formats/output-file.ts";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
 import { CellError } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Moment, Money } from "../../protocol/books/values.ts";
-import { AmountReader } from "../journal-import/journal-values.ts";
 import {
   type BookItem,
   byDay,

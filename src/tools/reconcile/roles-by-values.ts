@@ -3,8 +3,13 @@
  *
  * Invariant: a result is certain only if no other column could be the amount. Any other is only advice.
  */
-import { bankSideOf, isFigureLike, isMoneyLike, isNegative } from "../journal-import/cell-kinds.ts";
-import type { Column, ColumnFile } from "../journal-import/column-file.ts";
+import {
+  bankSideOf,
+  isFigureLike,
+  isMoneyLike,
+  isNegative,
+} from "../../formats/columns/cell-kinds.ts";
+import type { Column, ColumnFile } from "../../formats/columns/column-file.ts";
 import type { Role } from "./statement-names.ts";
 
 export interface Proposal {

@@ -1,8 +1,9 @@
 /** Recognizes the rows of a statement that are no payments, by their labels, their statuses and the heading above them. */
+
+import { sideOf } from "../../formats/columns/cell-kinds.ts";
+import { type Column, positionOf } from "../../formats/columns/column-file.ts";
+import { type Status, Statuses, unknownStatusText } from "../../formats/columns/statuses.ts";
 import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
-import { sideOf } from "../journal-import/cell-kinds.ts";
-import { type Column, positionOf } from "../journal-import/column-file.ts";
-import { type Status, Statuses, unknownStatusText } from "../journal-import/statuses.ts";
 import type { StatementFile } from "./statement-columns.ts";
 import type { Role } from "./statement-names.ts";
 

@@ -3,9 +3,10 @@
  *
  * Invariant: it only advises. No amount changes its side until the user names the column.
  */
+
+import { type Column, labelOf, positionOf } from "../../formats/columns/column-file.ts";
+import { wordsOption } from "../../formats/columns/words.ts";
 import { type RawRow, shown } from "../../formats/tables/table.ts";
-import { type Column, labelOf, positionOf } from "../journal-import/column-file.ts";
-import { wordsOption } from "../journal-import/words.ts";
 import type { StatementFile } from "./statement-columns.ts";
 import type { Role } from "./statement-names.ts";
 

@@ -10,14 +10,14 @@ import {
   isFigureLike,
   isNegative,
   nameKey,
-} from "../journal-import/cell-kinds.ts";
+} from "../../formats/columns/cell-kinds.ts";
 import {
   type Column,
   type ColumnFile,
   type FileKind,
   positionOf,
-} from "../journal-import/column-file.ts";
-import { Statuses } from "../journal-import/statuses.ts";
+} from "../../formats/columns/column-file.ts";
+import { Statuses } from "../../formats/columns/statuses.ts";
 import { type Proposal, RolesByValues } from "./roles-by-values.ts";
 import { isImpactName, names, netNames, type Role } from "./statement-names.ts";
 

@@ -1,7 +1,8 @@
 /** Reads the dates of a statement. A provider cuts its days in its own zone, so a day counts as it is written. */
+
+import { type DateRules, dateReader, WrittenDates } from "../../formats/columns/file-dates.ts";
 import { CellError } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
-import { type DateRules, dateReader, WrittenDates } from "../journal-import/file-dates.ts";
 import { dayNumber, shortened } from "./items.ts";
 
 const time = /(?<=\d\.?|日)(?:(?:T|,? (?:at |- )?)\d\d?:\d\d|-\d\d\.\d\d\.\d\d| as of ).*/;

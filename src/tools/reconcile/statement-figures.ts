@@ -4,18 +4,19 @@
  * Invariant: the direction of an amount comes from the file and the options. It is never inferred from the books, which
  * may be the side that is wrong.
  */
-import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
-import type { Chart } from "../../protocol/books/chart.ts";
+
 import {
   bankSideIn,
   bankSideOf,
   isCurrencyLike,
   isNegative,
   type Side,
-} from "../journal-import/cell-kinds.ts";
-import { type Column, positionOf } from "../journal-import/column-file.ts";
-import { AmountReader, ifReadable, type ValueRules } from "../journal-import/journal-values.ts";
-import { unknownSideError, wordsOption } from "../journal-import/words.ts";
+} from "../../formats/columns/cell-kinds.ts";
+import { type Column, positionOf } from "../../formats/columns/column-file.ts";
+import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
+import { unknownSideError, wordsOption } from "../../formats/columns/words.ts";
+import { CellError, type RawRow, shown } from "../../formats/tables/table.ts";
+import type { Chart } from "../../protocol/books/chart.ts";
 import { shortened } from "./items.ts";
 import { type StatementFile, statementKind } from "./statement-columns.ts";
 import type { Role } from "./statement-names.ts";

@@ -1,5 +1,5 @@
 /** What banks, providers and ledgers call the columns of a statement. To support another bank, add its names here. */
-import { list, nameKey } from "../journal-import/cell-kinds.ts";
+import { list, nameKey } from "../../formats/columns/cell-kinds.ts";
 
 export const netNames = list("Net, Net amount, Netto");
 

@@ -5,7 +5,7 @@
  * the columns in use say the same. So does one with a name like that of fees. A name such as `Code` gives a role that
  * cannot change money, so such a column is watched too, and stops the run if it has nothing but such words.
  */
-import { type RawRow, shown } from "../../formats/tables/table.ts";
+
 import {
   bankSideIn,
   bankSideOf,
@@ -13,10 +13,11 @@ import {
   isFigureLike,
   isMoneyLike,
   nameKey,
-} from "../journal-import/cell-kinds.ts";
-import { type Column, labelOf, positionOf } from "../journal-import/column-file.ts";
-import { ifReadable } from "../journal-import/journal-values.ts";
-import { Statuses } from "../journal-import/statuses.ts";
+} from "../../formats/columns/cell-kinds.ts";
+import { type Column, labelOf, positionOf } from "../../formats/columns/column-file.ts";
+import { ifReadable } from "../../formats/columns/journal-values.ts";
+import { Statuses } from "../../formats/columns/statuses.ts";
+import { type RawRow, shown } from "../../formats/tables/table.ts";
 import { isNet, type StatementFile } from "./statement-columns.ts";
 import type { StatementFigures } from "./statement-figures.ts";
 import type { Role } from "./statement-names.ts";

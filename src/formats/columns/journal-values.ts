@@ -3,8 +3,8 @@
  * other rows of the file prove. Otherwise it is an error.
  */
 
-import { CellError, shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
+import { CellError, shown } from "../tables/table.ts";
 import { isCurrencyLike } from "./cell-kinds.ts";
 import type { DateRules } from "./file-dates.ts";
 import { wordsOption } from "./words.ts";

@@ -6,9 +6,9 @@ import {
   isLanguage,
   rivalsFor,
   usualLanguages,
-} from "../../formats/date-languages.ts";
-import { shown } from "../../formats/tables/table.ts";
-import { TimeError } from "../../formats/timestamps.ts";
+} from "../date-languages.ts";
+import { shown } from "../tables/table.ts";
+import { TimeError } from "../timestamps.ts";
 
 /** Characters. It bounds the work of the patterns. */
 const textMax = 100;

@@ -4,8 +4,8 @@
  * Invariants: a line with a date or an amount is never the header. In a file without a header, only short lines
  * without either are titles.
  */
-import { textOf } from "../../formats/tables/cells.ts";
-import { delimiters, lineEnd } from "../../formats/tables/text-tables.ts";
+import { textOf } from "../tables/cells.ts";
+import { delimiters, lineEnd } from "../tables/text-tables.ts";
 import { isDateLike, isFigureLike, isMoneyLike } from "./cell-kinds.ts";
 
 export interface Line {

@@ -6,9 +6,9 @@
  */
 
 import type { UserError } from "../../core/user-error.ts";
-import { textOf } from "../../formats/tables/cells.ts";
-import { errorAt, type RawRow, shown, type Table } from "../../formats/tables/table.ts";
-import { delimiters } from "../../formats/tables/text-tables.ts";
+import { textOf } from "../tables/cells.ts";
+import { errorAt, type RawRow, shown, type Table } from "../tables/table.ts";
+import { delimiters } from "../tables/text-tables.ts";
 import type { DateRules } from "./file-dates.ts";
 import { plain, type Start } from "./find-start.ts";
 import type { Words } from "./words.ts";

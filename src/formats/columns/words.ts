@@ -1,6 +1,6 @@
 /** What `--words` says that a file's own words mean: a currency, or a side. Cells are translated before they are read. */
 import { UserError } from "../../core/user-error.ts";
-import { CellError, shown } from "../../formats/tables/table.ts";
+import { CellError, shown } from "../tables/table.ts";
 import { isCurrencyLike } from "./cell-kinds.ts";
 import { plain } from "./find-start.ts";
 

@@ -1,10 +1,11 @@
 /** Reads the dates of a bookkeeper's file. What a date leaves open comes from an option or from other rows, or is an error. */
-import { weekdayFirst } from "../../formats/date-languages.ts";
-import { CellError, shown } from "../../formats/tables/table.ts";
-import { readDay, TimeError, type TimeRules } from "../../formats/timestamps.ts";
-import { readZone } from "../../formats/zones.ts";
+
 import type { Chart } from "../../protocol/books/chart.ts";
 import type { Day } from "../../protocol/books/values.ts";
+import { weekdayFirst } from "../date-languages.ts";
+import { CellError, shown } from "../tables/table.ts";
+import { readDay, TimeError, type TimeRules } from "../timestamps.ts";
+import { readZone } from "../zones.ts";
 import { DateSpelling, UnknownWords } from "./date-spelling.ts";
 import { ifReadable } from "./journal-values.ts";
 import { firstDayFor, withYear, type YearRules } from "./missing-year.ts";

@@ -6,9 +6,9 @@
  */
 import { statSync } from "node:fs";
 import { UserError } from "../../core/user-error.ts";
-import { openText } from "../../formats/tables/open-table.ts";
-import { shown } from "../../formats/tables/table.ts";
-import { csvTable, lineEnd, type TextFile } from "../../formats/tables/text-tables.ts";
+import { openText } from "../tables/open-table.ts";
+import { shown } from "../tables/table.ts";
+import { csvTable, lineEnd, type TextFile } from "../tables/text-tables.ts";
 import { isCurrencyLike, isFigureLike, nameKey } from "./cell-kinds.ts";
 import { type Column, ColumnFile, type FileKind, type FileRules } from "./column-file.ts";
 import { DateSpelling } from "./date-spelling.ts";

@@ -1,6 +1,6 @@
 /** Tells from a row's status whether it moved money. A word with two meanings, such as "Authorized", is unknown. */
 import { UserError } from "../../core/user-error.ts";
-import { shown } from "../../formats/tables/table.ts";
+import { shown } from "../tables/table.ts";
 import { nameKey, wordKey, wordTable } from "./cell-kinds.ts";
 
 const meanings = ["posted", "pending", "failed", "memo"] as const;

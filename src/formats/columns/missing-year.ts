@@ -7,10 +7,10 @@
 
 import type { Period } from "../../books/types.ts";
 import { UserError } from "../../core/user-error.ts";
-import { shown } from "../../formats/tables/table.ts";
-import { TimeError } from "../../formats/timestamps.ts";
-import { dayMs } from "../../formats/zones.ts";
 import type { Day } from "../../protocol/books/values.ts";
+import { shown } from "../tables/table.ts";
+import { TimeError } from "../timestamps.ts";
+import { dayMs } from "../zones.ts";
 
 /** A period of at most a year takes the place of `year` for dates in and near it. */
 export interface YearRules extends Pick<Period, "from" | "through"> {
