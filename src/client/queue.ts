@@ -22,15 +22,20 @@
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { ErrorCodes, type Outcome, type Reason, RequestError } from "../core/request-error.ts";
-import {
-  needsBookLevel,
-  operationCreates,
-  operationMultiBatch,
-} from "../protocol/operations.ts";
+import { needsBookLevel, operationCreates, operationMultiBatch } from "../protocol/operations.ts";
 import { extraRequestSizeMax, lanesMax, stopsWindow, windowBytesMax } from "../wire/window.ts";
 import { Batch, type BatchCall, countResults, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
-import { answerCalls, Bundle, gather, mayShare, membersOf, ownTableCells, pack, packedSize } from "./bundle.ts";
+import {
+  answerCalls,
+  Bundle,
+  gather,
+  mayShare,
+  membersOf,
+  ownTableCells,
+  pack,
+  packedSize,
+} from "./bundle.ts";
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { Request } from "./flight.ts";
@@ -108,10 +113,11 @@ export class Queue implements SessionOwner {
   private readonly keptTurns = new Set<number>();
   /** Requests in flight, oldest first. */
   private sent: (Batch | Bundle)[] = [];
-  /** Busy sources that have more calls. */
-  private readonly offers = new Set<Source>();
-  /** Of reads, and of writes. */
+  /** Busy sources that have more calls. Each of these pairs is for reads, and for writes. */
+  private readonly offers = [new Set<Source>(), new Set<Source>()] as const;
   private readonly paces = [new Pace(), new Pace()] as const;
+  /** The next request cannot overlap, and more calls will not change that. */
+  private readonly isTooLarge = [false, false];
   private alarm: { readonly timer: Timer; readonly atMs: number } | null = null;
   /** Nothing is sent while above 0: a batch is being written, or more are about to come. */
   private filling = 0;
@@ -188,18 +194,20 @@ export class Queue implements SessionOwner {
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
     this.open += 1;
     if (this.open === 1) this.session.hold(true);
-    if (this.ready) this.sendNext();
-    else this.waitForSession(call);
+    if (!this.ready) this.waitForSession(call);
+    else if (call.scope === undefined) this.sendNext();
+    else this.sendNew(isWrite({ operation }));
   }
 
   /** A source has new calls, or some have ended. Those of an idle one get their place in the order at once. */
   offer(source: Source): void {
     if (!source.isBusy) source.supply();
+    const offers = this.offers[source.writes ? 1 : 0];
     if (source.hasCalls && this.wantsWindow) {
-      this.offers.add(source);
-      this.sendNext();
+      offers.add(source);
+      this.sendNew(source.writes);
     } else {
-      this.offers.delete(source);
+      offers.delete(source);
     }
   }
 
@@ -221,7 +229,9 @@ export class Queue implements SessionOwner {
     if (this.keptTurns.size === 0) return this.batches;
     const turnMax = Math.min(...this.keptTurns);
     const { letsReadPass } = this.session;
-    return this.batches.filter((batch) => batch.turn <= turnMax || (letsReadPass && !isWrite(batch)));
+    return this.batches.filter(
+      (batch) => batch.turn <= turnMax || (letsReadPass && !isWrite(batch)),
+    );
   }
 
   /** A ledger in this process has no round trips to save. */
@@ -312,6 +322,7 @@ export class Queue implements SessionOwner {
 
   /** Takes out requests that have ended. */
   private land(hasEnded: (request: Batch | Bundle) => boolean): (Batch | Bundle)[] {
+    this.isTooLarge.fill(false);
     const ended = this.sent.filter(hasEnded);
     if (ended.length > 0) this.sent = this.sent.filter((request) => !ended.includes(request));
     for (const { calls } of ended) for (const call of calls) call.isSent = false;
@@ -375,13 +386,24 @@ export class Queue implements SessionOwner {
     this.sendNext();
   }
 
+  /** Nothing has changed but for a new call. Thousands of books may wait, so this avoids a look at each of them. */
+  private sendNew(writes: boolean): void {
+    if (!this.ready || this.filling > 0 || this.isTooLarge[writes ? 1 : 0]) return;
+    if (!this.session.hasWindow || this.sendInWindow(writes)) this.sendNext();
+  }
+
   private sendNext(): void {
-    while (this.ready && this.filling === 0 && this.batches.length + this.offers.size > 0) {
+    this.isTooLarge.fill(false);
+    while (this.ready && this.filling === 0 && this.hasWork) {
       const hasSent = this.session.hasWindow
         ? this.sendInWindow(true) || this.sendInWindow(false)
         : this.sendAlone();
       if (!hasSent) return;
     }
+  }
+
+  private get hasWork(): boolean {
+    return this.batches.length + this.offers[0].size + this.offers[1].size > 0;
   }
 
   private sendAlone(): boolean {
@@ -400,8 +422,8 @@ export class Queue implements SessionOwner {
     const isOfKind = (batch: Batch): boolean => isWrite(batch) === writes;
     const atMs = this.roomAtMs(writes);
     if (atMs === Number.POSITIVE_INFINITY) return false;
-    const sources = [...this.offers].filter((source) => source.writes === writes);
-    if (sources.length === 0 && !this.batches.some(isOfKind)) return false;
+    const sources = this.offers[writes ? 1 : 0];
+    if (sources.size === 0 && !this.batches.some(isOfKind)) return false;
     // Timers count whole milliseconds.
     if (atMs > 0 && atMs > this.platform.nowMs() + 0.5) {
       this.wakeAt(atMs);
@@ -410,7 +432,7 @@ export class Queue implements SessionOwner {
     this.filling += 1;
     for (const source of sources) {
       source.supply();
-      if (!source.hasCalls) this.offers.delete(source);
+      if (!source.hasCalls) sources.delete(source);
     }
     this.filling -= 1;
     const { inTurn: batches, sent } = this;
@@ -481,7 +503,10 @@ export class Queue implements SessionOwner {
     const writes = isWrite(members[0]!);
     const after = writes ? [] : this.requestsBefore(members);
     const isExtra = after.length > 0 || this.sent.some((other) => isWrite(other) === writes);
-    if (isExtra && packedSize(members) > extraRequestSizeMax) return false;
+    if (isExtra && packedSize(members) > extraRequestSizeMax) {
+      this.isTooLarge[writes ? 1 : 0] = true;
+      return false;
+    }
     const request = pack(members);
     for (const call of request.calls) call.isSent = true;
     this.batches = this.batches.filter(({ calls }) => !calls[0]!.isSent);
@@ -562,7 +587,8 @@ export class Queue implements SessionOwner {
     // The cluster works on the next request while the client reads these results. But a source may keep its turn.
     const mayKeepTurn = isWrite(batch) && calls[0]!.scope !== undefined;
     if (!mayKeepTurn) this.sendNext();
-    if (counts === null) for (const call of calls) call.fail(ErrorCodes.ERR_INVALID_REPLY, "unknown");
+    if (counts === null)
+      for (const call of calls) call.fail(ErrorCodes.ERR_INVALID_REPLY, "unknown");
     else answerCalls(batch, memory, counts);
     if (mayKeepTurn) this.sendNext();
     if (counts !== null)
