@@ -7,7 +7,8 @@
  *
  * Invariants:
  * - Items execute in the order of their calls. Those that a request has left return to the front, together with what
- *   later requests have left. Until then, the lane supplies nothing.
+ *   later requests have left. Until then, the lane supplies nothing. The exception is an entry whose refusal was lost
+ *   in an eviction: it is judged again, after those that were booked behind it.
  * - Writes that the ledger has skipped keep the turn of their request, so no later call of the client passes them. No
  *   other item joins them there. They give it up if they need a read first.
  * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never

@@ -393,10 +393,8 @@ test("an eviction during the question for the level does not fail the entry that
   expect(await restored.entry("guarded")).toMatchObject({ state: "posted" });
 });
 
-test.each([
-  ["is replayed", false, { replayed: true }],
-  ["stays unknown if no new session begins", true, { code: "ERR_UNREACHABLE", outcome: "unknown" }],
-])("an entry that was booked just before an eviction %s", async (_, isDown, expected) => {
+/** The next request executes, but an eviction takes its reply. */
+async function booksBeforeEviction(isDown: boolean) {
   const shop = await openShop();
   const real = senderOf(shop.ledger)!;
   let [epoch, evicts] = [1, false];
@@ -408,14 +406,36 @@ test.each([
     throw new RequestError("ERR_CLIENT_EVICTED", "unknown");
   };
   const lastReply = () => ({ ...real.lastReply!(), epoch });
-  const session = { lastReply, firstEpoch: () => epoch, lineage: () => 0 };
+  const { levelSeen } = real;
+  const session = { lastReply, levelSeen, firstEpoch: () => epoch, lineage: () => 0 };
   const books = await openBooks(withSender(Object.assign(send, session), {}));
   await books.post("first", entry);
   evicts = true;
+  return { shop, books };
+}
+
+test.each([
+  ["is replayed", false, { replayed: true }],
+  ["stays unknown if no new session begins", true, { code: "ERR_UNREACHABLE", outcome: "unknown" }],
+])("an entry that was booked just before an eviction %s", async (_, isDown, expected) => {
+  const { shop, books } = await booksBeforeEviction(isDown);
   expect(await books.post("sent", entry).catch((error) => error)).toMatchObject(expected);
   expect((await all(shop.books.entries())).map(({ key }) => key)).toEqual([
     "top-up",
     "first",
     "sent",
   ]);
+});
+
+test("after a lost reply, an atomic list is replayed and a refused entry is judged again", async () => {
+  const { shop, books } = await booksBeforeEviction(false);
+  const list = ["one", "two"].map((key) => ({ key, entry }));
+  const results = await Promise.all([
+    books.post("overdraft", { lines: [line(ada, "bank", 102)] }),
+    books.postMany(list, { atomic: true }),
+  ]);
+  const replayed = { status: "replayed" };
+  expect(results).toMatchObject([{ replayed: false }, [replayed, replayed]]);
+  const keys = (await all(shop.books.entries())).map(({ key }) => key);
+  expect(keys.slice(2)).toEqual(["one", "two", "overdraft"]);
 });
