@@ -11,9 +11,10 @@
  * - A part is removed only after its very bytes were read back from another durable segment.
  * - Parts end in the same hour. So readers find the joined segment in their folder, and neither damage nor `--keep`
  *   is off by more than that hour.
- * - Joining is optional. A file that cannot be read, or a lack of space, never ends the backup.
+ * - Joining is optional. A file that cannot be read, a protected day, or a lack of space never ends the backup.
  */
 import { dirname } from "node:path";
+import { codeOf } from "../native/file-errors.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Catalog } from "./catalog.ts";
 import { formatOf } from "./identity.ts";
@@ -30,6 +31,8 @@ const freeShareMax = 0.1;
 const hourNs = 3_600_000_000_000n;
 /** The log's loop gets a turn after so many prepares. */
 const preparesPerTurn = 1024;
+/** Of a past day that is write-protected, in use, or on another disk. The log itself never writes there. */
+const refusals = ["EACCES", "EBUSY", "EPERM", "EROFS", "EXDEV"];
 
 const bytesOf = (segments: readonly SegmentName[]): number =>
   segments.reduce((sum, { size }) => sum + size, 0);
@@ -61,6 +64,7 @@ export class JoinRound {
   /** Why some segments stay as they are. */
   readonly obstacles: BackupError[] = [];
   private doubledBytes: number;
+  private readonly refusingDays = new Set<string>();
 
   /** @param goesOn - Asked before the work on each joined segment. */
   constructor(
@@ -87,7 +91,7 @@ export class JoinRound {
         return;
       }
       try {
-        await this.write(parts);
+        await this.inDayOf(parts[0]!, () => this.write(parts));
       } catch (error) {
         if (!(error instanceof BackupError && error.isDiskFull)) throw error;
         this.obstacles.push(error);
@@ -135,13 +139,28 @@ export class JoinRound {
       while (end < segments.length && covers(whole, segments[end]!)) end += 1;
       if (end === at + 1 || !sound.has(whole) || !this.hasAge(whole, ageMsMin)) continue;
       if (!this.goesOn()) return;
-      const parts = await this.reading(() => this.foundIn(whole, segments.slice(at + 1, end)));
-      if (parts === null) continue;
-      await writing(folder.path, () => syncFolder(folder, dirname(whole.name)));
-      for (const { name } of parts) await removeStored(folder, name);
-      this.removed += parts.length;
-      this.doubledBytes -= bytesOf(parts.filter((part) => sound.has(part)));
-      at = end - 1;
+      await this.inDayOf(whole, async () => {
+        const parts = await this.reading(() => this.foundIn(whole, segments.slice(at + 1, end)));
+        if (parts === null) return;
+        await writing(folder.path, () => syncFolder(folder, dirname(whole.name)));
+        for (const { name } of parts) await removeStored(folder, name);
+        this.removed += parts.length;
+        this.doubledBytes -= bytesOf(parts.filter((part) => sound.has(part)));
+        at = end - 1;
+      });
+    }
+  }
+
+  /** A day that refuses one change is left alone for the rest of the round. */
+  private async inDayOf({ name }: SegmentName, change: () => Promise<void>): Promise<void> {
+    if (this.refusingDays.has(dirname(name))) return;
+    try {
+      await change();
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.cause === undefined) throw error;
+      if (!refusals.includes(codeOf(error.cause))) throw error;
+      this.refusingDays.add(dirname(name));
+      this.obstacles.push(error);
     }
   }
 

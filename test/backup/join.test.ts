@@ -276,6 +276,28 @@ describe("a disk", () => {
   });
 });
 
+test.each([
+  ["rename", "EACCES"],
+  ["rename", "EXDEV"],
+  ["remove", "EPERM"],
+  ["remove", "EROFS"],
+] as const)(
+  "a past day that refuses to %s with %s holds up neither the backup nor the next day",
+  async (call, code) => {
+    const copy = copyOfBackup(split);
+    const refusing = async (from: string, to = from) => {
+      if (to.includes("2020-01-01")) throw systemError(code, call, to);
+      await systemHost.files[call](from, to);
+    };
+    const folder = withFiles(copy, { [call]: refusing });
+    await backUp(copy, { folder });
+    age(filesOf(copy, "log"));
+    expect(await backUp(copy, { folder })).toMatch(new RegExp(`cannot join .*${code}`));
+    expect(datedFiles(copy).filter((name) => name.includes("2020-01-02"))).toHaveLength(1);
+    expect(opsOf(await readCatalog(copy))).toEqual(opsOf(original));
+  },
+);
+
 describe("on a simulated disk", () => {
   const path = "/backup";
   const folderOn = (disk: FileSystem) => ({
