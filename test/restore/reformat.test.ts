@@ -55,6 +55,14 @@ test("it says what is unfit for production, and refuses separate runs", async ()
   expect(single).toMatchObject({ status: 1, stderr: expect.stringContaining("in one run") });
 });
 
+test("only a new id brings the warning that AMQP would start again", async () => {
+  const path = freshDataFile();
+  const said = async (option: string) =>
+    (await resize(path, "--dry-run", option, newPath())).stdout;
+  expect(await said("--cluster=7")).toContain("--timestamp-last");
+  expect(await said("--cluster=0")).not.toContain("--timestamp-last");
+});
+
 test("a feed resumes, the old backup refuses the new ledger, and both backups restore", async () => {
   const [path, before, after] = [await usedFile(), newPath(), newPath()];
   const { events } = await withLedger(path, async (ledger) => {

@@ -41,6 +41,11 @@ export function formatLines(change: FormatChange, old: Identity, replicaCount: n
   if (cluster === 0n) unfit("every test ledger has the cluster id 0 too", "--cluster=N");
   if (change.clientsMax === undefined && clientsMax <= developmentPreset.clientsMax)
     unfit(`more than ${clientsMax} clients evict each other`, "--clients-max=N");
+  if (`${cluster}` !== old.cluster) {
+    lines.push(
+      "if you run 'pacioli amqp', give it --timestamp-last once, or it publishes everything again under the new id",
+    );
+  }
   if (replicaCount > 1) {
     lines.push(
       `give 'recover' and 'format --standby' these options: --cluster=${cluster} --replica-count=${replicaCount} ` +
