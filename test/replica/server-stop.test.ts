@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { Connection } from "../../src/bus/connection.ts";
+import { returnTicks } from "../../src/consensus/clients/presence.ts";
 import type { Completion, FileHandle, Io, IoBuffer } from "../../src/io/io.ts";
 import { formatFile } from "../../src/server/format-file.ts";
 import { Server } from "../../src/server/server.ts";
@@ -115,6 +116,8 @@ interface Life {
 function deliver(server: Server, request: Uint8Array): void {
   const parts = server["parts"];
   if (parts === null) return;
+  // Nothing repeats this request, so a full session table must not wait for its old clients.
+  parts.replica.presence["ticks"] = returnTicks;
   const message = parts.pool.get(request.length)!;
   message.bytes.set(request);
   parts.replica.onMessage(message, null as unknown as Connection);
