@@ -122,7 +122,7 @@ export class PeerReport {
       "error",
       `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, but ` +
         `${needed} replicas are needed to elect a primary: requests may have to wait. Start the ` +
-        "others, or check that all have the same --addresses",
+        "others, or check that all have the same --addresses. If this replica has moved, start it with --new-address",
       "no_quorum",
     );
   }
