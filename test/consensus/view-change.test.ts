@@ -93,13 +93,16 @@ describe("a log that the own journal has no room for", () => {
     expect(replica.superblock.logView).toBe(0);
   });
 
-  test("one that is syncing gives way at once to a peer that has executed more", () => {
+  test("one that is syncing on a full disk gives way at once to a peer that has executed more", () => {
     const replica = new OneReplica();
     replica.log.extend(20, 0);
     replica.follow(20, 18);
     replica.viewChange.enter(1, "of a test");
     replica.settle();
     vi.spyOn(replica.superblock, "syncing", "get").mockReturnValue(true);
+    replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 19));
+    expect(replica.state.view).toBe(1);
+    replica.viewChange["parts"].fitness.lacksRoom = true;
     replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 19));
     replica.settle();
     expect([replica.state.view, replica.state.logView]).toEqual([2, 0]);

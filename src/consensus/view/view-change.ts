@@ -355,8 +355,9 @@ export class ViewChange {
     if (!this.ends.list[state.replica]!.known || !state.viewDurable) return;
     if (this.ends.known < this.parts.watch.viewChangeQuorum) return;
     if (state.superblock.syncing) {
-      // Otherwise the view times out. If every such replica gave way at once, view changes would never end.
-      if (this.peersAhead !== 0) this.enter(state.view + 1, "this replica is still syncing");
+      // With room, the sync may end before the view times out. If equals gave way, view changes would never end.
+      if (this.parts.fitness.lacksRoom && this.peersAhead !== 0)
+        this.enter(state.view + 1, "this replica is syncing on a full disk");
       return;
     }
     if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) {
