@@ -100,6 +100,10 @@ const searches = {
   "fresh-seeds": simulate("fresh"),
 };
 
+/** Each takes about an hour on one core. As stages of their own, they need no repeat when another file fails. */
+const longestFiles = { "books-model": "test/books/model.test.ts", life: "test/life/life.test.ts" };
+const withoutLongest = Object.values(longestFiles).map((path) => `--exclude=${path}`);
+
 const shards = Array.from({ length: 6 }, (_, index) => index + 1);
 const stages = {
   nightly: { tests: () => vitest("", []), ...searches },
@@ -108,8 +112,11 @@ const stages = {
     ...Object.fromEntries(
       shards.map((shard) => [
         `tests-${shard}`,
-        () => vitest("", [`--shard=${shard}/${shards.length}`]),
+        () => vitest("", [`--shard=${shard}/${shards.length}`, ...withoutLongest]),
       ]),
+    ),
+    ...Object.fromEntries(
+      Object.entries(longestFiles).map(([name, path]) => [name, () => vitest("", [path])]),
     ),
     ...searches,
     "wine-clone": script("systems/wine-clone.mjs"),
