@@ -171,6 +171,10 @@ class Opening {
         },
         ask: () => replica.questions.askCheckpoint(),
         reopenAt: (view) => replica.stateSync.beginOpening(view),
+        isLeftBehind: () =>
+          replica.lacksRoom &&
+          replica.commitMax >=
+            superblock.checkpointOp + 2 * superblock.formatOptions.checkpointInterval,
         isStopped,
       },
       (error) => {

@@ -58,6 +58,7 @@ import { StateSync } from "./repair/state-sync.ts";
 import { ReplayLimit } from "./replay-limit.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { ReplicaState, Status } from "./replica-state.ts";
+import { SessionReserve } from "./session-reserve.ts";
 import { TakingOver } from "./view/taking-over.ts";
 import { ViewAnswers } from "./view/view-answers.ts";
 import { ViewChange } from "./view/view-change.ts";
@@ -84,6 +85,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly execution: Execution;
   readonly primary: Primary;
   readonly pulses: Pulses;
+  private readonly sessionReserve: SessionReserve;
   readonly replayLimit: ReplayLimit;
   readonly follower: Follower;
   readonly fitness: Fitness;
@@ -139,6 +141,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.execution = new Execution(this, options);
     this.primary = new Primary(this, options);
     this.pulses = new Pulses(this);
+    this.sessionReserve = new SessionReserve(this, options.checkpointInterval);
     this.follower = new Follower(this, options);
     this.fitness = new Fitness(this, options);
     this.followers = new Followers(this, options.checkpointInterval);
@@ -626,5 +629,6 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.follower.tick();
     this.takingOver.run();
     this.replayLimit.tick();
+    this.sessionReserve.tick();
   }
 }

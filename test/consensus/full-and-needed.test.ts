@@ -4,6 +4,7 @@ import { Command } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
 import { commandOf, otherClient, reach, replaceFile, votes, wait } from "./schedules.ts";
 import { writeFor } from "./sick.ts";
@@ -63,6 +64,39 @@ test("with one follower long full and the other down, new clients do not end the
   const { op, commitMax } = cluster.primary!.replica;
   expect(op).toBe(commitMax);
   cluster.lookUp();
+});
+
+test.each(firstInCi(1, [5, 0, 1, 2, 3, 4]))(
+  "a new client gets a session beside a long full follower, if the primary fails at op %i of an interval",
+  (place) => {
+    const cluster = withFullFollower();
+    const primary = cluster.primary!;
+    cluster.askTimes(checkpointInterval);
+    while (primary.replica.op % checkpointInterval !== place) cluster.ask();
+    const { op } = primary.replica;
+    wait(cluster, 4);
+    expect(primary.replica.op - op).toBe([1, 0, 0, 0, 0, 2][place]);
+    primary.stop();
+    wait(cluster, 4);
+    const visitor = new TestClient(2);
+    cluster.others.push(visitor);
+    cluster.primary!.receive(visitor.register(), fromClient);
+    reach(cluster, () => visitor.inFlight === null, 1);
+    expect(cluster.nodes[0]!.replica.superblock.syncing).toBe(true);
+  },
+);
+
+test("the log stays at the end of an interval while the followers are open or down", () => {
+  const cluster = new Cluster(3);
+  cluster.ask();
+  wait(cluster, 2);
+  cluster.nodes[0]!.stop();
+  wait(cluster, 4);
+  const { replica } = cluster.primary!;
+  while (replica.op % checkpointInterval !== 0) cluster.ask();
+  const { op } = replica;
+  wait(cluster, 3);
+  expect(replica.op).toBe(op);
 });
 
 test("a write and a pulse that lose their quorum to a full follower hold up no read", () => {

@@ -19,7 +19,8 @@
  * its requirement with each complete checkpoint that it abandons.
  *
  * If the cluster needs this replica meanwhile, it joins with its journal, which *pins* the checkpoint. Another move then
- * reopens the replica, because the journal's ring of live ops begins at the checkpoint.
+ * reopens the replica, because the journal's ring of live ops begins at the checkpoint. On a full disk it
+ * moves although it cannot fetch, because an old checkpoint would keep it from acknowledging new sessions.
  *
  * Invariants:
  * - Only an update of the superblock keeps the replica from joining. Abandoning a fetch does not: it waits for the
@@ -71,6 +72,8 @@ interface CheckpointFetchingOptions {
   readonly ask: () => void;
   /** Stops the replica and moves it to the checkpoint of this `view`. */
   readonly reopenAt: (view: Message) => void;
+  /** The disk is full, and the checkpoint is too old for the replica to acknowledge another op. */
+  readonly isLeftBehind: () => boolean;
   /** A stop was asked for. */
   readonly isStopped: () => boolean;
 }
@@ -147,17 +150,21 @@ export class CheckpointFetching {
     return this.whole ? 100 : this.fetch.percent;
   }
 
+  /** Once pinned, a move does not wait for the old fetch, because reopening ends its writes. */
+  private get isBusy(): boolean {
+    return this.moving || (this.abandoning && !this.pinned);
+  }
+
   /** Every 10 ms. */
   tick(): void {
-    const { blocks } = this.options;
-    if (this.moving || this.abandoning) return;
+    if (this.isBusy) return;
     if (this.whole) {
       if (this.mayOpen()) {
         this.complete();
         return;
       }
       this.ticksWhole += 1;
-    } else if (!this.fetch.reading || !(blocks.isDenied || blocks.stuckTicks >= stuckTicks)) {
+    } else if (!this.needsNewer) {
       return;
     }
     if (this.ticksToAsk > 0) {
@@ -167,6 +174,13 @@ export class CheckpointFetching {
     this.options.ask();
     this.ticksToAsk = this.askTicks - 1;
     this.askTicks = Math.min(askTicksMax, 2 * this.askTicks);
+  }
+
+  /** For an incomplete checkpoint. On a full disk, the replica asks for no more blocks, so none is denied or late. */
+  private get needsNewer(): boolean {
+    const { blocks, isLeftBehind } = this.options;
+    if (this.pinned && isLeftBehind()) return true;
+    return this.fetch.reading && (blocks.isDenied || blocks.stuckTicks >= stuckTicks);
   }
 
   /** Whether to open the complete checkpoint instead of waiting for a newer one. */
@@ -192,12 +206,11 @@ export class CheckpointFetching {
 
   /** A peer has answered the request for its checkpoint. */
   onCheckpoint(view: Message): void {
-    const { superblock, blocks } = this.options;
-    if (this.moving || this.abandoning) return;
-    if (!this.whole && !this.fetch.reading) return;
+    const { superblock } = this.options;
+    if (this.isBusy) return;
     if (this.whole) this.head = Math.max(this.head, u64ReadNumber(view.words, viewHeader.word.op));
     if (!acceptsCheckpoint(superblock, view)) return;
-    if (this.whole ? !this.isFreshEnough : blocks.isDenied || blocks.stuckTicks >= stuckTicks) {
+    if (this.whole ? !this.isFreshEnough : this.needsNewer) {
       if (this.pinned) this.options.reopenAt(view);
       else this.move(view);
     }
