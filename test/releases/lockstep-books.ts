@@ -44,7 +44,8 @@ import { lockstepRequests, type TimedRequest } from "./lockstep-requests.ts";
 export type Steps<T = void> = Generator<TimedRequest, T, Uint8Array>;
 
 export const Level4Operation = { readFeed: 243, copyAccounts: 244, copyTransfers: 245 } as const;
-const [listBooks, feedAtPosition, feedAtEnd] = [40, 48, 49];
+export const listBooks = 40;
+const [feedAtPosition, feedAtEnd] = [48, 49];
 export const [held, exact, newest] = [1, 2, 4];
 export const [usd, jpy, eth] = [0, 1, 2];
 

@@ -168,7 +168,7 @@ export class Level5Requests extends BookRequests {
   }
 
   /** Each works on the totals if they are behind, and is idle otherwise. */
-  private *pulses(count: number): Steps {
+  protected *pulses(count: number): Steps {
     for (let pulse = 0; pulse < count; pulse += 1)
       yield* this.request(Operation.pulse, new Uint8Array(0));
   }
@@ -182,7 +182,7 @@ export class Level5Requests extends BookRequests {
     return this.cases(BookOperation.post, cases, whole);
   }
 
-  private change(...cases: Case[]): Steps {
+  protected change(...cases: Case[]): Steps {
     return this.cases(BookOperation.change, cases);
   }
 
@@ -487,7 +487,7 @@ export class Level5Requests extends BookRequests {
   }
 
   /** Three books reach their limit on groups, and the fourth reaches the ledger's. */
-  private *manyGroups(): Steps {
+  protected *manyGroups(): Steps {
     const currencies = Object.fromEntries(repeat(250, (index) => [`C${index}`, 0]));
     const accounts = Object.fromEntries(repeat(72, (index) => [`a${index}`, { type: "asset" }]));
     for (const book of ["one", "two", "three", "four"]) {

@@ -6,43 +6,23 @@
  */
 import { beforeAll, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
-import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
-import { StorageEngine } from "../../src/storage/engine.ts";
 import { nightlyTest } from "../support/sweeps.ts";
 import { digestOf, releasedLedger, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
 import { maskRead } from "./lockstep-level-5.ts";
 import { Level6Requests } from "./lockstep-level-6.ts";
+import { opRowsMax, type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = "653f77aabe4c2182009fc25010690489";
 
 const upgrades = new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]);
-const opRowsMax = 8192;
 
-function run(how: "twins" | "kernels and restarts") {
-  let engine!: StorageEngine;
-  let kernelEntries = 0;
-  const addon = how === "twins" ? null : loadAddon();
-  const bookEntries: NonNullable<typeof addon>["bookEntries"] = (...call) => {
-    const booked = addon!.bookEntries(...call);
-    if (engine.settings.level.number === 6) kernelEntries += booked;
-    return booked;
-  };
+function run(how: Way) {
+  const { options, seen } = wayOf(how, 6);
   const requests = new Level6Requests();
-  const lines = transcript(requests.all(), {
-    upgrades,
-    releases: [{ StorageEngine, StateMachine }],
-    restartCheckpoints: how === "twins" ? Number.POSITIVE_INFINITY : 13,
-    machine: { kernels: addon && Object.create(addon, { bookEntries: { value: bookEntries } }) },
-    engine: { opRowsMax, rowKernels: addon ?? portableRowKernels },
-    onEngine: (opened) => {
-      engine = opened;
-    },
-    maskRead,
-  });
-  return { lines, requests, kernelEntries };
+  const lines = transcript(requests.all(), { ...options, upgrades });
+  return { lines, requests, ...seen };
 }
 
 let twins: ReturnType<typeof run>;

@@ -4,7 +4,7 @@
  *
  * A log has only valid requests. test/books/bundles.test.ts fixes which bundles are valid.
  *
- * Never change what this file generates: the pinned digest depends on it. Limits are written as numbers
+ * Never change what this file generates: the digests from level 6 on depend on it. Limits are written as numbers
  * here, so that a changed constant changes a result and not a request.
  */
 import { deepStrictEqual } from "node:assert";
@@ -51,7 +51,7 @@ type Outcomes = (Status[] | null)[];
 
 const [bounds, version, branch] = [3, 4, 8];
 const whole = { rows: rowsMax };
-const sale = { lines: [line("bank", "capital", 7n)] };
+export const sale = { lines: [line("bank", "capital", 7n)] };
 
 /** In the first book, the accounts below these names share a term. */
 const collidingNames = ["2yj2k", "ldd6l"] as const;
@@ -73,7 +73,7 @@ function listOf(items: Item[]): Item[] {
   }));
 }
 
-function listed(...cases: Case[]): Case[] {
+export function listed(...cases: Case[]): Case[] {
   return listOf(cases.map(([, item]) => item)).map((item, at) => [cases[at]![0], item]);
 }
 
@@ -81,11 +81,11 @@ function guard(name: string, min: bigint, max = min, currency = usd): Expectatio
   return { account: `${currency} ${name}`, flags: branch | bounds, version: 0n, min, max };
 }
 
-const guarded = (key: string, ...expectations: Expectation[]): Item =>
+export const guarded = (key: string, ...expectations: Expectation[]): Item =>
   post(key, { ...sale, expectations });
 
 /** Each line stops at the branch that so many parts of its `upTo` account name. */
-const onBranches = (...depths: number[]) => ({
+export const onBranches = (...depths: number[]) => ({
   onBranches: true,
   free: [{ kind: lineBranchesKind, content: depths }],
 });
@@ -97,7 +97,7 @@ const fan = (name: string, count: number): Line[] =>
 export class Level6Requests extends Level5Requests {
   /** What the bundles of random days have answered, for the test to check. */
   readonly bundled = new Set<Status | "omitted">();
-  private hasMarks = false;
+  protected hasMarks = false;
 
   override *all(): Steps {
     yield* this.opening();
@@ -125,7 +125,7 @@ export class Level6Requests extends Level5Requests {
     yield* this.everyRead();
   }
 
-  private section(operation: number, items: Item[], head: Partial<BookRequest> = {}): Section {
+  protected section(operation: number, items: Item[], head: Partial<BookRequest> = {}): Section {
     return { operation, body: encodeBookRequest(this.requestOf(items, { rows: 15, ...head })) };
   }
 
@@ -443,7 +443,7 @@ export class Level6Requests extends Level5Requests {
     return items.length === 1 ? items : listOf(items);
   }
 
-  private *randomBundles(): Steps {
+  protected *randomBundles(): Steps {
     const { random } = this;
     const head = () => ({
       book: this.any(["main", "main", "side"]),

@@ -32,6 +32,8 @@ export interface TimedRequest {
   readonly nowNs: bigint;
   /** An `upgrade` op that precedes it. */
   readonly upgrade?: FormatSettings;
+  /** Only for lockstep-prepares.ts: `body` is a whole prepare, and `nowNs` its timestamp. */
+  readonly isPrepare?: boolean;
 }
 
 const startNs = 1_700_000_000_000_000_000n;

@@ -38,6 +38,7 @@ const pinned: readonly (readonly [level: number, digest: string])[] = [
   [4, "47d852f98a28aa8534ff65ffd113c09a"],
   [5, "d5cadddbd20ad7224110425b87ab70af"],
   [6, "4b1779edbdd547292f4ec649fa372c87"],
+  [7, "e208bd5a783d9055eeddddc6abfe4ef0"],
 ];
 /** Of the requests that only level 4 knows. */
 const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";

@@ -62,7 +62,7 @@ export interface LockstepOptions {
 
 const checkpointInterval = 8;
 const runs = { barOps: 4, cutRows: 120, blockEntriesShort: 600, blockEntriesLong: 400 };
-const cluster = Uint32Array.of(0x10c5, 0x57e9, 0, 1);
+export const cluster = Uint32Array.of(0x10c5, 0x57e9, 0, 1);
 
 const reply = new Uint32Array(messageSizeMax / 4);
 const replyBytes = new Uint8Array(reply.buffer);
@@ -75,44 +75,46 @@ export function transcript(
   requests: Iterable<TimedRequest, unknown, Uint8Array>,
   options: LockstepOptions,
 ): string[] {
-  const run = new Run(options);
-  const source = requests[Symbol.iterator]();
-  for (let index = 0, next = source.next(); !next.done; index += 1) {
-    const settings = next.value.upgrade ?? options.upgrades?.get(index);
-    if (settings !== undefined) run.upgrade(settings);
-    next = source.next(run.request(next.value));
-  }
-  run.finishCheckpoint();
-  return run.lines;
+  return new Run(options).play(requests);
 }
 
 export function digestOf(data: string | Uint8Array): string {
   return createHash("sha256").update(data).digest("hex").slice(0, 32);
 }
 
-class Run {
-  readonly lines: string[] = [];
+export class Run {
+  private readonly lines: string[] = [];
   private readonly file = new MemoryFile(1);
   private readonly root = new Uint32Array(rootWords);
-  private engine!: StorageEngine;
-  private machine!: StateMachine;
+  protected engine!: StorageEngine;
+  protected machine!: StateMachine;
   private code!: LedgerCode;
   private starts = 0;
-  private op = 0;
-  private lastNs = 0n;
+  protected op = 0;
+  protected lastNs = 0n;
   /** The op of the checkpoint that is being written, or 0. */
   private frozenOp = 0;
 
-  constructor(private readonly options: LockstepOptions) {
+  constructor(private readonly options: LockstepOptions) {}
+
+  play(requests: Iterable<TimedRequest, unknown, Uint8Array>): string[] {
     this.start();
+    const source = requests[Symbol.iterator]();
+    for (let index = 0, next = source.next(); !next.done; index += 1) {
+      const settings = next.value.upgrade ?? this.options.upgrades?.get(index);
+      if (settings !== undefined) this.upgrade(settings);
+      next = source.next(this.request(next.value));
+    }
+    this.finishCheckpoint();
+    return this.lines;
   }
 
-  upgrade(settings: FormatSettings): void {
+  private upgrade(settings: FormatSettings): void {
     this.machine.configure(settings);
     this.endOp(`upgrade to level ${settings.level.number}`);
   }
 
-  request({ operation, body, nowNs }: TimedRequest): Uint8Array {
+  protected request({ operation, body, nowNs }: TimedRequest): Uint8Array {
     // The pulse is stamped before the imported events of the request.
     const pulseNs = nowNs - 200_000_000n;
     while (this.machine.pulseDue(low(pulseNs), high(pulseNs))) {
@@ -147,16 +149,17 @@ class Run {
     return answer;
   }
 
-  private endOp(text: string): void {
+  protected endOp(text: string): void {
     this.op += 1;
-    const { op, engine, machine } = this;
+    const { op, engine } = this;
     this.lines.push(`op ${op}: ${text}`);
     this.wait((onDone) => engine.compact(op, onDone));
     if (op % checkpointInterval !== 0) return;
     this.finishCheckpoint();
-    const words = new Uint32Array(machine.snapshotWords);
-    machine.snapshot(words, 0);
-    engine.freeze(op, [{ words, length: words.length * 4 }]);
+    engine.freeze(
+      op,
+      this.trailers().map((words) => ({ words, length: words.length * 4 })),
+    );
     this.frozenOp = op;
     if ((op / checkpointInterval) % this.options.restartCheckpoints !== 0) return;
     this.durable();
@@ -164,8 +167,14 @@ class Run {
     this.start();
   }
 
+  protected trailers(): Uint32Array[] {
+    const words = new Uint32Array(this.machine.snapshotWords);
+    this.machine.snapshot(words, 0);
+    return [words];
+  }
+
   /** Its line stands at the same place, whether or not a restart has completed it early. */
-  finishCheckpoint(): void {
+  private finishCheckpoint(): void {
     if (this.frozenOp !== 0) this.durable();
     this.lines.push(`root: ${Buffer.from(this.root.buffer).toString("hex").replace(/0+$/, "")}`);
   }
@@ -178,7 +187,7 @@ class Run {
     this.frozenOp = 0;
   }
 
-  private start(): void {
+  protected start(): void {
     const { releases, onEngine, cutRows = runs.cutRows } = this.options;
     const code = releases[this.starts % releases.length]!;
     this.starts += 1;
@@ -223,7 +232,7 @@ class Run {
   }
 
   /** @param begin - Returns true if it is done at once. */
-  private wait(begin: (onDone: () => void) => boolean | undefined): void {
+  protected wait(begin: (onDone: () => void) => boolean | undefined): void {
     let done = false;
     const atOnce = begin(() => {
       done = true;
