@@ -1,0 +1,266 @@
+// @module-tag nightly
+/**
+ * Follows "Upgrading from 0.4.0" of the changelog under load: three replicas, a following backup, a gateway, a feed to
+ * stdout and one to PostgreSQL. The steps replace the gateway and the feeds after the raise, so the old ones also work
+ * at the new level. The operator forgets a second backup, which must stop there and say why.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { readCatalog, restorableTime } from "../../src/backup/catalog.ts";
+import { type Books, openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
+import type { ClusterStatus } from "../../src/tools/status/judge.ts";
+import { filesOf, now, statusOf } from "../backup/backups.ts";
+import { all, chart } from "../books/shop.ts";
+import { allEvents, fails, newPath, succeeds } from "../feeds/harness.ts";
+import { Child, Postgres } from "../feeds/services.ts";
+import { type Library, releasedLibrary } from "../releases/modules.ts";
+import { releasedLevel, releasedMain } from "../releases/released.ts";
+import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { untilLevel } from "../support/processes/levels.ts";
+import {
+  cleanUp,
+  mainScript,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
+import { Load, postOverHttp } from "./upgrade-load.ts";
+
+afterAll(cleanUp);
+
+const release = "6217dd75";
+const oldMain = releasedMain(release);
+
+const run = (main: string, ...args: string[]) => new Child(process.execPath, [main, ...args], {});
+
+/** A program that starts in the old release, and keeps its options in the new one. */
+class Service {
+  readonly old: Child;
+  child: Child;
+
+  constructor(private readonly args: readonly string[]) {
+    this.old = run(oldMain, ...args);
+    this.child = this.old;
+  }
+
+  async stop(): Promise<void> {
+    expect(this.child.hasEnded, this.child.stderr).toBe(false);
+    expect(await this.child.stop(), this.child.stderr).toBe(0);
+  }
+
+  async restart(): Promise<void> {
+    await this.stop();
+    this.startNew();
+  }
+
+  startNew(): void {
+    this.child = run(mainScript, ...this.args);
+  }
+}
+
+async function connect(ports: readonly number[], library: Library = { createClient, openBooks }) {
+  const client = library.createClient({ cluster_id: 0n, replica_addresses: ports });
+  onTestFinished(() => client.destroy());
+  return { client, books: await library.openBooks(client) };
+}
+
+/** Asks the old command, which the steps replace late. Resolves with the primary. */
+async function untilReady(cluster: ClusterProcesses): Promise<number> {
+  let primary = -1;
+  async function isReady(): Promise<boolean> {
+    const status = run(oldMain, "status", "--json", `--addresses=${cluster.addresses}`);
+    await status.ended;
+    const { replicas } = JSON.parse(status.stdout) as ClusterStatus;
+    primary = replicas.findIndex(({ role }) => role === "primary");
+    return primary !== -1 && replicas.every(({ health }) => health === "ready");
+  }
+  await until(isReady, () => cluster.allLogs);
+  return primary;
+}
+
+function untilCurrent({ child }: Service, folder: string): Promise<void> {
+  const time = now();
+  return child.until(async () => (restorableTime(await readCatalog(folder)) ?? 0n) >= time);
+}
+
+async function entriesOf(books: Books) {
+  return (await all(books.records())).filter((record) => record.type === "entry");
+}
+
+/** Restores with today's command, and serves the files with `main`. */
+async function withRestored(
+  args: readonly string[],
+  main: string,
+  use: (books: Books) => Promise<void>,
+): Promise<void> {
+  const ports = await freePorts(3);
+  const folder = temporaryFolder();
+  const files = ports.map((_, replica) => join(folder, `${replica}.pacioli`));
+  await succeeds(run(mainScript, "restore", ...args, ...files));
+  const options = { main, addresses: ports.join() };
+  const servers = await Promise.all(files.map((file) => ServerProcess.start(file, options)));
+  const { client, books } = await connect(ports);
+  await use(books);
+  client.destroy();
+  await Promise.all(servers.map((server) => server.kill()));
+}
+
+test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a backup", async () => {
+  const postgres = await Postgres.create();
+  onTestFinished(() => postgres.kill());
+  const database = await postgres.connect();
+  const sql = async (text: string) => (await database.query({ text, rowMode: "array" })).rows;
+  await sql("set search_path = pacioli");
+
+  // These journals are tiny. With the option, a restarted replica keeps its ops however late the backup reconnects.
+  const cluster = await ClusterProcesses.start(3, {
+    release: { name: release, main: oldMain },
+    args: ["--backup-spool=64MiB"],
+  });
+  const { ports } = cluster;
+  await untilLevel(ports, releasedLevel[release]);
+  const old = await connect(ports, releasedLibrary(release));
+  await old.books.define(chart);
+  const { client, books } = await connect(ports);
+
+  const at = `--addresses=${cluster.addresses}`;
+  const listen = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const [folder, forgottenFolder] = [newPath(), newPath()];
+  const follow = ["backup", at, "--follow", "--interval=200ms"];
+  // Frequent bases also shorten the wait until files are joined.
+  const backup = new Service([...follow, "--base-every=10s", folder]);
+  const forgotten = new Service([...follow, forgottenFolder]);
+  const gateway = new Service(["gateway", at, `--listen=${listen}`]);
+  const feed = new Service(["feed", at, "--to=stdout", `--cursor-file=${newPath()}`]);
+  const sqlFeed = new Service(["feed", at, `--to=${postgres.url()}`]);
+  for (const { child } of [backup, forgotten]) await child.says("is complete");
+  await gateway.child.says(listen);
+  await sqlFeed.child.says("delivering to");
+
+  const routes = { http: postOverHttp(`http://${listen}`), old: old.books.post, new: books.post };
+  const load = new Load({ ...routes });
+
+  async function untilCopied(): Promise<void> {
+    const events = await allEvents(client);
+    await untilCurrent(backup, folder);
+    await feed.child.says(`"${events.at(-1)!.id}"`);
+    const lastRecord = events.findLastIndex(({ type }) => type === "record") + 1;
+    await sqlFeed.child.until(
+      async () => (await sql("select max(seq)::int from records"))[0]![0] >= lastRecord,
+    );
+  }
+  async function untilAllWork(): Promise<void> {
+    await load.untilMore();
+    await untilCopied();
+  }
+
+  // Step 1: the backup is current.
+  await untilAllWork();
+  await succeeds(run(oldMain, "backup", "status", folder));
+  const early = load.acknowledged.slice(0, 30);
+  async function expectRetries(through = Object.values(routes)): Promise<void> {
+    for (const post of through) {
+      const results = await Promise.all(early.map(({ key, entry }) => post(key, entry)));
+      // A retry shows a hold's present state.
+      expect(results).toMatchObject(
+        early.map(({ result: { state, remaining, ...fixed } }) => ({ ...fixed, replayed: true })),
+      );
+    }
+  }
+
+  // Step 2: the backup. It gets enough files of 0.4.0 to join some.
+  await backup.child.until(() => filesOf(folder, "log").length >= 10);
+  const oldFiles = filesOf(folder, "log");
+  await backup.restart();
+  await untilAllWork();
+
+  // Step 3: one replica at a time, and the primary last.
+  async function upgradeReplica(replica: number): Promise<void> {
+    await untilCurrent(forgotten, forgottenFolder);
+    await cluster.end(replica, "stop");
+    await load.untilMore();
+    await cluster.startReplica(replica, cluster.addresses, { main: mainScript });
+    await untilReady(cluster);
+    await untilAllWork();
+  }
+  const primary = await untilReady(cluster);
+  for (const replica of ports.keys()) if (replica !== primary) await upgradeReplica(replica);
+  const keysMin = load.keys;
+  await load.untilMore();
+  const beforeRaise = new Date().toISOString();
+  await load.untilMore();
+  const keysMax = load.keys;
+  await upgradeReplica(primary);
+  await untilLevel(ports, levelLatest.number);
+
+  await fails(forgotten.child, "run the backup with the release of the replicas");
+  forgotten.startNew();
+  await expectRetries();
+  await untilAllWork();
+
+  // Step 4: the gateway, the feeds and the application.
+  for (const service of [gateway, feed, sqlFeed]) {
+    await service.restart();
+    await untilAllWork();
+  }
+  load.callers["old"] = (await connect(ports)).books.post;
+
+  // Step 6: the new view.
+  const view = () => sql("select pg_get_viewdef('reversible_lines')");
+  const oldView = await view();
+  await sql("drop view reversible_lines");
+  await sqlFeed.restart();
+  await untilAllWork();
+  expect(await view()).not.toEqual(oldView);
+
+  await expectRetries();
+  await load.stop();
+  await load.expectBalances(books, load.keys);
+  const entries = await entriesOf(books);
+  expect(entries.map(({ key }) => key).sort()).toEqual(load.keys.sort());
+
+  await untilCopied();
+  await untilCurrent(forgotten, forgottenFolder);
+  // Only joining removes files here.
+  await backup.child.until(() => !oldFiles.every((file) => existsSync(file)));
+  for (const service of [backup, forgotten, gateway, feed, sqlFeed]) await service.stop();
+
+  // Each feed has every event once, and in order.
+  const events = await allEvents(client);
+  const printed = feed.old.stdout + feed.child.stdout;
+  expect(printed).toBe(await succeeds(run(mainScript, "feed", at, "--to=stdout", "--once")));
+  expect(printed.trim().split("\n")).toHaveLength(events.length);
+  expect(
+    await sql(`select seq::int, 'account', timestamp from accounts
+      union all select seq::int, 'transfer', timestamp from transfers
+      union all select seq::int, 'expiry', timestamp from expiries
+      union all select seq::int, 'record', timestamp from records order by 1`),
+  ).toEqual(events.map(({ type, timestamp }, index) => [index + 1, type, `${timestamp}`]));
+  expect(await sql("select key, state from entry_details order by seq")).toEqual(
+    entries.map(({ key, entry }) => [key, entry.hold ? "expired" : "posted"]),
+  );
+  await cluster.stop();
+
+  // The forgotten backup has no later base, so its restore replays the whole upgrade.
+  for (const each of [folder, forgottenFolder]) {
+    expect(await statusOf(each)).toMatchObject({ status: 0, gaps: 0, losses: [] });
+    await succeeds(run(mainScript, "backup", "verify", each));
+    await withRestored([`--from=${each}`], mainScript, async (restored) => {
+      await expectRetries([restored.post]);
+      expect(await entriesOf(restored)).toEqual(entries);
+      await load.expectBalances(restored, load.keys);
+    });
+  }
+
+  // The way back: 0.4.0 serves a moment before the raise.
+  await withRestored([`--from=${folder}`, `--until=${beforeRaise}`], oldMain, async (restored) => {
+    const kept = await entriesOf(restored);
+    const keys = kept.map(({ key }) => key);
+    expect(kept).toEqual(entries.slice(0, kept.length));
+    expect(keys).toEqual(expect.arrayContaining(keysMin));
+    expect(keysMax).toEqual(expect.arrayContaining(keys));
+    await load.expectBalances(restored, keys);
+  });
+});
