@@ -42,8 +42,6 @@ export const CloseCause = {
   idle: 18,
   /** The client's session has ended, and the client has been idle for a long time. */
   sessionEnded: 19,
-  /** A replica connects from a new address, after two processes have run with its index. */
-  doubled: 20,
 } as const;
 
 const closeTexts = [
@@ -67,7 +65,6 @@ const closeTexts = [
   "shutting down",
   "idle without a session, and connections ran out",
   "the client's session has ended",
-  "two processes have run as this replica",
 ];
 
 assert(Object.keys(CloseCause).length === closeCauseCount, "every close cause has a counter");

@@ -14,15 +14,12 @@
  * - A client's replies go to one connection (`routed`): the one that pinged last, else the first
  *   that sent a request; `clients` maps exactly the clients of the routed connections.
  * - `replicas[i]` is the open connection whose peer is replica i, if there is one.
- * - A higher replica connects only from a new address, and never displaces one that answers at its known address. If both
- *   have run at once, the new one may have an outdated copy of the file. It then gets in only as a file without a vote.
  */
 import { assert } from "../core/assert.ts";
 import { u128Copy, u128Equal, u128IsZero } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { isStatusPing } from "../wire/cluster-size.ts";
 import { Command, frame, pingClientHeader, requestHeader } from "../wire/header.ts";
-import { pingHeader } from "../wire/replica-headers.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { CloseCause } from "./causes.ts";
 import { type Connection, Peer } from "./connection.ts";
@@ -75,16 +72,11 @@ export class PeerDirectory {
   /** Connection index per client id. */
   private readonly clients: U128Map;
   private readonly replicas: (Connection | null)[] = [];
-  /** By replica: how many messages its connection had brought when another was last refused. 0: none was. */
-  private readonly contestedAt: Float64Array;
-  /** Bit r: two processes have run as replica r. */
-  private doubled = 0;
 
   constructor(connections: readonly Connection[], options: PeerDirectoryOptions) {
     this.connections = connections;
     this.options = options;
     this.clients = new U128Map(connections.length);
-    this.contestedAt = new Float64Array(options.replicaCount);
     for (let index = 0; index < options.replicaCount; index += 1) this.replicas.push(null);
   }
 
@@ -106,7 +98,7 @@ export class PeerDirectory {
     if (command === Command.request) return this.identifyByRequest(connection, message.words);
     if (command === Command.pingClient) return this.identifyByPing(connection, message.words);
     if (!namesSender(command)) return true;
-    return this.identifyAsReplica(connection, message);
+    return this.identifyAsReplica(connection, message.bytes[frame.at.replica]!);
   }
 
   /** Marks the peer as `replica`, because it was dialled or identified itself. Replaces its older connection. */
@@ -116,7 +108,6 @@ export class PeerDirectory {
     connection.peer = Peer.replica;
     connection.replica = replica;
     this.replicas[replica] = connection;
-    this.contestedAt[replica] = 0;
   }
 
   /** The connection closes. It keeps its identity, for the log. */
@@ -165,8 +156,7 @@ export class PeerDirectory {
     return true;
   }
 
-  private identifyAsReplica(connection: Connection, message: Message): boolean {
-    const replica = message.bytes[frame.at.replica]!;
+  private identifyAsReplica(connection: Connection, replica: number): boolean {
     const own = this.options.replica;
     connection.stated.replica = replica;
     if (replica >= this.options.replicaCount || replica === own) {
@@ -174,13 +164,11 @@ export class PeerDirectory {
       return false;
     }
     if (connection.peer === Peer.replica && replica === connection.replica) return true;
-    if (connection.peer === Peer.replica || connection.peer === Peer.client) {
+    // A higher replica connects only from a new address. That never displaces one that answers at its known address.
+    const known = this.replica(replica);
+    const isAtKnownAddress = replica > own && known?.dialled === true && known.messages > 0;
+    if (connection.peer === Peer.replica || connection.peer === Peer.client || isAtKnownAddress) {
       connection.close(CloseCause.peerContradiction);
-      return false;
-    }
-    const refusal = replica > own ? this.judgeNewAddress(replica, message) : null;
-    if (refusal !== null) {
-      connection.close(refusal);
       return false;
     }
     if (connection.peer === Peer.clientLikely) {
@@ -189,22 +177,6 @@ export class PeerDirectory {
     }
     this.becomeReplica(connection, replica);
     return true;
-  }
-
-  /** Returns why to close the connection that a higher replica has opened with this message, or null. */
-  private judgeNewAddress(replica: number, { command, bytes }: Message): number | null {
-    const bit = 1 << replica;
-    const isRebuilding = command === Command.ping && bytes[pingHeader.at.voteless] === 1;
-    const known = this.replica(replica);
-    if (known?.dialled === true && known.messages > 0) {
-      // One refusal proves nothing: both sides may have dialled at once, or the old machine may be gone.
-      const before = this.contestedAt[replica]!;
-      if (before !== 0 && known.messages > before) this.doubled |= bit;
-      this.contestedAt[replica] = known.messages;
-      return CloseCause.peerContradiction;
-    }
-    if (isRebuilding) this.doubled &= ~bit;
-    return (this.doubled & bit) === 0 ? null : CloseCause.doubled;
   }
 
   /** Treats an unknown peer as a client. Returns false if there are too many and its connection was closed. */

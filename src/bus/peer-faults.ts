@@ -75,11 +75,6 @@ export class PeerFaults {
       case CloseCause.replicaIndex:
       case CloseCause.peerContradiction:
         return this.otherIndex(connection);
-      case CloseCause.doubled:
-        return (
-          `replica ${connection.stated.replica} has run at two addresses at once, so a copy of its file may lack ` +
-          "acknowledged writes; stop the old process, and create the new one's file with 'pacioli recover'."
-        );
       case CloseCause.replaced:
         return connection.peer === Peer.replica ? this.replaced(connection.replica, ticks) : null;
       case CloseCause.peerClosed:

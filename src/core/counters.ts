@@ -13,7 +13,7 @@
  */
 
 /** Sizes of `CloseCause` and `DropCause`; bus/causes.ts asserts them. */
-export const closeCauseCount = 21;
+export const closeCauseCount = 20;
 export const dropCauseCount = 5;
 
 export class BusCounters {

@@ -7,9 +7,8 @@ import { sendQueueReplicaMax } from "../../src/bus/send-queue.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
-import { pingHeader } from "../../src/wire/replica-headers.ts";
 import { hex } from "../wire/bytes.ts";
-import { BusHarness, changed, internal, ping } from "./bus-harness.ts";
+import { BusHarness, internal, ping } from "./bus-harness.ts";
 import { FakeIo } from "./fake-io.ts";
 
 const hosts = [3001, 3002, 3003].map((port) => ({ host: "127.0.0.1", port }));
@@ -115,52 +114,6 @@ describe("a replica at a new address", () => {
     expect(all[2]!.lost).toEqual([]);
     expect(all[3]!.delivered).toEqual([]);
     for (const harness of all) harness.close();
-  });
-
-  /** The moved replica pings on every connection that it has, and the others answer. */
-  function knock(moved: BusHarness, others: BusHarness[], voteless: number): void {
-    const { bytes } = changed(internal(Command.ping, 2), (frame) => {
-      frame.bytes[pingHeader.at.voteless] = voteless;
-    });
-    for (let round = 0; round < 40; round += 1) {
-      const message = moved.pool.get(bytes.length)!;
-      message.bytes.set(bytes);
-      for (const [at, other] of others.entries()) {
-        moved.bus.sendToReplica(at, message);
-        if (other.bus.isReplicaConnected(2)) send(other, 2, at, 0);
-      }
-      moved.pool.unref(message);
-      run([...others, moved], 50);
-    }
-  }
-
-  test("needs a rebuilt file once it has run beside the old process, whose writes a copy would lack", () => {
-    const io = new FakeIo(new Prng(1));
-    const all = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    talk(all);
-    const moved = movedTo(io, 3009);
-    talk([...all, moved]);
-    all.pop()!.close();
-    knock(moved, all, 0);
-    expect(moved.delivered).toEqual([]);
-    expect(all[0]!.lines).toContainEqual(expect.stringMatching(/two addresses .*pacioli recover/));
-    knock(moved, all, 1);
-    expect(all.map(({ bus }) => bus.isReplicaConnected(2))).toEqual([true, true]);
-    for (const harness of [...all, moved]) harness.close();
-  });
-
-  test("gets in with a copied file if the old machine has only left its connections open", () => {
-    const io = new FakeIo(new Prng(1));
-    const all = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    talk(all);
-    const silent = all.pop()!;
-    const moved = movedTo(io, 3009);
-    knock(moved, all, 0);
-    expect(all[0]!.bus.counters.closes[CloseCause.peerContradiction]).toBeGreaterThan(1);
-    silent.close();
-    knock(moved, all, 0);
-    expect(all.map(({ bus }) => bus.isReplicaConnected(2))).toEqual([true, true]);
-    for (const harness of [...all, moved]) harness.close();
   });
 });
 
