@@ -29,6 +29,12 @@ export const pingTicks = 100;
 export const pingTicksUnsynchronized = 10;
 /** A peer that has answered no ping for this long counts as unreachable. */
 export const thereTicks = 300;
+
+/**
+ * After a syncing replica has opened, a running peer dials it and answers within 1.5 s. This is below `thereTicks`
+ * because the two add up: a replica that joins may have to move to a newer checkpoint, and then opens again.
+ */
+export const firstAnswerTicks = 150;
 /** After this long, the followers' reports would show that too, if the peer were down. */
 export const unheardTicks = 360;
 /** After this long without a quorum's answers, the primary pings every `doubtPingTicks`. */

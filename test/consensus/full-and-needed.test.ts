@@ -86,6 +86,21 @@ test.each(firstInCi(1, [5, 0, 1, 2, 3, 4]))(
   },
 );
 
+test("reads resume within five seconds if the other follower fails, although the full one moves first", () => {
+  const cluster = withFullFollower();
+  const [full, primary, other] = cluster.nodes as [Node, Node, Node];
+  const reader = otherClient(cluster).client;
+  cluster.askTimes(2 * checkpointInterval);
+  wait(cluster, 4);
+  const { checkpointOp } = full.replica.superblock;
+  other.stop();
+  wait(cluster, 4.8);
+  const body = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
+  primary.receive(reader.request(Operation.lookupAccounts, body), fromClient);
+  reach(cluster, () => reader.inFlight === null, 0.2);
+  expect(full.replica.superblock.checkpointOp).toBeGreaterThan(checkpointOp);
+});
+
 test("the log stays at the end of an interval while the followers are open or down", () => {
   const cluster = new Cluster(3);
   cluster.ask();

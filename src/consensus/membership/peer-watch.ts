@@ -24,7 +24,13 @@ import { Command, frame } from "../../wire/header.ts";
 import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
-import { pingTicks, pingTicksUnsynchronized, thereTicks, unheardTicks } from "../timeouts.ts";
+import {
+  firstAnswerTicks,
+  pingTicks,
+  pingTicksUnsynchronized,
+  thereTicks,
+  unheardTicks,
+} from "../timeouts.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
@@ -380,7 +386,7 @@ export class PeerWatch {
   /** Whether the other replicas have had time to answer, and too few did to commit without this one. */
   get isMissed(): boolean {
     const { replica, quorums } = this.state;
-    return this.ticks > thereTicks && this.votersThere(replica) < quorums.replication;
+    return this.ticks > firstAnswerTicks && this.votersThere(replica) < quorums.replication;
   }
 
   /** Whether a view can start without `asker`, with this replica and the other reachable voters. */
