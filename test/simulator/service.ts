@@ -22,12 +22,17 @@ export const servesWithinUs = 5_000_000;
 const diskStepsMax = 80;
 const roundTripsMax = 20;
 
+/** The slowest links need a third of a second for a block. A sync is under way between two blocks too. */
+const blockUsMax = 500_000;
+
 export class Service {
   private healedUs = 0;
   private outageUs = 0;
   private committedThen = 0;
   /** By replica: the work that it had done at the last look. */
   private readonly workThen: number[] = [];
+  /** By replica: how many blocks it has fetched, and when the last one came. */
+  private readonly fetched: { blocks: number; atUs: number }[] = [];
 
   constructor(private readonly world: Simulation) {}
 
@@ -80,7 +85,17 @@ export class Service {
         : replica.commitMin + replica.journal.prepareWrites + replica.counters.blockRepair.received;
     const hasWorked = work !== this.workThen[place.index];
     this.workThen[place.index] = work;
-    return hasWorked;
+    return this.receivesBlocks(place) || hasWorked;
+  }
+
+  private receivesBlocks({ index, parts }: Place): boolean {
+    if (parts === null || parts.replica.fetching === null) return false;
+    const { nowUs } = this.world;
+    const blocks = parts.replica.counters.blockRepair.received;
+    const last = this.fetched[index] ?? { blocks, atUs: Number.NEGATIVE_INFINITY };
+    const atUs = blocks > last.blocks ? nowUs : last.atUs;
+    this.fetched[index] = { blocks, atUs };
+    return nowUs - atUs < blockUsMax;
   }
 
   private limitUs(core: readonly Place[]): number {
