@@ -1,5 +1,5 @@
 /**
- * Situations that 350 seeds reach seldom or never, each with the file of a test that leads there. A test checks that
+ * Situations that 500 seeds reach seldom or never, each with the file of a test that leads there. A test checks that
  * nothing stands here which does not exist any more.
  */
 export const rare: Readonly<Record<string, string>> = {
@@ -19,6 +19,8 @@ export const rare: Readonly<Record<string, string>> = {
   "PeerWatch.oddFormatText": "test/consensus/odd-format.test.ts",
   "PeerWatch.stopIfOdd": "test/consensus/odd-file.test.ts",
   "PeerWatch.strangerText": "test/consensus/odd-format.test.ts",
+  // Its callers have already checked the checkpoint, so it refuses only a faulty message.
+  "StateSync.beginOpening: no": "test/consensus/view-change.test.ts",
   "StateSync.canWait: yes": "test/consensus/view-change.test.ts",
   "StateSync.mustKeepCheckpoint": "test/consensus/without-vote.test.ts",
   "StateSync.mustKeepCheckpoint: no": "test/consensus/checkpoint-fetching.test.ts",
