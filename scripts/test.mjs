@@ -100,7 +100,7 @@ const searches = {
   "fresh-seeds": simulate("fresh"),
 };
 
-/** Each takes about an hour on one core. As stages of their own, they need no repeat when another file fails. */
+/** Each takes half an hour or more on one core. As stages of their own, they need no repeat when another file fails. */
 const longestFiles = { "books-model": "test/books/model.test.ts", life: "test/life/life.test.ts" };
 const withoutLongest = Object.values(longestFiles).map((path) => `--exclude=${path}`);
 
