@@ -30,6 +30,8 @@ export class Progress {
   private readonly state: ReplicaState;
   private executedThen = 0;
   private ticksInDoubt = 0;
+  /** A bit for each follower that has answered ever since this primary got stuck. */
+  private witnesses = 0;
 
   constructor(
     private readonly parts: Parts,
@@ -88,13 +90,18 @@ export class Progress {
       this.ticksStuck = 0;
       return;
     }
+    const answering = followers.answering(cutOffTicks);
+    this.witnesses = this.ticksStuck === 0 ? answering : this.witnesses & answering;
     this.ticksStuck += 1;
     if (this.ticksStuck === stalledTicks) {
       const text = `this primary has made no progress for 10 s: ${primary.obstacle(clockKnown)}`;
       this.options.warn(text, "primary_stalled");
     }
     if (this.hasGivenUp) return;
-    const diskTicks = followers.fastestDiskMs(followers.answering(cutOffTicks)) / tickMs;
+    // The disk of one that has just returned says nothing about the wait so far. But a quorum of such could serve.
+    const returned = bitCount(answering & ~this.witnesses);
+    const countsAll = this.witnesses === 0 || returned >= this.state.quorums.viewChange;
+    const diskTicks = followers.fastestDiskMs(countsAll ? answering : this.witnesses) / tickMs;
     if (this.ticksStuck < stalledTicks + serialWaitsMax * diskTicks) return;
     this.hasGivenUp = true;
     this.options.log("giving up as the primary");
