@@ -133,15 +133,18 @@ test("a reload with a mistake in one file changes nothing", async () => {
   expect(await reload(server)).toMatch(
     /error +nothing was reloaded: --access: .* is not valid JSON/,
   );
+  const renewed = await files.authority.replica(0);
+  writeCredentials(files.folder, "replica", { key: renewed.key });
   files.withAccess([]);
-  const { key } = await files.authority.replica(0);
-  writeCredentials(files.folder, "replica", { key });
   expect(await reload(server)).toMatch(
     /nothing was reloaded: TLS option --tls-key: .* does not belong/,
   );
   expect(await write(visitor)).toMatchObject(served);
   expect(await write(await Visitor.enter(server.port, alice))).toMatchObject(served);
-  writeCredentials(files.folder, "replica", await files.authority.replica(0));
+  // The server also loads changed files by itself, so the empty access file must go before the key fits again.
+  files.withAccess(identities);
+  writeCredentials(files.folder, "replica", renewed);
+  expect(await reload(server)).toMatch(/info +reloaded .*identities in the access file: 4/);
 });
 
 test("a reload closes the connections of a removed identity, and changes rights in place", async () => {
@@ -161,8 +164,8 @@ test("a reload closes the connections of a removed identity, and changes rights 
 test("removing a CA closes the connections that it vouched for, and only those", async () => {
   const next = await makeAuthority("Next CA");
   const { ca } = files.authority;
-  writeCredentials(files.folder, "replica", { ca: ca + next.ca });
   const old = await Visitor.enter(server.port, alice);
+  writeCredentials(files.folder, "replica", { ca: ca + next.ca });
   await reload(server);
   const renewed = await Visitor.enter(server.port, {
     ca,
