@@ -26,6 +26,8 @@ const groups = {
   isolated: waiting(true),
   /** Real servers and sockets. */
   servers: waiting(false),
+  /** Mostly embedded ledgers and commands in the test's own process. A newer Node.js runs these much faster. */
+  books: waiting(false),
   /** The simulator adds its probes to the classes of the product. */
   simulator: computing(),
   /** Disks and networks in memory. Three groups, because a process slows down as its heap grows. */
@@ -51,6 +53,7 @@ const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] 
 function groupOf(path: string, text: string): keyof typeof groups {
   if (/(package\/install|interop\/client-releases)\.test\.ts$/.test(path)) return "registry";
   if (changesProcess.test(text) || /^\w+\/(io|life)\//.test(path)) return "isolated";
+  if (tier === "long" && /^test\/(books|export|restore)\//.test(path)) return "books";
   if (/^test\/(exhaustive|simulator)\//.test(path)) return "simulator";
   if (/^\w+\/(bus|consensus|model|replica)\//.test(path)) return "replicas";
   if (/^\w+\/(conformance|ledger|protocol|reference)\//.test(path)) return "ledger";

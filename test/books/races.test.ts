@@ -113,7 +113,7 @@ async function race(call: Call, write: Call, before: number) {
   return { requests, end: withoutTimes([result, written, book]) };
 }
 
-test.each(firstInCi(3, Object.entries(calls)))(
+test.each(firstInCi(2, Object.entries(calls)))(
   "%s is not torn by another caller's write",
   async (_, call) => {
     for (const [name, write] of Object.entries(writes)) {

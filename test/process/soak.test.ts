@@ -43,8 +43,9 @@ async function expectToPass(...args: string[]): Promise<void> {
 test("three replicas pass every kind of fault", () => expectToPass("--minutes=0", "--replicas=3"));
 
 // With TLS, changed bytes never reach our own checksums.
-test("three replicas without TLS pass faulty links", () =>
-  expectToPass("--minutes=0", "--replicas=3", "--no-tls", "--only=changed-bytes,trickle,stop"));
+nightlyTest("three replicas without TLS pass faulty links", () =>
+  expectToPass("--minutes=0", "--replicas=3", "--no-tls", "--only=changed-bytes,trickle,stop"),
+);
 
 releaseTest("three and five replicas pass five minutes", () => expectToPass("--minutes=5"));
 

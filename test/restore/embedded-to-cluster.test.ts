@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** The story of docs/operating/resize.md, with its commands as written. bench/resize.ts compares the speed. */
 import { afterAll, expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
