@@ -7,6 +7,8 @@
  * Invariants:
  * - It logs ordinary pulses, so nothing here bears on safety.
  * - It logs them only while a quorum with open states and room reports. Otherwise they would use up the reserve.
+ *
+ * That follower cannot acknowledge the last pulse. If a replica fails just then, the pulse waits like any write.
  */
 import { bitCount } from "../core/bits.ts";
 import { formatLevel } from "../core/format-level.ts";
@@ -16,7 +18,7 @@ import type { ConsensusParts } from "./parts.ts";
 /** The reserve is this part of an interval: 60 ops, and 3 in a development file. */
 const intervalShare = 8;
 
-/** How long the log must have rested beside such a follower: 1 s. By then the report of a failed one is out of date. */
+/** How long the log must have rested beside such a follower: 1 s. Reports from before the rest no longer count then. */
 const restTicksMin = 100;
 
 type Parts = Pick<ConsensusParts, "followers" | "handover" | "pulses" | "state" | "watch">;

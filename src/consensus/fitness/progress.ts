@@ -9,6 +9,7 @@
  */
 import { bitCount } from "../../core/bits.ts";
 import { tickMs } from "../../core/limits.ts";
+import { FitnessFlag } from "../../wire/fitness-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import type { ReplicaState } from "../replica-state.ts";
@@ -30,7 +31,7 @@ export class Progress {
   private readonly state: ReplicaState;
   private executedThen = 0;
   private ticksInDoubt = 0;
-  /** A bit for each follower that has answered ever since this primary got stuck. */
+  /** A bit for each follower that has answered ever since this primary got stuck, or since it was found fit to lead. */
   private witnesses = 0;
 
   constructor(
@@ -92,6 +93,9 @@ export class Progress {
     }
     const answering = followers.answering(cutOffTicks);
     this.witnesses = this.ticksStuck === 0 ? answering : this.witnesses & answering;
+    // The wait of a hung disk grows for ever, so its follower must not remain the only witness.
+    if (this.ticksStuck % stalledTicks === 0)
+      this.witnesses |= followers.reporting(FitnessFlag.mayLead);
     this.ticksStuck += 1;
     if (this.ticksStuck === stalledTicks) {
       const text = `this primary has made no progress for 10 s: ${primary.obstacle(clockKnown)}`;
