@@ -34,6 +34,16 @@ export function postOverHttp(url: string): Post {
   };
 }
 
+/** The chart allows this entry, so only its guard can refuse it. */
+export async function expectGuardBinds(post: Post): Promise<void> {
+  const entry = { lines: [line("bank", fees, 1)], expect: [{ account: fees, max: "0.00 USD" }] };
+  const outcome = await post("beyond-guard", entry).then(
+    () => "booked",
+    (error) => error.code ?? error.message,
+  );
+  expect(outcome).toContain("expectation_failed");
+}
+
 export class Load {
   readonly acknowledged: { caller: string; key: string; entry: NewEntry; result: Posted }[] = [];
   private readonly running: Promise<unknown>;

@@ -26,7 +26,7 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
-import { Load, postOverHttp } from "./upgrade-load.ts";
+import { expectGuardBinds, Load, postOverHttp } from "./upgrade-load.ts";
 
 afterAll(cleanUp);
 
@@ -153,6 +153,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   }
   async function untilAllWork(): Promise<void> {
     await load.untilMore();
+    for (const post of Object.values(routes)) await expectGuardBinds(post);
     await untilCopied();
   }
 
