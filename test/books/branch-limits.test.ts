@@ -90,6 +90,7 @@ test("a branch that cannot limit an entry is explained", async () => {
   const message = expect.stringContaining(`${bob} has more than 48 accounts in USD`);
   for (const entry of [payout(), bounded(1)])
     await post(entry).toMatchObject({ code: "accounts_below", account: bob, message });
+  await post(bounded(1)).toThrow(`${bob} alone, and none of the accounts below it`);
 });
 
 test("a copy is not judged again, and the retry of its original matches it", async () => {

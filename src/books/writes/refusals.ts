@@ -37,7 +37,7 @@ export const addSide =
   'add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does';
 
 export const guardAlone = (name: string): string =>
-  `to guard ${name} alone, pass exact: true to expect and to balance()`;
+  `to guard ${name} alone, and none of the accounts below it, pass exact: true to expect and to balance()`;
 
 export const branchVersionChanged = (name: string, is: bigint, expected: bigint): string =>
   `${name} and the accounts below it have the version ${momentText(is)}, not ${momentText(expected)}; read the balance again`;
@@ -177,7 +177,7 @@ function accountRefusal(
     [BookStatus.accountsBelow]: [
       "accounts_below",
       lineBranch === null
-        ? `${account} ${tooMany}; ${guardAlone(account)}`
+        ? `${account} ${tooMany} (empty ones count, and so does its own name if the chart allows it); guard a smaller branch, or ${guardAlone(account)}`
         : `${lineBranch.name} ${tooMany}; name a smaller branch or ${account} in upTo`,
     ],
     [BookStatus.exceedsOriginal]: [
