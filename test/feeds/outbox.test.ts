@@ -76,6 +76,8 @@ beforeAll(async () => {
   port = (await freePorts(1))[0]!;
   [server, postgres] = await Promise.all([ServerProcess.start(file, { port }), Postgres.create()]);
   db = new pg.Pool({ connectionString: postgres.url(), max: 1 });
+  // A pool ends before its connection has closed, so it may hear the server stop. Failed queries still reject.
+  db.on("error", () => {});
   await db.query(readFileSync(join(example, "schema.sql"), "utf8"));
   client = createClient({ cluster_id: 0n, replica_addresses: [port], connectTimeoutMs: 600_000 });
   books = await openBooks(client, { book: "billing" });
