@@ -3,7 +3,7 @@
  * to the last event.
  */
 import { expect, test } from "vitest";
-import { everyNth, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
+import { everyNth, nightlyTest, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import { Tape } from "./moments.ts";
@@ -61,7 +61,7 @@ test("these seeds have every kind of fault between them", () => {
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
 
-test.each(firstInCi(1, everyNth(4, seeds)))(
+nightlyTest.each(everyNth(4, seeds))(
   "seed %d with all its faults is the whole seed",
   sweep,
   (seed) => {
