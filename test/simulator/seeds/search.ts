@@ -17,6 +17,15 @@ export interface Attempt {
   readonly text: string;
 }
 
+export function reachesAll<Step>(
+  steps: readonly Step[],
+  reaches: (step: Step) => boolean,
+): Attempt {
+  const missed = steps.filter((step) => !reaches(step));
+  const found = missed.length === 0;
+  return { found, text: found ? "reached" : `it misses ${missed.join(" and ")}` };
+}
+
 export interface Finding {
   readonly seed: bigint;
   /** Of the seed in its search. `firstSeed` has position 1. */

@@ -6,7 +6,8 @@
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { Simulation, SimulationOptions } from "../simulation.ts";
 import { drawSwarm } from "../swarm.ts";
-import type { Attempt, Goal } from "./search.ts";
+import { mixedReleases } from "./mixed-releases.ts";
+import { type Goal, reachesAll } from "./search.ts";
 import { wrongCheckpoints } from "./wrong-checkpoints.ts";
 
 function runSingleServer(
@@ -20,12 +21,6 @@ function runSingleServer(
   throw new Error(
     `simulate --seed=${seed} --replicas=1 --without=${without.join(",")} fails: ${report.failure.message}`,
   );
-}
-
-function reachesAll<Step>(steps: readonly Step[], reaches: (step: Step) => boolean): Attempt {
-  const missed = steps.filter((step) => !reaches(step));
-  const found = missed.length === 0;
-  return { found, text: found ? "reached" : `it misses ${missed.join(" and ")}` };
 }
 
 const everyEndOfAStop: Goal = {
@@ -90,4 +85,5 @@ export const situations: readonly Goal[] = [
   damageAfterAStop,
   wrongRowFromPrimary,
   ...wrongCheckpoints,
+  ...mixedReleases,
 ];

@@ -29,6 +29,7 @@ export const goalsInCi: readonly string[] = [
   "every-end-of-a-stop",
   "filter-misses-id",
   "lose-repeated-reply",
+  "mixed-with-0514db22",
   "nack-outranks-copy",
   "read-index-too-low",
   "sync-before-last-bytes",
