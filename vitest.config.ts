@@ -51,7 +51,8 @@ function computing() {
 const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] = |\/proc\/self\//;
 
 function groupOf(path: string, text: string): keyof typeof groups {
-  if (/(package\/install|interop\/client-releases)\.test\.ts$/.test(path)) return "registry";
+  if (path === "test/package/install.test.ts" || /\binstallOfficial\b/.test(text))
+    return "registry";
   if (changesProcess.test(text) || /^\w+\/(io|life)\//.test(path)) return "isolated";
   if (tier === "long" && /^test\/(books|export|restore)\//.test(path)) return "books";
   if (/^test\/(exhaustive|simulator)\//.test(path)) return "simulator";
