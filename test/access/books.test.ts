@@ -16,6 +16,7 @@ import { makeHello } from "../interop/messages.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { encodeBundle } from "../reference/books/bundles.ts";
 import { writeCredentials } from "../support/certificates.ts";
+import { preventOverlap } from "../support/pace.ts";
 import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { ConnectorProcess } from "../support/processes/connector.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../support/processes/server.ts";
@@ -356,6 +357,7 @@ test("one forbidden section rejects its bundle, whether or not its book exists",
 });
 
 test("a client that loses one book changes and learns nothing there, and keeps its others", async () => {
+  preventOverlap();
   const allow = async (books: object) => {
     files.withAccess([...identities, { name: "host", tokens: [digestOf("host")], books }]);
     await reload(server);

@@ -1,9 +1,9 @@
 /** Concurrent calls through one client share requests, on a real server. */
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import { Pace } from "../../src/client/pace.ts";
 import { Operation } from "../../src/protocol/operations.ts";
+import { preventOverlap } from "../support/pace.ts";
 import { cleanUp, ServerProcess, startFresh } from "../support/processes/server.ts";
 import { times } from "./items.ts";
 import { ada, all, chart, codeOf, line } from "./shop.ts";
@@ -21,10 +21,7 @@ afterAll(cleanUp);
 
 /** New books of one client. `sent` gets the operation of each later request. */
 async function tenants(count: number, { port } = shared) {
-  // A slow machine looks like a distant cluster, to which the client sends more requests.
-  const pace = vi.spyOn(Pace.prototype, "nextAtMs", "get");
-  pace.mockReturnValue(Number.POSITIVE_INFINITY);
-  onTestFinished(() => pace.mockRestore());
+  preventOverlap();
   const sent: number[] = [];
   const onRequest = ({ operation }: { operation: number }) => void sent.push(operation);
   const client = createClient({ cluster_id: 0n, replica_addresses: [port], onRequest });
