@@ -162,12 +162,15 @@ function mutateBody(random: Prng, model: Uint8Array): Uint8Array {
   return body;
 }
 
-/** A request that is next in its session, with a mutated body: executed if it is sound, else refused as a body. */
-async function deepMutant(random: Prng, session: RawSession): Promise<void> {
+/**
+ * A request that is next in its session, with a mutated body: executed if it is sound, else refused as a body.
+ * @returns False if it was refused.
+ */
+async function deepMutant(random: Prng, session: RawSession): Promise<boolean> {
   const list = models(session).filter((model) => model.length > headerSize + 16);
   const model = list[random.below(list.length)]!;
   const operation = model[at.request.operation]!;
-  if (operation === Operation.register) return;
+  if (operation === Operation.register) return true;
   const body = mutateBody(random, model.subarray(headerSize));
   let taken = true;
   try {
@@ -178,14 +181,20 @@ async function deepMutant(random: Prng, session: RawSession): Promise<void> {
   }
   const what = `operation ${operation}: ${Buffer.from(body).toString("hex")}`;
   expect(taken, what).toBe(isValidBody(operation, body, session.batchSizeLimit));
+  return taken;
 }
 
 /** The connection ends by its last frame; or, now and then, is shown to have survived the others. */
 async function attack(random: Prng, server: ServerProcess): Promise<void> {
   // A session of its own: some mutants are valid next requests, and nobody takes its place.
-  const session = await RawSession.register(server.port);
+  let session = await RawSession.register(server.port);
+  for (let i = 0; i < deepPerConnection; i += 1) {
+    if (await deepMutant(random, session)) continue;
+    // An eviction names no request. If the mutant was repeated, the next one would take its second eviction.
+    session.close();
+    session = await RawSession.register(server.port);
+  }
   const { connection } = session;
-  for (let i = 0; i < deepPerConnection; i += 1) await deepMutant(random, session);
   const list = models(session);
   sendSurvivors(random, connection, list);
   if (random.chance(0.1)) {
