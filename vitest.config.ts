@@ -48,7 +48,8 @@ function computing() {
   return { isolate: false, maxWorkers, sequence: { groupOrder: 2 }, include: [] as string[] };
 }
 
-const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] = |\/proc\/self\//;
+const changesProcess =
+  /\bvi\b|preventOverlap|useChecksumImplementation|process\.env\[[^\]]*\] = |\/proc\/self\//;
 
 function groupOf(path: string, text: string): keyof typeof groups {
   if (path === "test/package/install.test.ts" || /\binstallOfficial\b/.test(text))
