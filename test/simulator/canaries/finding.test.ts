@@ -8,6 +8,7 @@ import { everyNth, firstInCi, sweep } from "../../support/sweeps.ts";
 import { createJobs } from "../jobs.ts";
 import type { SeedReport } from "../seed-run.ts";
 import { find } from "../seeds/search.ts";
+import { drawSwarm } from "../swarm.ts";
 import { canaries } from "./all.ts";
 import { canaryGoal } from "./finding.ts";
 
@@ -158,4 +159,16 @@ test.each([
   const goal = canaryGoal(canaries[0]!);
   expect(await find({ run, close() {} }, goal, { seeds: 4, likelySeed })).toBeNull();
   expect(tried).toEqual(order);
+});
+
+test("a search for a bug in our client runs only the seeds that have that client", async () => {
+  const programs: number[] = [];
+  const run = async (seed: bigint) => {
+    programs.push(drawSwarm(seed, { replicas: 3 }).load.programs);
+    return { failure: null } as SeedReport;
+  };
+  const goal = canaryGoal(canaries.find(({ name }) => name === "timeout-says-none")!);
+  await find({ run, close() {} }, goal, { seeds: 50 });
+  expect(programs.length).toBeGreaterThan(0);
+  expect(programs).not.toContain(0);
 });

@@ -5,7 +5,7 @@
 import { InvariantError } from "../../../src/core/assert.ts";
 import type { Goal } from "../seeds/search.ts";
 import { SimulationFailure } from "../simulation.ts";
-import type { SwarmOverrides } from "../swarm.ts";
+import { drawSwarm, type SwarmOverrides } from "../swarm.ts";
 import type { Canary } from "./canary.ts";
 
 const objections: readonly string[] = [SimulationFailure.name, InvariantError.name];
@@ -18,6 +18,9 @@ export function canaryGoal(canary: Omit<Canary, "install">, given: SwarmOverride
     name,
     what,
     async attempt(seed, job) {
+      // Most seeds cannot show a bug in our client, and a search need not run them.
+      if (canary.installClient !== undefined && drawSwarm(seed, overrides).load.programs === 0)
+        return { found: false, text: "it does not run our client" };
       const { failure } = await job.run(seed, { overrides, canary: name, twice: false });
       if (failure === null) return { found: false, text: "it passes with the canary" };
       if (!objections.includes(failure.name) || objection?.test(failure.message) === false) {
