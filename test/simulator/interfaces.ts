@@ -30,6 +30,8 @@ export interface LoadOptions {
   readonly programs: number;
   /** Programs set no time limits and keep their clients, so that nothing hides a pause. */
   readonly patient?: boolean;
+  /** Programs replace their clients often, and each client has a connect timeout. */
+  readonly restless?: boolean;
   /** Each client keeps to one of `roles`, behaves well and repeats its requests without backing off. */
   readonly hasRoles?: boolean;
   /** Accounts that the workload works on, roughly. */

@@ -149,6 +149,8 @@ export interface SwarmOverrides {
   readonly books?: boolean;
   /** Every seed has copies and reads of the feed. */
   readonly copies?: boolean;
+  /** Every seed has a program that registers often, with a connect timeout. */
+  readonly restless?: boolean;
   /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
   /** The only faults are those of these trials (`trials.ts`). */
@@ -390,10 +392,10 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const fewAccounts = { ...drawnLoad, ...(busy ? busyLoad : isLong ? longJournalLoad : {}) };
   // With few of them all lie in the page that is always in memory.
   const many = stream(seed, Stream.swarm, accountsStream).chance(0.2);
-  const drawnPrograms = drawPrograms(
-    stream(seed, Stream.swarm, programsStream),
-    fewAccounts.clients,
-  );
+  const { restless = false } = overrides;
+  const drawnPrograms = restless
+    ? 1
+    : drawPrograms(stream(seed, Stream.swarm, programsStream), fewAccounts.clients);
   const bookShare =
     busy || without.includes("books")
       ? 0
@@ -415,6 +417,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     eventsMax,
     themed,
     programs,
+    restless,
     pulseEntriesMax,
     bookShare,
     copies,

@@ -135,6 +135,6 @@ export const clientCancellationCanaries: readonly Canary[] = [
   removeWrongOffset,
   cancelledShiftsResults,
   abandonRequest,
-  connectTimerSurvives,
+  { ...connectTimerSurvives, overrides: { restless: true } },
   staleRetryTimer,
 ];

@@ -120,9 +120,10 @@ export class Program {
     this.accounts = new Facts<Account>("account", accountStatuses, blame);
     this.transfers = new Facts<Transfer>("transfer", transferStatuses, blame);
     this.nextId = this.newId();
-    const { patient } = house.world.options;
+    const { patient, restless } = house.world.options;
     this.hurry = patient ? 0 : random.below(4) / 8;
-    this.endShare = patient || random.chance(0.5) ? 0 : random.range(1, 5) / 100;
+    if (restless) this.endShare = 0.25;
+    else this.endShare = patient || random.chance(0.5) ? 0 : random.range(1, 5) / 100;
   }
 
   private get name(): string {
@@ -178,7 +179,8 @@ export class Program {
           return new Connection(index, address, cluster, listener, undefined, platform);
         },
       );
-    const hasty = this.hastyRounds < hastyRoundsMax && random.chance(this.hurry);
+    const hasty =
+      this.hastyRounds < hastyRoundsMax && (world.options.restless || random.chance(this.hurry));
     const connectTimeoutMs = hasty
       ? logarithmicRange(random, 50, 30_000)
       : Number.POSITIVE_INFINITY;
