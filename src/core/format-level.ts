@@ -74,6 +74,8 @@ export interface FormatLevel {
   readonly keepsLastCopies: boolean;
   /** Members tell each other which clients are connected, and a `register` says which of its victims are not. */
   readonly sharesPresence: boolean;
+  /** A file counts its starts and marks its progress. Pings carry both, so that peers refuse an old copy or a clone. */
+  readonly countsStarts: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -112,6 +114,7 @@ const level1: FormatLevel = Object.freeze({
   expiresInOps: false,
   keepsLastCopies: false,
   sharesPresence: false,
+  countsStarts: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -150,6 +153,7 @@ const level2: FormatLevel = Object.freeze({
   expiresInOps: false,
   keepsLastCopies: false,
   sharesPresence: false,
+  countsStarts: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -209,6 +213,13 @@ const level7: FormatLevel = Object.freeze({
   sharesPresence: true,
 });
 
+const level8: FormatLevel = Object.freeze({
+  ...level7,
+  number: 8,
+  fileVersion: 8,
+  countsStarts: true,
+});
+
 /** The levels that this release can run, lowest first. */
 export const formatLevels: readonly FormatLevel[] = [
   level1,
@@ -218,9 +229,10 @@ export const formatLevels: readonly FormatLevel[] = [
   level5,
   level6,
   level7,
+  level8,
 ];
 export const levelFirst = level1;
-export const levelLatest = level7;
+export const levelLatest = level8;
 /** The first that `keepsBooks`. */
 export const levelOfBooks = level4;
 /** The first that `extendsEntries`. */
