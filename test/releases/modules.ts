@@ -18,6 +18,7 @@ export const releasedLevel = {
   "29dae8f3": 4,
   "0514db22": 5,
   "6217dd75": 6,
+  "9fd79128": 7,
 } as const;
 
 export type Release = keyof typeof releasedLevel;
