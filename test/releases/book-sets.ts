@@ -3,6 +3,7 @@ import type { Books } from "../../src/books/index.ts";
 import type { Answers } from "./book-questions.ts";
 import * as level5 from "./level-5-questions.ts";
 import * as level6 from "./level-6-questions.ts";
+import * as level7 from "./level-7-questions.ts";
 
 /** Opens a book with any release's library. All books share one client. */
 export type Open = (book: string) => Promise<Books>;
@@ -17,10 +18,11 @@ export interface Questions {
   writeMore(open: Open): Promise<Answers>;
 }
 
-export const questionsOf = { "0514db22": level5, "6217dd75": level6 } satisfies Record<
-  string,
-  Questions
->;
+export const questionsOf = {
+  "0514db22": level5,
+  "6217dd75": level6,
+  "9fd79128": level7,
+} satisfies Record<string, Questions>;
 
 /** What the release answered from one data set. */
 export interface Recorded {

@@ -27,7 +27,7 @@ export type Release = keyof typeof releasedLevel;
 export type ReleaseName = Exclude<Release, "c05a9a5">;
 
 /** Upgrade tests, mixed seeds and the soaks start from it. Its level may be today's or a lower one. */
-export const lastRelease = "6217dd75" satisfies ReleaseName;
+export const lastRelease = "9fd79128" satisfies ReleaseName;
 
 const folders = new Map<ReleaseName, string>();
 

@@ -13,7 +13,7 @@
  * - While one of an op's two journal writes is misplaced, its other copy on that disk stays intact. Otherwise the disk
  *   looks exactly as after a power cut before the acknowledgement.
  * - With three or more replicas, the wide budget has no other limit for the only disk that has damage.
- * - If they all run the current code, it spares no disk because a replica syncs or has overwritten a copy
+ * - If they all run 0.5.0 or later, it spares no disk because a replica syncs or has overwritten a copy
  *   (had-copies.ts). Release 0.4.0 gives up a damaged checkpoint too early for that.
  */
 import { type Quorums, quorumsFor } from "../../src/consensus/membership/quorums.ts";
@@ -284,7 +284,7 @@ export class Budget {
 
   /** The replicas promise to give up no last copy. One of two cannot, because it syncs without a third. */
   private get keepsLastCopies(): boolean {
-    return this.wide && this.hasSpare && !this.world.rollout.hasOldRelease;
+    return this.wide && this.hasSpare && this.world.rollout.keepsLastCopies;
   }
 
   private isOnlyBadDisk(place: Place): boolean {

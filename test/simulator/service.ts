@@ -9,7 +9,7 @@
  * What a sick replica does never counts as an excuse.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
-import { thisRelease } from "./levels/release.ts";
+import { givesUpLastCopies } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -46,9 +46,9 @@ export class Service {
   check(coreIndexes: readonly number[], elapsedUs: number): void {
     const { world } = this;
     const core = coreIndexes.map((index) => world.places[index]!).filter(({ standby }) => !standby);
-    // Earlier releases made no such promise.
+    // Releases before 0.5.0 made no such promise.
     const isMixed = world.places.some(
-      ({ parts, launch }) => parts !== null && launch.release !== thisRelease,
+      ({ parts, launch }) => parts !== null && givesUpLastCopies(launch.release.name),
     );
     if (isMixed) {
       this.outageUs = 0;

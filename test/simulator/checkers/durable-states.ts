@@ -15,7 +15,7 @@
  * `changesPerRound` changed sectors per voter. Each round also imagines damage to one replica's newest acknowledged op.
  * An op that takes the place of a truncated one is rare and delicate, so damage to it is imagined every time.
  *
- * Earlier releases keep none of these rules, so a disk that one has written is left out until it is replaced.
+ * The rules are those of today's code, so a disk that a release has written is left out until it is replaced.
  */
 import type { Message } from "../../../src/bus/message-pool.ts";
 import { OwnLog } from "../../../src/consensus/log/own-log.ts";
@@ -30,7 +30,7 @@ import { Command, frame } from "../../../src/wire/header.ts";
 import { pingHeader, pongHeader, viewHeader } from "../../../src/wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../../src/wire/replica-messages.ts";
 import type { Canary } from "../canaries/canary.ts";
-import { thisRelease } from "../levels/release.ts";
+import { givesUpLastCopies, thisRelease } from "../levels/release.ts";
 import type { Place } from "../place.ts";
 import { uncounted } from "../reach/hits.ts";
 import { watched } from "../watched.ts";
@@ -97,7 +97,7 @@ export class DurableStates {
   private changes = 0;
   private roundDue = false;
   private rounds = 0;
-  /** An earlier release has run as a voter. */
+  /** A release before 0.5.0 has run as a voter. */
   private hadOld = false;
   /** What this event has given cause to imagine or to check. */
   private readonly due: (() => void)[] = [];
@@ -148,7 +148,7 @@ export class DurableStates {
     const voter = this.voters[index];
     if (voter === undefined) return;
     voter.old ||= launch.release !== thisRelease;
-    this.hadOld ||= voter.old;
+    this.hadOld ||= givesUpLastCopies(launch.release.name);
     voter.replacing.clear();
     voter.order.started();
     voter.messages.started();
@@ -180,7 +180,7 @@ export class DurableStates {
 
   follow({ index, launch }: Place, parts: ReplicaParts): void {
     const { replica, journal } = parts;
-    if (launch.release === thisRelease) this.replies.follow(parts);
+    if (!givesUpLastCopies(launch.release.name)) this.replies.follow(parts);
     const voter = this.voters[index];
     if (voter === undefined) return;
     const { tree } = this;

@@ -58,7 +58,7 @@ export class LatestReplies {
     private readonly fail: Fail,
   ) {}
 
-  /** For each start of the current code. */
+  /** For each start of 0.5.0 or later: any of them may be the first to execute an op. */
   follow({ replica, journal, sessions, superblock }: ReplicaParts): void {
     sessions.setReply = watched(sessions.setReply, {
       after: (_, slot) => {
@@ -66,7 +66,7 @@ export class LatestReplies {
         this.newestOp = sessions.replyOp(slot);
         for (const each of this.ops.keys()) if (!sessions.isOccupied(each)) this.ops[each] = -1;
         const level = formatLevel(prepareLevel(journal.headers, journal.headerAt(this.newestOp)))!;
-        // At the levels of earlier releases, a state sync cannot wait for replies.
+        // Below level 7, a state sync cannot wait for replies.
         this.ops[slot] = level.keepsLastCopies ? this.newestOp : -1;
       },
     });

@@ -80,8 +80,9 @@ class SimulatedLoad implements Load {
     for (let endpoint = clients - programs; endpoint < clients; endpoint += 1) {
       const random = world.random(`load.program.${endpoint}`);
       // Seeds that time their clients judge today's code.
-      const isOld = !world.options.patient && world.random(`load.library.${endpoint}`).chance(0.25);
-      const library = isOld ? releasedClient() : currentClient;
+      const choice = world.random(`load.library.${endpoint}`);
+      const isOld = !world.options.patient && choice.chance(0.25);
+      const library = isOld ? releasedClient(choice) : currentClient;
       this.programs.push(new Program(endpoint, programHouse, random, library));
     }
   }
@@ -274,7 +275,7 @@ class SimulatedLoad implements Load {
       "seeds with several books in a request": +ledger.books.seen.has("bundle of several books"),
       "entries and their expiries": ledger.books.booked.length,
       "calls of programs answered": programCounts.answered,
-      "calls through the last release": programCounts.answeredReleased,
+      "calls through a released client": programCounts.answeredReleased,
       "calls surely not executed": programCounts.notExecuted,
       "calls perhaps executed": programCounts.unknown,
       "events asked for again": programCounts.askedAgain,

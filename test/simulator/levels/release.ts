@@ -40,6 +40,11 @@ export function isEarlyRelease(name: string | null): boolean {
   return name === "feb387d" || name === "0514db22";
 }
 
+/** Whether the release of this name is from before 0.5.0. Those give up a damaged checkpoint, even if it is the last. */
+export function givesUpLastCopies(name: string | null): boolean {
+  return isEarlyRelease(name) || name === "6217dd75";
+}
+
 /** A release and the flags of its `start`. */
 export interface Launch {
   readonly release: Release;

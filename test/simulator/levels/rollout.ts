@@ -20,11 +20,12 @@ import { type Place, PlaceState } from "../place.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { feb387d } from "./feb387d.ts";
 import { frozenRelease } from "./frozen.ts";
-import { type Launch, type Release, thisRelease } from "./release.ts";
+import { givesUpLastCopies, type Launch, type Release, thisRelease } from "./release.ts";
 
 const oldReleases = {
   feb387d,
   "0514db22": frozenRelease("0514db22"),
+  "6217dd75": frozenRelease("6217dd75"),
   [lastRelease]: frozenRelease(lastRelease),
 };
 
@@ -79,6 +80,8 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
   // The later releases are beyond every halfway level.
   if (old && random.chance(0.5)) plan = { ...plan, oldRelease: "0514db22", halfwayOps: 0 };
   if (old && random.chance(1 / 3)) plan = { ...plan, oldRelease: lastRelease, halfwayOps: 0 };
+  if (plan.oldRelease === "0514db22" && random.chance(0.5))
+    plan = { ...plan, oldRelease: "6217dd75" };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 
@@ -157,8 +160,9 @@ export class Rollout {
     return this.plan.beginShare === Number.POSITIVE_INFINITY;
   }
 
-  get hasOldRelease(): boolean {
-    return this.plan.oldRelease !== null;
+  /** No member ever runs a release that gives up a last copy. */
+  get keepsLastCopies(): boolean {
+    return !givesUpLastCopies(this.plan.oldRelease);
   }
 
   /** The level that the healed cluster must reach. */

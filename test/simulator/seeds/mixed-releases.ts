@@ -83,6 +83,7 @@ const layoutAlone: Goal = {
 export const mixedReleases: readonly Goal[] = [
   mixedWith("mixed-with-feb387d", "feb387d", ["books"]),
   mixedWith("mixed-with-0514db22", "0514db22"),
+  mixedWith("mixed-with-6217dd75", "6217dd75"),
   mixedWith("mixed-with-last-release", lastRelease),
   layoutBesideRelease,
   layoutAlone,
