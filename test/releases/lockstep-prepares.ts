@@ -5,7 +5,7 @@
  * Never change the constants: the digests from level 7 on depend on them. Offsets are written as numbers here, so that a
  * changed layout changes a result and not the log.
  */
-import { MessagePool } from "../../src/bus/message-pool.ts";
+import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { Executor } from "../../src/consensus/executor.ts";
 import { assert } from "../../src/core/assert.ts";
@@ -14,8 +14,9 @@ import { prepareRuleHolds } from "../../src/wire/prepare-rule.ts";
 import { amounts, wide } from "../reference/books/wire.ts";
 import { bodySizeMax, timestampDelta } from "../reference/operations.ts";
 import { plainBuffer } from "../support/plain-buffer.ts";
-import { cluster, digestOf, Run } from "./lockstep.ts";
+import { cluster, digestOf, type LockstepOptions, Run } from "./lockstep.ts";
 import type { TimedRequest } from "./lockstep-requests.ts";
+import { type ReleaseName, releasedModule } from "./modules.ts";
 
 const clientsMax = 4;
 const groupOperation = 8;
@@ -97,14 +98,37 @@ export function repliesIn(answer: Uint8Array): Reply[] {
   return replies;
 }
 
+/** What executes a prepare around the state machine, and the rule by which a follower accepts one. */
+const today = { ClientSessions, Executor, MessagePool, prepareRuleHolds };
+export type ExecutorCode = typeof today;
+
+/** A release from 0.5.0 on. */
+export function releasedExecutor(release: ReleaseName): ExecutorCode {
+  const module = (path: string): ExecutorCode => releasedModule(release, path);
+  return {
+    ClientSessions: module("consensus/clients/client-sessions.js").ClientSessions,
+    Executor: module("consensus/executor.js").Executor,
+    MessagePool: module("bus/message-pool.js").MessagePool,
+    prepareRuleHolds: module("wire/prepare-rule.js").prepareRuleHolds,
+  };
+}
+
 /** No pulse precedes a prepare, unless the log has one. */
 export class PreparesRun extends Run {
   /** The sizes of the windows that checkpoints have stored, and that restarts have read. Bytes. */
   readonly windows = { stored: new Set<number>(), restored: new Set<number>() };
-  private readonly prepare = newPool().get(messageSizeMax)!;
+  private readonly prepare: Message;
   private readonly replies: Uint8Array[] = [];
   private sessions!: ClientSessions;
   private executor!: Executor;
+
+  constructor(
+    options: LockstepOptions,
+    private readonly executing = today,
+  ) {
+    super(options);
+    this.prepare = this.newPool().get(messageSizeMax)!;
+  }
 
   protected override request(request: TimedRequest): Uint8Array {
     if (!request.isPrepare) {
@@ -112,6 +136,7 @@ export class PreparesRun extends Run {
       return super.request(request);
     }
     const { prepare } = this;
+    const { prepareRuleHolds } = this.executing;
     assert(request.nowNs > this.lastNs, "timestamps rise");
     this.lastNs = request.nowNs;
     prepare.bytes.set(request.body);
@@ -135,6 +160,7 @@ export class PreparesRun extends Run {
 
   protected override start(): void {
     super.start();
+    const { ClientSessions, Executor } = this.executing;
     this.sessions = new ClientSessions(clientsMax, plainBuffer(clientsMax * replySlotSize));
     if (this.op > 0) {
       const { words, length } = this.engine.trailer(1);
@@ -144,7 +170,7 @@ export class PreparesRun extends Run {
     this.executor = new Executor({
       stateMachine: this.machine,
       sessions: this.sessions,
-      replyPool: newPool(),
+      replyPool: this.newPool(),
       cluster,
       batchSizeLimit: bodySizeMax,
       answers: () => true,
@@ -158,8 +184,8 @@ export class PreparesRun extends Run {
     for (let slot = 0; slot < clientsMax; slot += 1)
       sizes.add(this.sessions.windows.of(slot).byteLength);
   }
-}
 
-function newPool(): MessagePool {
-  return new MessagePool(plainBuffer, { small: 1, large: 2 });
+  private newPool(): MessagePool {
+    return new this.executing.MessagePool(plainBuffer, { small: 1, large: 2 });
+  }
 }
