@@ -12,14 +12,13 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
-import { breaches, proofs, walks } from "../test/model/checks.mjs";
+import { breaches, fileChecks, proofs, walks } from "../test/model/checks.mjs";
 import { build, works } from "./debian-packages.mjs";
 
 const root = join(build, "..");
 const stored = join(root, "test", "model", "runs");
 const work = join(build, "model");
 const runs = join(work, "runs");
-const model = "replication.pml";
 const env = { ...process.env, PATH: `${join(build, "spin")}${delimiter}${process.env.PATH}` };
 
 const walkSeeds = 12;
@@ -30,7 +29,12 @@ const checks = [
   ...breaches.map((check) => ({ name: check.bug.replace(" ", "+"), ...check, make: breach })),
   ...walks.map((check) => ({ ...check, make: walk })),
   ...proofs.map((check) => ({ ...check, make: prove })),
-];
+  ...fileChecks.map((check) => ({
+    name: check.bug,
+    ...check,
+    make: check.finds === undefined ? prove : findsHarm,
+  })),
+].map((check) => ({ model: "replication.pml", ...check }));
 
 const usage = `Usage: npm run model -- [--sample] [--write] [NAME...]
 
@@ -85,7 +89,7 @@ function flagsOf({ bounds, bug = "", finds }) {
   return [...bounds.split(" "), ...bugs, ...seek].map((each) => `-D${each}`).join(" ");
 }
 
-const isVerdict = (line) => /^(lost|stale|stuck)$/.test(line);
+const isVerdict = (line) => /^(lost|stale|stuck|voted|refused)$/.test(line);
 
 /** The steps in what Spin printed, and the verdict. Spin ends a step that its limit cut short with dashes. */
 function stepsIn(output) {
@@ -96,6 +100,7 @@ function stepsIn(output) {
 
 /** Searches all states, and stores each whole: no hash stands in for one. Returns the first bad run, or null. */
 function search(check) {
+  const { model } = check;
   const flags = flagsOf(check);
   const { output, seconds } = run(
     `rm -f *.trail && spin ${flags} -a ${model} && ` +
@@ -136,20 +141,24 @@ function prove(check) {
   if (steps !== null) fail(`${check.name} has a counterexample:\n${steps.join("\n")}`);
 }
 
-function breach(check) {
+/** Returns the run that ends as the check demands, or null after a failure. */
+function findsHarm(check) {
   const steps = search(check);
-  if (steps?.at(-1) === check.finds) keep(check.name, flagsOf(check), steps, true);
-  else
-    fail(
-      `${check.name} must end as '${check.finds}', but Spin finds ${steps?.at(-1) ?? "nothing"}`,
-    );
+  if (steps?.at(-1) === check.finds) return steps;
+  fail(`${check.name} must end as '${check.finds}', but Spin finds ${steps?.at(-1) ?? "nothing"}`);
+  return null;
+}
+
+function breach(check) {
+  const steps = findsHarm(check);
+  if (steps !== null) keep(check.name, flagsOf(check), steps, true);
 }
 
 function walk(check) {
   const flags = flagsOf(check);
   for (let seed = 1; seed <= walkSeeds; seed += 1) {
     const { output } = run(
-      `spin ${flags} -DTRACE=1 -DWALK -n${seed} -u${walkStatements} -T -B ${model}`,
+      `spin ${flags} -DTRACE=1 -DWALK -n${seed} -u${walkStatements} -T -B ${check.model}`,
     );
     const steps = stepsIn(output).filter((step) => !step.startsWith("heal"));
     if (isVerdict(steps.at(-1))) fail(`${check.name} has a counterexample:\n${steps.join("\n")}`);
@@ -163,7 +172,8 @@ if (!works(join(build, "spin"), "spin", "-V")) {
 }
 rmSync(work, { recursive: true, force: true });
 mkdirSync(runs, { recursive: true });
-cpSync(join(root, "test", "model", model), join(work, model));
+for (const model of new Set(checks.map((check) => check.model)))
+  cpSync(join(root, "test", "model", model), join(work, model));
 
 for (const check of checks) {
   if ((check.sample || !options.sample) && (names.length === 0 || names.includes(check.name)))

@@ -1,4 +1,4 @@
-// What `npm run model` checks: bounds and switches of replication.pml. docs/testing/model.md has the results.
+// What `npm run model` checks: bounds and switches of the models. docs/testing/model.md has the results.
 
 const deposedPrimary = "OPS=2 VOTES=3 RESTARTS=1 DAMAGES=1 GUIDE=DEPOSED_PRIMARY";
 
@@ -76,4 +76,42 @@ export const walks = [
   { name: "walk-handover", bounds: "OPS=3 HANDOVERS=2 RESTARTS=1 LOSSES=1 CALM=1", stored: 12 },
   { name: "walk-late-start", bounds: "OPS=3 VOTES=3 LATE_STARTS=3 CALM=1", stored: 8 },
   { name: "walk-rounds", bounds: "OPS=3 VOTES=1 ROUNDS=4 CALM=1", stored: 12 },
+];
+
+const copies = [
+  { name: "copies", bounds: "STARTS=2 MARKS=1", sample: true },
+  { name: "copies-starts", bounds: "STARTS=4 MARKS=1", large: true },
+  { name: "copies-marks", bounds: "STARTS=3 MARKS=3", large: true },
+  { name: "copies-peers", bounds: "STARTS=2 MARKS=2 PEER_RESTARTS=1", large: true },
+  { name: "copies-late", bounds: "STARTS=2 MARKS=1 LATE=1", large: true },
+  { bug: "count_without_mark", bounds: "STARTS=1 MARKS=1", finds: "lost", sample: true },
+  { bug: "mark_without_count", bounds: "STARTS=2 MARKS=0", finds: "lost" },
+  { bug: "mark_unaccepted", bounds: "STARTS=2 MARKS=2", finds: "lost" },
+  { bug: "mark_while_vetting", bounds: "STARTS=2 MARKS=2", finds: "lost" },
+  { bug: "no_vetting", bounds: "STARTS=1 MARKS=1", finds: "lost" },
+  { bug: "refusal_forgotten", bounds: "STARTS=2 MARKS=1", finds: "lost" },
+  { bug: "ack_before_start_stored", bounds: "STARTS=1 MARKS=0 PEER_RESTARTS=1", finds: "lost" },
+  { bug: "connection_trusted", bounds: "STARTS=1 MARKS=0", finds: "lost" },
+  { bug: "start_sent_early", bounds: "STARTS=2 MARKS=0", finds: "refused" },
+  { bug: "mark_sent_early", bounds: "STARTS=1 MARKS=1", finds: "refused" },
+  { bug: "late_refusal_stops", bounds: "STARTS=1 MARKS=0 LATE=1", finds: "refused" },
+  { bug: "vetting_start_remembered", bounds: "STARTS=1 MARKS=0", finds: "refused" },
+  // With all rules on, each kind of copy that the fault model excuses can lose a write.
+  { bug: "unexcused_snapshot", bounds: "STARTS=1 MARKS=0", finds: "lost" },
+  { bug: "unexcused_clone", bounds: "STARTS=1 MARKS=0", finds: "lost" },
+  { bug: "unexcused_own_marks", bounds: "STARTS=2 MARKS=2", finds: "lost" },
+];
+
+const rebuilds = [
+  { name: "rebuilds", bounds: "RECOVERS=3 TIMES=5" },
+  { bug: "begun_rebuild_advances", bounds: "RECOVERS=2", finds: "lost" },
+  { bug: "same_time_displaces", bounds: "RECOVERS=2", finds: "lost" },
+  { bug: "answers_outlive_time", bounds: "RECOVERS=2", finds: "lost" },
+  { bug: "answer_before_file_stored", bounds: "RECOVERS=1", finds: "lost" },
+];
+
+/** Searches with several files of one replica. Those without `finds` must find nothing. No run of them is replayed. */
+export const fileChecks = [
+  ...copies.map((check) => ({ model: "copies.pml", ...check })),
+  ...rebuilds.map((check) => ({ model: "rebuilds.pml", ...check })),
 ];
