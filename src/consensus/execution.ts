@@ -64,6 +64,7 @@ const Hold = {
 
 type Parts = Pick<
   ConsensusParts,
+  | "anchor"
   | "cache"
   | "chain"
   | "executor"
@@ -382,6 +383,7 @@ export class Execution {
     assert(prepare !== null, "a prepare is being executed");
     state.markExecuted(prepare.words);
     this.parts.executor.op = state.commitMin;
+    this.parts.anchor.onExecuted(prepare.words);
     this.parts.replayLimit.onExecuted(state.commitMin, prepare);
     this.options.onCommitted?.(prepare);
     this.stage = Stage.compacting;

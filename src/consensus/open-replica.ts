@@ -33,6 +33,7 @@ import type { StorageEngine } from "../storage/engine.ts";
 import type { ClientReplies, ReplyRead } from "../wal/client-replies.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
+import { Refusal, refusalText } from "../wal/refusal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { type Checkpointer, TrailerIndex } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
@@ -133,7 +134,8 @@ class Opening {
 
   start(): void {
     const { superblock, blockRepair, replica } = this.parts;
-    const { refusal } = replica.levels.guard;
+    const isRefused = superblock.refusal !== Refusal.none;
+    const refusal = isRefused ? refusalText(superblock.refusal) : replica.levels.guard.refusal;
     if (refusal !== null) {
       this.onDone(refusal);
       return;

@@ -6,6 +6,7 @@
  */
 
 import type { Prng } from "../core/prng.ts";
+import type { Refusal } from "../wal/refusal.ts";
 import type { ClientPort } from "./clients/client-port.ts";
 import type { ClientRequests } from "./clients/client-requests.ts";
 import type { Presence } from "./clients/presence.ts";
@@ -19,6 +20,7 @@ import type { Progress } from "./fitness/progress.ts";
 import type { Follower } from "./follower.ts";
 import type { Levels } from "./levels/levels.ts";
 import type { Appender } from "./log/appender.ts";
+import type { CommitAnchor } from "./log/commit-anchor.ts";
 import type { HeaderChain } from "./log/header-chain.ts";
 import type { PrepareCache } from "./log/prepare-cache.ts";
 import type { ClusterClock } from "./membership/cluster-clock.ts";
@@ -44,6 +46,8 @@ export interface ConsensusParts {
   readonly prng: Prng;
   /** Knows which journal headers belong to the current log. */
   readonly chain: HeaderChain;
+  /** Knows a committed op that every later log must have. */
+  readonly anchor: CommitAnchor;
   /** Holds the prepares that execute next. */
   readonly cache: PrepareCache;
   /** Writes prepares to the journal. */
@@ -110,4 +114,6 @@ export interface ConsensusParts {
   cannotComplete(checkpointOp: number): boolean;
   /** Rises while the state is opening and gets on. Otherwise 0. */
   readonly openingReads: number;
+  /** Stops the replica, and records that its file must never take part again. */
+  refuse(cause: Refusal): void;
 }

@@ -16,10 +16,12 @@ import type { Message } from "../bus/message-pool.ts";
 import type { Sender } from "../bus/sender.ts";
 import { assert, InvariantError } from "../core/assert.ts";
 import type { Counters } from "../core/counters.ts";
+import { formatLevel } from "../core/format-level.ts";
 import { headerSize } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
+import { type Refusal, refusalText } from "../wal/refusal.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import { isPresence } from "../wire/presence-message.ts";
 import { viewHeader } from "../wire/replica-headers.ts";
@@ -39,6 +41,7 @@ import { Follower } from "./follower.ts";
 import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
 import { Levels } from "./levels/levels.ts";
 import { Appender } from "./log/appender.ts";
+import { CommitAnchor } from "./log/commit-anchor.ts";
 import { HeaderChain } from "./log/header-chain.ts";
 import { PrepareCache } from "./log/prepare-cache.ts";
 import { ClusterClock } from "./membership/cluster-clock.ts";
@@ -73,6 +76,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly state: ReplicaState = this;
   readonly prng: Prng;
   readonly chain: HeaderChain;
+  readonly anchor: CommitAnchor;
   readonly cache = new PrepareCache();
   readonly appender: Appender;
   readonly peers: PeerPort;
@@ -118,6 +122,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private readonly checkpointer: Checkpointer;
   private readonly scrubSchedule: ScrubSchedule;
   private readonly storage: ReplicaOptions["storage"];
+  private readonly onFatal: (text: string) => void;
   /** The durable checkpoint as of the last tick. */
   private checkpointSeen = 0;
   /** The log's head as of the last loop turn. */
@@ -132,9 +137,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.checkpointer = options.checkpointer;
     this.scrubSchedule = options.scrubSchedule;
     this.storage = options.storage;
+    this.onFatal = options.onFatal;
     this.port = new ClientPort(options, this);
     this.peers = new PeerPort(this, options.bus, options.replyPool);
     this.chain = new HeaderChain(this);
+    this.anchor = new CommitAnchor(this);
     this.levels = new Levels(this, options);
     this.executor = this.createExecutor(options);
     this.appender = new Appender(options.journal, (done) => this.onDurable(done), this.meter);
@@ -177,6 +184,13 @@ export class Replica extends ReplicaState implements ConsensusParts {
         this.questions.forget();
         this.stateSync.peerCheckpoints.clear();
       },
+      onVetted: () => this.viewChange.onVetted(),
+      dropsStarts: (member) => {
+        const supported = this.levels.supportedBy(member);
+        return supported !== null && formatLevel(supported)?.countsStarts === false;
+      },
+      refuse: (cause) => this.refuse(cause),
+      counters: options.counters.replica,
       formatId: options.formatId,
       alarm: options.alarm,
       onFatal: options.onFatal,
@@ -249,6 +263,13 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.becomeNormal();
     this.primary.begin();
     this.primary.pulseIfDue();
+  }
+
+  /** The process ends only once the refusal is durable, so that a restart cannot undo it. */
+  refuse(cause: Refusal): void {
+    if (this.status === Status.stopped) return;
+    this.stop();
+    this.superblock.updateRefused(cause, () => this.onFatal(refusalText(cause)));
   }
 
   /** The ledger reflects exactly `commitMin`: no op or query is running. */
@@ -346,10 +367,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
         return;
       case Command.pong:
         // Collect the peers' views now, so that they are known when the replica joins.
-        if (this.watch.mayJudge(from)) this.watch.onPong(message);
+        this.watch.onPong(message);
         return;
       case Command.view:
-        if (from < this.replicaCount && !this.watch.isForeign(from)) this.onCheckpoint(message);
+        if (from >= this.replicaCount || this.watch.isForeign(from)) return;
+        if (this.anchor.admitsView(message.words)) this.onCheckpoint(message);
         return;
       case Command.exitView:
       case Command.joinView:
@@ -451,14 +473,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
       return;
     }
     if (command === Command.pong) {
-      // Accept it even from a peer that remembered another file of this replica: its own file may be new by now.
-      if (!this.watch.mayJudge(from)) return;
-      this.watch.onPong(message);
-      this.followers.onAnswer(from);
+      if (this.watch.onPong(message)) this.followers.onAnswer(from);
       return;
     }
     // A prepare names its author, not its sender. Its checksum decides whether it is accepted.
-    if (command !== Command.prepare && this.watch.isForeign(from)) return;
+    if (command === Command.prepare ? !this.watch.isVetted : this.watch.isForeign(from)) return;
     switch (command) {
       case Command.prepare:
         if (!this.watch.hasOtherHistory(from)) this.onPrepare(message);
@@ -484,6 +503,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
         if (!this.watch.isVoteless(from)) this.viewChange.onJoinView(message);
         return;
       case Command.view:
+        if (!this.anchor.admitsView(message.words)) return;
         if (message.words[viewHeader.word.checkpointOnly] === 1) this.onCheckpoint(message);
         else this.viewChange.onView(message);
         return;
@@ -541,14 +561,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
   }
 
   /** The message bus has a new connection to a peer. */
-  onPeerConnected(): void {
-    this.watch.pingSoon();
+  onPeerConnected(replica: number): void {
+    if (this.replicaCount === 1) return;
+    this.watch.onConnected(replica);
     this.levels.onPeerConnected();
   }
 
   /** The message bus has lost its connection to a peer. */
   onPeerLost(replica: number): void {
     if (this.replicaCount === 1) return;
+    this.watch.onLost(replica);
     this.follower.onLost(replica);
     this.followers.onLost(replica);
     this.levels.onPeerLost(replica);
@@ -620,6 +642,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (this.isNormalPrimary) this.handover.tick();
     if (this.viewChange.leads) this.leadership.tick();
     this.noticeCheckpoint();
+    this.anchor.advance();
+    if (!this.anchor.admitsChain()) return;
     this.requests.tick();
     this.readIndex.tick();
     this.watch.tick();

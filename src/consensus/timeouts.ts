@@ -3,7 +3,8 @@
  * of some message. docs/protocol/replication.md lists them as times. Repair, pacing and clients keep their own.
  *
  * Invariants:
- * - No timeout bears on safety. A wrong one causes or delays a view change.
+ * - No timeout bears on safety, except on how old a copy of a file must be to be caught. A wrong one causes or delays a
+ *   view change.
  * - The assertions at the end hold for every draw of the jitter. They run when the module loads.
  */
 import { assert } from "../core/assert.ts";
@@ -31,7 +32,7 @@ export const pingTicksUnsynchronized = 10;
 export const thereTicks = 300;
 
 /**
- * After a syncing replica has opened, a running peer dials it and answers within 1.5 s. This is below `thereTicks`
+ * After a replica has started or reopened, a running peer dials it and answers within 1.5 s. This is below `thereTicks`
  * because the two add up: a replica that joins may have to move to a newer checkpoint, and then opens again.
  */
 export const firstAnswerTicks = 150;
@@ -44,6 +45,16 @@ export const doubtPingTicks = 10;
 export const cutOffTicks = 70;
 /** After this long without progress, a replica counts as stalled, and a primary may give up. */
 export const stalledTicks = 1000;
+
+// ── Copies of a file ───────────────────────────────────────────────────────────────────────────
+
+/** The least time between two marks of a file's progress, and the most on a slow disk. */
+export const markTicks = 200;
+export const markTicksMax = 6000;
+/** A process keeps its place for this long after its last ping, if a newcomer has displaced its connection. */
+export const holdTicks = 200;
+/** A newcomer that is held off for this long has a living rival. */
+export const inUseTicks = 600;
 
 // ── Elections ──────────────────────────────────────────────────────────────────────────────────
 
@@ -106,6 +117,9 @@ assert(unheardTicks > thereTicks + reportValidTicks, "no report names a dead pee
 assert(doubtTicks > 2 * reportTicks, "one lost report raises no doubt");
 assert(cutOffTicks > doubtTicks + 3 * doubtPingTicks, "a primary pings before it falls silent");
 assert(stalledTicks > cutOffTicks, "a primary that is cut off falls silent before it gives up");
+
+assert(holdTicks >= 2 * pingTicks, "a process that pings keeps its place");
+assert(inUseTicks > 2 * holdTicks, "the connection of a dead process stops no successor");
 
 assert(forgetTicks > 3 * longest(exitPeriod), "standing votes meet before they are forgotten");
 assert(logValidTicks > 3 * longest(joinPeriod), "a reported log outlasts two lost repetitions");

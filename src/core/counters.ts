@@ -71,6 +71,8 @@ export class Counters {
   readonly replica = {
     /** Messages whose command the replica does not accept now, or not from that sender. */
     dropped: 0,
+    /** Files of peers that were replaced, copied or out of date. Repeated pings of one file count once. */
+    filesRefused: 0,
   };
 
   /** By TLS and access control. */

@@ -38,6 +38,9 @@ export const replySlotSize = dataFormat.replySlotSize;
 /** Headers of the log's end that a view change makes durable: a pipeline, one more, two older. */
 export const viewHeadersMax = pipelinePrepareMax + 3;
 
+/** Views of which a replica remembers the first op that it has executed. */
+export const viewStartsMax = 6;
+
 /** What all replicas agree on at a checkpoint, in the superblock and in `view` messages. Bytes. */
 export const checkpointStateSize = dataFormat.checkpointStateSize;
 

@@ -113,7 +113,7 @@ export class ServerNetwork {
           else if (owner.takes(message)) replica().onMessage(message, connection);
         },
         hasSession: owner.hasSession,
-        onReplicaConnected: () => replica().onPeerConnected(),
+        onReplicaConnected: (peer) => replica().onPeerConnected(peer),
         onReplicaLost: (peer) => replica().onPeerLost(peer),
         onDialFailed: (peer, error) => {
           this.addresses.refresh(peer);

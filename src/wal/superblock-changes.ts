@@ -1,6 +1,6 @@
 /**
- * Requested superblock changes: a checkpoint, a view, a state sync, the end of one, or a file version. All waiting
- * changes go into the next update together. While that is in flight, more may wait, one of each kind.
+ * Requested superblock changes: a checkpoint, a view, a state sync, the end of one, a file version or a refusal. All
+ * waiting changes go into the next update together. While that is in flight, more may wait, one of each kind.
  *
  *   ask ─▶ waiting ── compose ──▶ in flight ── finish ──▶ called back
  *             └──────── drop ─────────┴──────────▶ forgotten
@@ -72,6 +72,7 @@ export class SuperblockChanges {
   private readonly syncComplete = new PendingChange();
   private readonly versionChange = new PendingChange();
   private fileVersion = 0;
+  private readonly refusal = new PendingChange();
 
   get waiting(): boolean {
     return (
@@ -79,7 +80,8 @@ export class SuperblockChanges {
       this.viewChange.waiting !== null ||
       this.sync.waiting !== null ||
       this.syncComplete.waiting !== null ||
-      this.versionChange.waiting !== null
+      this.versionChange.waiting !== null ||
+      this.refusal.waiting !== null
     );
   }
 
@@ -96,6 +98,11 @@ export class SuperblockChanges {
   askFileVersion(fileVersion: number, onDone: () => void): void {
     this.versionChange.ask(onDone);
     this.fileVersion = fileVersion;
+  }
+
+  /** The refusal itself is in the notes, which every update stores. */
+  askRefusal(onDone: () => void): void {
+    this.refusal.ask(onDone);
   }
 
   /** @param header - Copied. */
@@ -158,6 +165,7 @@ export class SuperblockChanges {
       commitMax = Math.max(commitMax, this.commitMax);
     }
     if (this.versionChange.begin()) words[word.formatVersion] = this.fileVersion;
+    this.refusal.begin();
     u64WriteNumber(words, word.commitMax, commitMax);
   }
 
@@ -199,11 +207,13 @@ export class SuperblockChanges {
     const sync = this.sync.take();
     const syncComplete = this.syncComplete.take();
     const version = this.versionChange.take();
+    const refusal = this.refusal.take();
     if (view !== null && mayCall()) view();
     if (checkpoint !== null && mayCall()) checkpoint();
     if (sync !== null && mayCall()) sync();
     if (syncComplete !== null && mayCall()) syncComplete();
     if (version !== null && mayCall()) version();
+    if (refusal !== null && mayCall()) refusal();
   }
 
   /** Drops all callbacks, waiting or in flight. */
@@ -213,5 +223,6 @@ export class SuperblockChanges {
     this.sync.drop();
     this.syncComplete.drop();
     this.versionChange.drop();
+    this.refusal.drop();
   }
 }

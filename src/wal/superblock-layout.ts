@@ -21,6 +21,7 @@ import {
   superblockCopySize,
   superblockCopySpacing,
 } from "./data-file.ts";
+import { notesLayout } from "./file-notes.ts";
 import {
   copyHeader,
   type Memory,
@@ -94,7 +95,9 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["successors", 4],
   /** See `Superblock.lostView`. Earlier releases keep it. */
   ["lostView", 4],
-  ["reserved", 812 - 8 * replicasMax],
+  /** See file-notes.ts. */
+  ["notes", notesLayout.size],
+  ["reserved", 812 - 8 * replicasMax - notesLayout.size],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],

@@ -33,8 +33,10 @@ import {
   superblockCopySize,
   superblockCopySpacing,
 } from "./data-file.ts";
+import { notesLayout, notesWords, peerNoteAt, peerNoteLayout, readNotes } from "./file-notes.ts";
 import { headerIntact, headerOp } from "./headers.ts";
 import { type History, historyLayout, readHistory, writeHistory } from "./history.ts";
+import type { Refusal } from "./refusal.ts";
 import { readRetirement, retiredText } from "./retirement.ts";
 import { SuperblockChanges } from "./superblock-changes.ts";
 import {
@@ -95,6 +97,11 @@ export class Superblock {
    * The caller writes it here, and the next update persists it.
    */
   lostView = 0;
+  /** See file-notes.ts. The caller writes them here, and the next update persists them. */
+  readonly notes = new Uint32Array(notesWords);
+  readonly durableNotes = new Uint32Array(notesWords);
+  /** How far the start of this process has got (consensus/membership/own-start.ts). A state sync does not repeat it. */
+  readonly process = { isCounted: false, isVetted: false };
 
   /** Has the next superblock, while that is being written. */
   private readonly writer: SuperblockWriter;
@@ -171,7 +178,9 @@ export class Superblock {
   private adopt(): void {
     this.words.set(this.writer.next.words);
     computeCheckpointId(this.checkpointIdWords, 0, this.bytes, superblockLayout.at.checkpoint);
+    readNotes(this.durableNotes, this.words, word.notes, word.fileId);
     if (this.format !== null) return;
+    this.notes.set(this.durableNotes);
     this.format = readFormatOptions(this.words, 0);
     this.lostView = this.words[word.lostView]!;
     const at = word.peerFileIds;
@@ -257,6 +266,10 @@ export class Superblock {
   /** The file was made to replace a lost one, however long ago. */
   get replacement(): boolean {
     return this.words[word.replacement] === 1;
+  }
+  /** Why this file may never take part in its cluster again. */
+  get refusal(): Refusal {
+    return this.durableNotes[notesLayout.word.refusal] as Refusal;
   }
   /** The log's end when the file was made of a copy; 0: it was not. */
   get restoredOp(): number {
@@ -417,15 +430,36 @@ export class Superblock {
     this.startUpdate();
   }
 
-  /** Whether that replica's entry in `peerFileIds` is durable. */
+  /** Records a refusal. The replica has stopped, so no other change is asked for afterwards. */
+  updateRefused(cause: Refusal, onDone: () => void): void {
+    this.notes[notesLayout.word.refusal] = cause;
+    this.changes.askRefusal(onDone);
+    this.startUpdate();
+  }
+
+  /** Whether that replica's entry in `peerFileIds`, and which start of that file runs, are durable. */
   hasPeerFile(replica: number): boolean {
-    const { words, peerFileIds } = this;
+    const { words, peerFileIds, notes, durableNotes } = this;
+    const count = peerNoteAt(replica) + peerNoteLayout.word.start;
+    // The first start that a file counts is that of a process which already takes part.
+    if (durableNotes[count] !== 0 && notes[count] !== durableNotes[count]) return false;
     const at = 2 * replica;
     const stored = word.peerFileIds + at;
     return words[stored] === peerFileIds[at] && words[stored + 1] === peerFileIds[at + 1];
   }
 
-  /** Persists `peerFileIds` and nothing else. `hasPeerFile` shows when that is done. */
+  get isLostViewStored(): boolean {
+    return this.words[word.lostView] === this.lostView;
+  }
+
+  get notesAreStored(): boolean {
+    for (let at = notesLayout.word.refusal; at < notesWords; at += 1) {
+      if (this.notes[at] !== this.durableNotes[at]) return false;
+    }
+    return true;
+  }
+
+  /** Persists `peerFileIds`, `lostView` and the notes, and nothing else. */
   updatePeerFiles(): void {
     assert(this.format !== null, "the superblock is open");
     assert(!this.writer.busy, "the update in flight may have the old ids");
@@ -473,6 +507,8 @@ export class Superblock {
     words[word.release] = this.release;
     words.set(this.peerFileIds, word.peerFileIds);
     words[word.lostView] = this.lostView;
+    words.set(this.notes, word.notes);
+    words.copyWithin(word.notes + notesLayout.word.owner, word.fileId, word.fileId + 2);
     return words;
   }
 
@@ -482,6 +518,8 @@ export class Superblock {
     change(this.beginNext());
     this.writer.write(() => {
       this.adopt();
+      // A new file id voids the notes.
+      this.notes.set(this.durableNotes);
       onDone();
     });
   }

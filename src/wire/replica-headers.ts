@@ -12,7 +12,41 @@ import {
   headerSize,
   pipelinePrepareMax,
   viewHeadersMax,
+  viewStartsMax,
 } from "../core/limits.ts";
+
+/** One start of a data file (consensus/membership/own-start.ts). Zeros: the file does not count its starts yet. */
+export const startLayout = defineLayout("Start", 16, [
+  /** How often the file has been started, this time included. */
+  ["count", 4],
+  /** Drawn at this start. */
+  ["id", 4],
+  /** The file's mark when this start began, and now. */
+  ["base", 4],
+  ["mark", 4],
+]);
+
+/** The first op of a view that a replica has executed (consensus/log/commit-anchor.ts). Zeros: none. */
+export const viewStartLayout = defineLayout("ViewStart", 12, [
+  ["view", 4],
+  ["op", 8],
+]);
+
+/** What a pong says about the file that sent the ping. Releases up to 0.5.0 drop a pong with a value above 1. */
+export const Verdict = {
+  accepted: 0,
+  /** The sender knows another data file of that replica. */
+  anotherFile: 1,
+  /** The file that it knows comes from `recover`, and is no older. A pong with `anotherFile` follows. */
+  replaced: 2,
+  /** The ping's start does not follow the one that it remembers. */
+  oldCopy: 3,
+  /** Another process still answers for that replica. */
+  inUse: 4,
+  /** It has nothing against a start that is not vetted yet, but does not work with it so far. */
+  admitted: 5,
+} as const;
+export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
 /** Sent to every replica, at start and then periodically. No body. */
 export const pingHeader = defineLayout(
@@ -36,7 +70,11 @@ export const pingHeader = defineLayout(
     ["padding", 5],
     /** See wal/history.ts. Early 0.1.0 drops a ping in which it is not zero. */
     ["history", 16],
-    ["reserved", 48],
+    /** Level 8. Earlier releases drop a ping in which it is not zero. */
+    ["start", startLayout.size],
+    /** 1: that start still waits for its peers' verdicts; otherwise 0. */
+    ["unvetted", 4],
+    ["reserved", 28],
   ],
   128,
 );
@@ -50,9 +88,11 @@ export const pongHeader = defineLayout(
     ["monotonic", 8],
     /** The sender's wall clock, nanoseconds. */
     ["wall", 8],
-    /** 1: the sender knows another data file of the replica that asks; otherwise 0. */
-    ["anotherFile", 4],
-    ["reserved", 108],
+    ["verdict", 4],
+    ["padding", 4],
+    /** With `oldCopy`: the start that the sender remembers. Otherwise zeros. */
+    ["start", startLayout.size],
+    ["reserved", 88],
   ],
   128,
 );
@@ -129,7 +169,9 @@ export const viewHeader = defineLayout(
     ["checkpointOp", 8],
     /** 1: answers one that can not open; what it says of log and view is nothing to go by. */
     ["checkpointOnly", 4],
-    ["reserved", 84],
+    /** Level 8: the first ops of the latest views that the sender has executed, newest first. */
+    ["viewStarts", viewStartsMax * viewStartLayout.size],
+    ["reserved", 12],
   ],
   128,
 );

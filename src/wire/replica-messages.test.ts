@@ -47,12 +47,7 @@ const cases: readonly (readonly [string, Layout<string>, { words: Uint32Array },
       replacement: [1],
     },
   ],
-  [
-    "pong",
-    layouts.pongHeader,
-    samples.pong(),
-    { monotonic: [5, 6], wall: [8, 9], anotherFile: [1] },
-  ],
+  ["pong", layouts.pongHeader, samples.pong(), { monotonic: [5, 6], wall: [8, 9], verdict: [1] }],
   [
     "prepare_ok",
     layouts.prepareOkHeader,

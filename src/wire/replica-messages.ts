@@ -13,6 +13,7 @@ import {
   headerSize,
   headerWords,
   viewHeadersMax,
+  viewStartsMax,
 } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
 import { beginHeader, sealHeader } from "./build.ts";
@@ -32,7 +33,9 @@ import {
   pingHeader,
   pongHeader,
   prepareOkHeader,
+  type Verdict,
   viewHeader,
+  viewStartLayout,
 } from "./replica-headers.ts";
 
 const blockRequestWords = blockRequest.size / 4;
@@ -62,6 +65,9 @@ export class PingFields {
   readonly fileId = new Uint32Array(2);
   /** In the layout of wal/history.ts. */
   readonly history = new Uint32Array(4);
+  /** In `startLayout`. */
+  readonly start = new Uint32Array(4);
+  unvetted = false;
   replicaCount = 0;
   voteless = false;
   replacement = false;
@@ -87,13 +93,15 @@ export function writePing(
   bytes[pingHeader.at.voteless] = fields.voteless ? 1 : 0;
   bytes[pingHeader.at.replacement] = fields.replacement ? 1 : 0;
   u128Copy(words, pingHeader.word.history, fields.history, 0);
+  u128Copy(words, pingHeader.word.start, fields.start, 0);
+  words[pingHeader.word.unvetted] = fields.unvetted ? 1 : 0;
   sealHeader(bytes, words, 0);
 }
 
 /**
  * @param pingWords - The header of the ping that is answered.
  * @param wall - Low and high word, nanoseconds.
- * @param anotherFile - The ping's sender has a different data file from the one recorded for that replica.
+ * @param start - With `Verdict.oldCopy`: the start that is remembered.
  */
 export function writePong(
   bytes: Uint8Array,
@@ -103,7 +111,8 @@ export function writePong(
   replica: number,
   pingWords: Uint32Array,
   wall: Uint32Array,
-  anotherFile: boolean,
+  verdict: Verdict,
+  start: Uint32Array | null = null,
 ): void {
   assert(words !== pingWords, "the ping does not lie in the header being cleared");
   begin(bytes, words, Command.pong, cluster, view, replica, 0);
@@ -111,7 +120,8 @@ export function writePong(
   words[pongHeader.word.monotonic + 1] = pingWords[pingHeader.word.monotonic + 1]!;
   words[pongHeader.word.wall] = wall[0]!;
   words[pongHeader.word.wall + 1] = wall[1]!;
-  words[pongHeader.word.anotherFile] = anotherFile ? 1 : 0;
+  words[pongHeader.word.verdict] = verdict;
+  if (start !== null) u128Copy(words, pongHeader.word.start, start, 0);
   sealHeader(bytes, words, 0);
 }
 
@@ -233,6 +243,7 @@ export class ViewFields {
   commitMax = 0;
   checkpointOp = 0;
   checkpointOnly = false;
+  readonly viewStarts = new Uint32Array((viewStartsMax * viewStartLayout.size) / 4);
 }
 
 /** @param headerCount - Headers in the body, after the checkpoint state. */
@@ -254,6 +265,7 @@ export function writeView(
   u64WriteNumber(words, viewHeader.word.commitMax, fields.commitMax);
   u64WriteNumber(words, viewHeader.word.checkpointOp, fields.checkpointOp);
   words[viewHeader.word.checkpointOnly] = fields.checkpointOnly ? 1 : 0;
+  words.set(fields.viewStarts, viewHeader.word.viewStarts);
   sealHeader(bytes, words, 0);
 }
 

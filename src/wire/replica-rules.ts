@@ -41,6 +41,8 @@ import {
   pingHeader,
   pongHeader,
   prepareOkHeader,
+  startLayout,
+  Verdict,
   viewHeader,
 } from "./replica-headers.ts";
 
@@ -107,14 +109,20 @@ function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boole
   if (bytes[at + pingHeader.at.padding] !== 0 || words[history - 1] !== 0) return false;
   if (!isOp(words, history + 2)) return false;
   if (zeroWords(words, history, 2) && !zeroWords(words, history + 2, 2)) return false;
-  return zeroWords(words, word + pingHeader.word.reserved, 12);
+  const start = word + pingHeader.word.start;
+  if (words[word + pingHeader.word.unvetted]! > 1) return false;
+  if (words[start + startLayout.word.count] === 0 && !zeroWords(words, start, 5)) return false;
+  if (words[start + startLayout.word.base]! > words[start + startLayout.word.mark]!) return false;
+  return zeroWords(words, word + pingHeader.word.reserved, 7);
 }
 
 function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
-  if (words[word + pongHeader.word.anotherFile]! > 1) return false;
-  return zeroWords(words, word + pongHeader.word.reserved, 27);
+  const verdict = words[word + pongHeader.word.verdict]!;
+  if (verdict > Verdict.admitted || words[word + pongHeader.word.padding] !== 0) return false;
+  if (verdict !== Verdict.oldCopy && !u128IsZero(words, word + pongHeader.word.start)) return false;
+  return zeroWords(words, word + pongHeader.word.reserved, 22);
 }
 
 function prepareOkRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
@@ -177,7 +185,7 @@ function viewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boole
   const count = headersInBody(words, word, checkpointStateSize, viewHeadersMax);
   if (count === 0) return false;
   if (words[word + viewHeader.word.checkpointOnly]! > 1) return false;
-  if (!zeroWords(words, word + viewHeader.word.reserved, 21)) return false;
+  if (!zeroWords(words, word + viewHeader.word.reserved, 3)) return false;
   const op = u64ReadNumber(words, word + viewHeader.word.op);
   const commitMax = u64ReadNumber(words, word + viewHeader.word.commitMax);
   const checkpointOp = u64ReadNumber(words, word + viewHeader.word.checkpointOp);

@@ -7,6 +7,7 @@
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { Follower } from "../../src/consensus/follower.ts";
 import { Appender } from "../../src/consensus/log/appender.ts";
+import { CommitAnchor } from "../../src/consensus/log/commit-anchor.ts";
 import { HeaderChain } from "../../src/consensus/log/header-chain.ts";
 import { PrepareCache } from "../../src/consensus/log/prepare-cache.ts";
 import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
@@ -27,6 +28,7 @@ import { rootMagic } from "../../src/storage/checkpoint/root.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { sealMessage } from "../../src/wal/headers.ts";
 import type { Journal } from "../../src/wal/journal.ts";
+import { type Refusal, refusalText } from "../../src/wal/refusal.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
@@ -165,6 +167,7 @@ export class OneReplica {
     };
     const cache = new PrepareCache();
     const parts = { ...this.standIns(), state, chain, cache, peers, prng, appender: this.appender };
+    parts.anchor = new CommitAnchor(parts);
     this.questions = parts.questions = new ViewQuestions(parts, options);
     parts.answers = new ViewAnswers(parts);
     this.stateSync = parts.stateSync = new StateSync(parts, options);
@@ -180,6 +183,10 @@ export class OneReplica {
       openingReads: 0,
       lacksReleasedBlock: false,
       cannotComplete: () => false,
+      refuse: (cause: Refusal) => {
+        this.state.stop();
+        this.fatal.push(refusalText(cause));
+      },
       fitness: { lacksRoom: false },
       followers: { tick: ignore },
       leadership: { reset: ignore },
@@ -196,6 +203,7 @@ export class OneReplica {
       },
       watch: {
         viewChangeQuorum: this.state.quorums.viewChange,
+        isVetted: true,
         viewToAskFor: -1,
         isAbsent: () => false,
         quorumRoundTripMs: 0,

@@ -5,9 +5,12 @@ import { ClusterClock } from "../../src/consensus/membership/cluster-clock.ts";
 import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
 import { PeerWatch } from "../../src/consensus/membership/peer-watch.ts";
 import { ReplicaState } from "../../src/consensus/replica-state.ts";
+import { Counters } from "../../src/core/counters.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
+import { refusalText } from "../../src/wal/refusal.ts";
+import { Verdict } from "../../src/wire/replica-headers.ts";
 import { PingFields, writePing, writePong } from "../../src/wire/replica-messages.ts";
 import { formatted, makePrepare, openJournal, openSuperblock } from "../wal/harness.ts";
 import { type MemoryFileIo, memoryBuffer } from "../wal/memory-file-io.ts";
@@ -50,6 +53,10 @@ class Watched {
       formatId,
       onVoteless: (replica) => this.voteless.push(replica),
       onReplaced: () => {},
+      onVetted: () => {},
+      dropsStarts: () => false,
+      refuse: (cause) => this.fatal.push(refusalText(cause)),
+      counters: new Counters().replica,
       alarm: (text) => this.said.push(text),
       onFatal: (text) => this.fatal.push(text),
     });
@@ -71,7 +78,16 @@ class Watched {
     writePing(ping.bytes, ping.words, state.cluster, 0, state.replica, this.fields);
     const message = this.pool.get(headerSize)!;
     const wall = new Uint32Array(2);
-    writePong(message.bytes, message.words, state.cluster, view, from, ping.words, wall, false);
+    writePong(
+      message.bytes,
+      message.words,
+      state.cluster,
+      view,
+      from,
+      ping.words,
+      wall,
+      Verdict.accepted,
+    );
     this.watch.onPong(message);
     this.pool.unref(message);
     this.pool.unref(ping);

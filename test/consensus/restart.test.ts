@@ -41,7 +41,9 @@ function slowGrid(cluster: Cluster, { io }: Node, ms: number): { ms: number; wri
 
 /** As the bus tells them of new connections, so that they introduce themselves at once. */
 function connect(...nodes: Node[]): void {
-  for (const { replica } of nodes) replica.onPeerConnected();
+  for (const { replica, index } of nodes) {
+    for (const peer of nodes) if (peer.index !== index) replica.onPeerConnected(peer.index);
+  }
 }
 
 const never = Number.POSITIVE_INFINITY;

@@ -439,7 +439,7 @@ export class Place implements Receiver, SocketHost {
         owner.onDelivered(this, message);
         if (takes(message)) replica().onMessage(message, connection);
       },
-      onReplicaConnected: () => replica().onPeerConnected(),
+      onReplicaConnected: (peer: number) => replica().onPeerConnected(peer),
       onReplicaLost: (peer: number) => replica().onPeerLost(peer),
     };
     this.messageBus = new release.MessageBus(owner.sockets.open(this), pool, handler, {

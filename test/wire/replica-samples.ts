@@ -6,7 +6,7 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { type LevelsFields, writeLevels } from "../../src/wire/levels-message.ts";
-import { blockMessageSize, headersMax } from "../../src/wire/replica-headers.ts";
+import { blockMessageSize, headersMax, Verdict } from "../../src/wire/replica-headers.ts";
 import {
   bodyHeaderAt,
   JoinViewFields,
@@ -139,7 +139,16 @@ export function ping(): Frame {
 export function pong(): Frame {
   const target = dirty(headerSize);
   const wall = Uint32Array.of(8, 9);
-  writePong(target.bytes, target.words, cluster, view, replica, ping().words, wall, true);
+  writePong(
+    target.bytes,
+    target.words,
+    cluster,
+    view,
+    replica,
+    ping().words,
+    wall,
+    Verdict.anotherFile,
+  );
   return target;
 }
 

@@ -4,14 +4,16 @@
  *
  * Each file gets a random id at creation, whose high word is the creation time. Replicas record each other's ids in
  * their superblocks. A file created by `recover` may replace an older one, because it does not vote until it has caught
- * up. The creation time may come from a wrong clock: a file that peers reject for its time, and that does not vote yet,
- * takes a later time.
+ * up. The creation time may come from a wrong clock: a file that peers reject for its time takes a later time, but only
+ * until its rebuild begins. From then on, a rejection means that the rebuild was abandoned for another.
  *
  * Invariants:
  * - Two replicas ignore each other if either does not recognize the other's file.
  * - An acknowledgement passes between two replicas only after each has the other's file id durably. So a file that holds
  *   a committed op rejects every other file in the place of its partners, also after a crash.
- * - The majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
+ * - A replacement's ping is answered only once its id is durable. So no crash lets the file that it replaces back in.
+ * - One peer that knows a later replacement stops a file for good (peer-watch.ts).
+ * - Otherwise the majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
  *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
  *   rejection. A restored file also stops if a majority of the files come from a later attempt at its restore.
  * - A ping of a file that has been replaced is rejected, but never stops this replica. It may only have arrived late.
@@ -57,7 +59,7 @@ export class PeerFiles {
   constructor(
     private readonly superblock: Superblock,
     private readonly replicaCount: number,
-    private readonly onReplaced: () => void,
+    private readonly onReplaced: (replica: number) => void,
   ) {
     const { view, checkpointOp, replacement } = superblock;
     this.blank = view === 0 && checkpointOp === 0 && !replacement;
@@ -79,7 +81,7 @@ export class PeerFiles {
     this.founders = begun && !replacement ? this.founders | bit : this.founders & ~bit;
     if (ids[at] !== low || ids[at + 1] !== high) {
       const unheard = ids[at] === 0 && ids[at + 1] === 0;
-      const rebuilt = replacement && high >= ids[at + 1]!;
+      const rebuilt = replacement && high > ids[at + 1]!;
       const firstReal = begun && (this.provisional & bit) !== 0;
       if (!unheard && !rebuilt && !firstReal) {
         this.strange |= bit;
@@ -89,7 +91,7 @@ export class PeerFiles {
       ids[at] = low;
       ids[at + 1] = high;
       this.provisional |= bit;
-      if (rebuilt) this.onReplaced();
+      if (rebuilt) this.onReplaced(from);
     }
     if (begun) this.provisional &= ~bit;
     // A blank file may be a mistake, and a restart would forget that its id is provisional. A file that is still
@@ -98,6 +100,11 @@ export class PeerFiles {
     this.strange &= ~bit;
     this.companions[from] = this.founders & ~this.strange & ~bit;
     return true;
+  }
+
+  /** Whether the file of that replica's last ping was rejected, and is no newer than the remembered one. */
+  isOutdated(replica: number): boolean {
+    return (this.strange & this.outdated & (1 << replica)) !== 0;
   }
 
   /** Whether that replica's file id is durable. If it is not, `store` makes it so. */
@@ -110,11 +117,11 @@ export class PeerFiles {
   /** Call on every tick of a replica that has opened. */
   store(): void {
     const { superblock } = this;
-    if (this.wanted === 0 || superblock.busy) return;
+    if (superblock.busy) return;
     for (let replica = 0; replica < this.replicaCount; replica += 1) {
       if (superblock.hasPeerFile(replica)) this.wanted &= ~(1 << replica);
     }
-    if (this.wanted !== 0) superblock.updatePeerFiles();
+    if (this.wanted !== 0 || !superblock.isLostViewStored) superblock.updatePeerFiles();
   }
 
   /**
@@ -131,6 +138,11 @@ export class PeerFiles {
     this.timeThere = seconds;
   }
 
+  /** This file comes from `recover`, and its rebuild has not begun. It has promised nothing, and relies on nothing. */
+  get mayAdvanceTime(): boolean {
+    return this.superblock.recovering && this.superblock.lostView === 0;
+  }
+
   /**
    * Call before a ping. Peers reject a replacement file that seems older than the lost one. Either the clock was behind
    * when the replacement was created, or it was ahead when the lost file was. The second case takes several attempts,
@@ -138,7 +150,7 @@ export class PeerFiles {
    */
   correctTime(): boolean {
     const { superblock, lateness } = this;
-    if (lateness === 0 || !superblock.recovering || superblock.busy) return false;
+    if (lateness === 0 || !this.mayAdvanceTime || superblock.busy) return false;
     const later = Math.max(superblock.fileId[1]! + lateness, this.timeThere);
     superblock.dateFile(Math.min(later, timeMax));
     this.lateness = 0;
@@ -190,7 +202,7 @@ export class PeerFiles {
         "to find the files with the current data."
       );
     }
-    // A recovering file advances its time until peers accept it.
+    // A recovering file advances its time until peers accept it, or is refused for good.
     if (this.superblock.recovering) return null;
     const deniers = bitCount(this.estranged);
     if (deniers === 0 || (!this.blank && 2 * deniers < this.replicaCount)) return null;

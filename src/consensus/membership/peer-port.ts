@@ -17,6 +17,7 @@ import {
   headersMax,
   headersSizeMax,
   joinViewSizeMax,
+  type Verdict,
   viewSizeMax,
 } from "../../wire/replica-headers.ts";
 import {
@@ -67,23 +68,25 @@ export class PeerPort {
     message.pool.unref(message);
   }
 
-  ping(fields: PingFields): void {
+  /** @param to - One member, or −1 for all others. */
+  ping(to: number, fields: PingFields): void {
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, replica, superblock } = this.state;
     writePing(message.bytes, message.words, cluster, superblock.view, replica, fields);
-    this.broadcast(message);
+    if (to === -1) this.broadcast(message);
+    else this.send(to, message);
   }
 
-  pong(ping: Message, to: number, wall: Uint32Array, anotherFile: boolean): void {
+  pong(ping: Message, wall: Uint32Array, verdict: Verdict, start: Uint32Array | null): void {
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, replica, superblock } = this.state;
     // A replica replacing a lost file must learn of every view for which peers may hold the lost file's votes.
     const view = Math.max(this.state.view, superblock.view);
     const { bytes, words } = message;
-    writePong(bytes, words, cluster, view, replica, ping.words, wall, anotherFile);
-    this.send(to, message);
+    writePong(bytes, words, cluster, view, replica, ping.words, wall, verdict, start);
+    this.send(ping.bytes[frame.at.replica]!, message);
   }
 
   /** @param to - One member, or −1 for all others. */

@@ -1,10 +1,11 @@
 /**
  * Pings peers to sample their clocks and to check that they belong to the cluster. A peer is not trusted if it was
  * formatted with other constants, if it has another history, if its checkpoint differs at the same op, or if its file
- * was replaced by a blank one that has forgotten its promises.
+ * has forgotten its promises: a blank or replaced one (peer-files.ts), or an old copy (peer-starts.ts).
  *
  * Invariants:
- * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
+ * - A peer's messages are dropped until a ping on its present connection shows that it belongs. Other messages name no
+ *   file, and the next connection may come from another machine.
  * - A pong counts only if it answers a ping of this start (ping-stamps.ts).
  * - A peer without a vote hears only of views that are durable here. Its requests for new views build on them.
  * - One of two replicas answers a ping only if it will never again follow a view below the ping's.
@@ -15,13 +16,16 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import type { Counters } from "../../core/counters.ts";
 import type { LogProblem } from "../../core/log.ts";
 import type { Prng } from "../../core/prng.ts";
-import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
+import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
+import { notesLayout } from "../../wal/file-notes.ts";
 import { writeHistory } from "../../wal/history.ts";
+import { Refusal } from "../../wal/refusal.ts";
 import { Command, frame } from "../../wire/header.ts";
-import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
+import { pingHeader, pongHeader, Verdict } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import {
@@ -34,10 +38,13 @@ import {
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
+import { OwnStart } from "./own-start.ts";
 import { PeerFiles } from "./peer-files.ts";
 import { PeerHistory } from "./peer-history.ts";
 import type { PeerPort } from "./peer-port.ts";
+import { follows, PeerStarts } from "./peer-starts.ts";
 import { PingStamps } from "./ping-stamps.ts";
+import { RefusedPeers } from "./refused-peers.ts";
 
 interface PeerWatchOptions {
   readonly state: ReplicaState;
@@ -50,6 +57,13 @@ interface PeerWatchOptions {
   readonly onVoteless: (replica: number) => void;
   /** A peer's file has taken the place of another. Answers of the earlier one may still arrive. */
   readonly onReplaced: () => void;
+  /** This start may take part from now on. */
+  readonly onVetted: () => void;
+  /** Whether that member is known to run a release that drops a ping which names a start. */
+  readonly dropsStarts: (member: number) => boolean;
+  /** This file must never take part again. */
+  readonly refuse: (cause: Refusal) => void;
+  readonly counters: Counters["replica"];
   /** Checksum of the root prepare: covers all format options that replicas must share. */
   readonly formatId: Uint32Array;
   /** Logs what an operator must look into. */
@@ -71,6 +85,12 @@ export class PeerWatch {
   private unlike = 0;
   private readonly files: PeerFiles;
   private readonly history: PeerHistory;
+  private readonly start: OwnStart;
+  private readonly starts: PeerStarts;
+  private readonly refused: RefusedPeers;
+  private readonly remembered = new Uint32Array(4);
+  /** Bit r: a newcomer has been held off in favour of the process that was accepted for replica r. */
+  private contested = 0;
   /** Per peer: the op at which its checkpoint differed from ours; −1: none did. */
   private readonly divergedAt: Float64Array;
   /** Bit r: replica r has lost its file, and does not vote until it is rebuilt. */
@@ -97,11 +117,18 @@ export class PeerWatch {
     this.state = options.state;
     this.fields.formatId.set(options.formatId.subarray(0, 4));
     this.fields.replicaCount = options.state.replicaCount;
-    this.files = new PeerFiles(
-      options.state.superblock,
-      options.state.replicaCount,
-      options.onReplaced,
-    );
+    this.files = new PeerFiles(options.state.superblock, options.state.replicaCount, (replica) => {
+      this.refused.forget(replica);
+      this.contested &= ~(1 << replica);
+      options.onReplaced();
+    });
+    this.start = new OwnStart(options.state, options.prng, () => {
+      // Peers must hear of it before the messages that follow.
+      this.ping(-1);
+      options.onVetted();
+    });
+    this.starts = new PeerStarts(options.state.superblock, options.state.replicaCount);
+    this.refused = new RefusedPeers(options.state.replicaCount, options.counters, options.alarm);
     this.history = new PeerHistory(options);
     this.divergedAt = new Float64Array(options.state.memberCount).fill(-1);
     this.pongTicks = new Float64Array(options.state.replicaCount).fill(-Infinity);
@@ -111,7 +138,17 @@ export class PeerWatch {
   }
 
   isForeign(replica: number): boolean {
-    return !this.mayJudge(replica) || this.files.isEstranged(replica);
+    return !this.isVetted || !this.mayJudge(replica) || this.files.isEstranged(replica);
+  }
+
+  /** Peers have had their chance to refuse this start. */
+  get isVetted(): boolean {
+    return this.start.isVetted;
+  }
+
+  /** Why this replica has lately refused a file of that peer. */
+  refusalOf(replica: number): Refusal {
+    return this.refused.causeOf(replica, this.ticks);
   }
 
   /** Whether an acknowledgement may go to that replica, or count from it. If not, the primary repeats its prepare. */
@@ -139,6 +176,7 @@ export class PeerWatch {
       if (from < this.views.length) this.views[from] = -1;
       this.options.onVoteless(from);
       if (view > superblock.view) return;
+      if (from < replicaCount && !this.files.requireStored(from)) return;
       if (from < replicaCount) this.viewBacked = Math.max(this.viewBacked, view);
     } else {
       this.voteless &= ~(1 << from);
@@ -149,8 +187,62 @@ export class PeerWatch {
       if (superblock.recovering && lacksLog) this.viewMin = Math.max(this.viewMin, asked);
       else if (asked > superblock.view) return;
     }
+    this.answer(message, Verdict.accepted);
+  }
+
+  private answer(ping: Message, verdict: Verdict): void {
     this.options.time.wallNs(this.wall, 0);
-    this.options.peers.pong(message, from, this.wall, false);
+    const start = verdict === Verdict.oldCopy ? this.remembered : null;
+    this.options.peers.pong(ping, this.wall, verdict, start);
+  }
+
+  /** For a ping whose file id is accepted. Answers it, unless its start takes part. */
+  private acceptsStart(ping: Message, from: number): boolean {
+    const { starts, state, ticks } = this;
+    const { words, bytes } = ping;
+    // A standby has promised nothing, and its verdict would not count.
+    if (from >= state.replicaCount || state.isStandby) return true;
+    const bit = 1 << from;
+    starts.noteFile(from, words, bytes[pingHeader.at.replacement] === 1);
+    const isNewcomer = starts.isNewcomer(from, words);
+    if (!starts.admits(from, words)) {
+      u128Copy(this.remembered, 0, state.superblock.notes, starts.startAt(from));
+      this.refused.note(from, Refusal.oldCopy, ticks);
+      this.answer(ping, Verdict.oldCopy);
+      return false;
+    }
+    if (isNewcomer && this.holdsOff(ping, from)) return false;
+    if (words[pingHeader.word.unvetted] === 1) {
+      this.answer(ping, Verdict.admitted);
+      return false;
+    }
+    if (!isNewcomer && (this.contested & bit) !== 0) this.refused.note(from, Refusal.inUse, ticks);
+    this.contested &= ~bit;
+    starts.remember(from, words, ticks);
+    if (isNewcomer) this.files.requireStored(from);
+    return true;
+  }
+
+  /** Tells a newcomer to wait, if the process that it has displaced may still run. */
+  private holdsOff(ping: Message, from: number): boolean {
+    if (!this.starts.isHeld(from, this.ticks)) return false;
+    this.contested |= 1 << from;
+    this.answer(ping, Verdict.inUse);
+    return true;
+  }
+
+  /** The peer cannot detect this itself, and replicas that never saw its other file would trust it. */
+  private rejectFile(ping: Message, from: number): void {
+    const { words, bytes } = ping;
+    const isOutdated = this.files.isOutdated(from);
+    // Its rebuild may not have begun. It would then take a later time, and displace the file that is in use.
+    const mayRetry = bytes[pingHeader.at.voteless] === 1 && words[frame.word.view] === 0;
+    if (isOutdated && mayRetry && this.holdsOff(ping, from)) return;
+    if (isOutdated && this.starts.remembersReplacement(from)) {
+      if (!mayRetry) this.refused.note(from, Refusal.replaced, this.ticks);
+      this.answer(ping, Verdict.replaced);
+    }
+    this.answer(ping, Verdict.anotherFile);
   }
 
   /** Whether the sender's checkpoint differs from this replica's checkpoint at the same op. */
@@ -204,17 +296,16 @@ export class PeerWatch {
         this.stopIfOdd();
         return false;
       }
-      this.known |= bit;
       this.named &= ~bit;
-      return true;
+      const takesPart = this.acceptsStart(message, from);
+      this.known = takesPart ? this.known | bit : this.known & ~bit;
+      return takesPart;
     }
     this.known &= ~bit;
-    // The peer cannot detect this itself, and replicas that never saw its old file would trust it.
     if (alike) {
-      this.options.time.wallNs(this.wall, 0);
-      this.options.peers.pong(message, from, this.wall, true);
+      this.rejectFile(message, from);
       this.stopIfOdd();
-      // The peer does not vote, and will retry with a later file time.
+      // The peer does not vote. It retries with a later file time, or stops.
       if (bytes[pingHeader.at.voteless] === 1) return false;
     } else if (this.isOddFormat(message)) {
       this.options.onFatal(this.oddFormatText(words, count));
@@ -292,19 +383,32 @@ export class PeerWatch {
     );
   }
 
-  onPong(message: Message): void {
+  /** Returns true if the pong shows that messages pass to a peer that belongs, and back. */
+  onPong(message: Message): boolean {
     const { words } = message;
     const wall = pongHeader.word.wall;
     const from = message.bytes[frame.at.replica]!;
     // A reply to an earlier process's ping says nothing about the present.
     const sent = this.stamps.sentAt(words, pongHeader.word.monotonic);
-    if (sent === null) return;
-    const anotherFile = words[pongHeader.word.anotherFile] === 1;
+    const verdict = words[pongHeader.word.verdict]!;
+    if (sent === null) {
+      // A late ping has made the peer distrust this connection.
+      if (verdict !== Verdict.accepted) this.pingSoon();
+      return false;
+    }
+    if (from < this.state.replicaCount) this.hearVerdict(words, from);
+    if (this.state.status === Status.stopped || verdict > Verdict.anotherFile) return false;
+    // It counts even from a peer that remembered another file of this replica: its own file may be new by now.
+    if (!this.mayJudge(from)) return false;
+    const anotherFile = verdict === Verdict.anotherFile;
     const seconds = Math.floor(u64ReadNumber(words, wall) / 1e9);
     this.files.hear(from, anotherFile, seconds);
     if (anotherFile) {
-      this.stopIfOdd();
-      return;
+      // Its rebuild has begun, so peers had accepted it, and another replacement has come since.
+      if (this.state.superblock.recovering && !this.files.mayAdvanceTime)
+        this.options.refuse(Refusal.replaced);
+      else this.stopIfOdd();
+      return true;
     }
     this.answerTicks[from] = this.ticks;
     if (from < this.state.replicaCount) {
@@ -316,6 +420,32 @@ export class PeerWatch {
       this.pongTicks[from] = this.ticks;
     }
     this.options.clock.onPong(from, sent[0]!, sent[1]!, words[wall]!, words[wall + 1]!);
+    return true;
+  }
+
+  /** A voting peer's word on this file counts even if its own file does not: it has seen what it reports. */
+  private hearVerdict(pong: Uint32Array, from: number): void {
+    const { start, options } = this;
+    const { durableNotes } = this.state.superblock;
+    switch (pong[pongHeader.word.verdict]) {
+      case Verdict.anotherFile:
+        start.onDenied(from);
+        return;
+      case Verdict.replaced:
+        if (!this.files.mayAdvanceTime) options.refuse(Refusal.replaced);
+        return;
+      case Verdict.oldCopy:
+        // A later ping may have overtaken the one that was refused.
+        if (follows(durableNotes, notesLayout.word.start, pong, pongHeader.word.start))
+          this.pingSoon();
+        else options.refuse(Refusal.oldCopy);
+        return;
+      case Verdict.inUse:
+        if (start.onInUse(from)) options.refuse(Refusal.inUse);
+        return;
+      default:
+        start.onAccepted(from);
+    }
   }
 
   /**
@@ -466,29 +596,47 @@ export class PeerWatch {
     return highest;
   }
 
-  /**
-   * A peer has become reachable. The replica that accepted the connection cannot answer until a ping identifies the
-   * sender, so ping on the next tick.
-   */
+  /** The bus has a new connection to a member. Both sides drop its messages until a ping, so one goes first. */
+  onConnected(member: number): void {
+    this.known &= ~(1 << member);
+    this.starts.onConnected(member);
+    this.ping(member);
+    this.pingSoon();
+  }
+
+  onLost(member: number): void {
+    this.starts.onLost(member);
+  }
+
+  /** Pings all members on the next tick. */
   pingSoon(): void {
     this.ticksToPing = 1;
   }
 
   /** Every 10 ms. */
   tick(): void {
-    const { clock, peers } = this.options;
+    const { clock } = this.options;
     clock.tick();
     this.ticks += 1;
     // A state sync needs the superblock for itself, from the stop until the replica has opened again.
     const { status } = this.state;
     if (status !== Status.recovering && status !== Status.stopped) this.files.store();
+    if (this.start.tick()) this.pingSoon();
+    if (!this.start.mayPing) return;
     assert(this.ticksToPing > 0, "a ping is always scheduled");
     this.ticksToPing -= 1;
     if (this.ticksToPing > 0) return;
     this.ticksToPing = clock.synchronized ? pingTicks : pingTicksUnsynchronized;
-    const { superblock } = this.state;
     // Peers may still reject pings that carried the earlier time.
-    if (this.files.correctTime()) this.stamps.forget();
+    if (this.start.isUncontested && this.files.correctTime()) this.stamps.forget();
+    this.ping(-1);
+  }
+
+  /** @param to - One member, or −1 for all others. */
+  private ping(to: number): void {
+    if (!this.start.mayPing || this.state.status === Status.stopped) return;
+    const { peers, dropsStarts } = this.options;
+    const { superblock, memberCount, replica } = this.state;
     if (this.state.replicaCount === 2 && superblock.view !== this.viewPinged) {
       this.viewPinged = superblock.view;
       this.stamps.forget();
@@ -500,7 +648,15 @@ export class PeerWatch {
     this.fields.fileId.set(superblock.fileId);
     writeHistory(this.fields.history, 0, superblock.history);
     this.stamps.write(this.fields.monotonic);
-    peers.ping(this.fields);
+    u128Copy(this.fields.start, 0, superblock.durableNotes, notesLayout.word.start);
+    this.fields.unvetted = !this.isVetted;
+    peers.ping(to, this.fields);
+    if (to !== -1 || !superblock.process.isCounted || !this.isVetted) return;
+    // An earlier release on a new file must come to trust this replica, or it never learns that it is too old.
+    this.fields.start.fill(0);
+    for (let member = 0; member < memberCount; member += 1) {
+      if (member !== replica && dropsStarts(member)) peers.ping(member, this.fields);
+    }
   }
 }
 

@@ -36,7 +36,7 @@ const strayChance = 0.3;
 
 type Parts = Pick<
   ConsensusParts,
-  "follower" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
+  "anchor" | "follower" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
 >;
 type Options = Pick<ReplicaOptions, "counters" | "bus" | "debug" | "pool">;
 
@@ -215,6 +215,7 @@ export class LogRepair {
     let accepted = false;
     for (let index = 0; index < count; index += 1) {
       const at = bodyHeaderAt(index);
+      if (!this.parts.anchor.admitsChain()) return;
       if (chain.accept(u64ReadNumber(words, at + prepareHeader.word.op), words, at))
         accepted = true;
     }

@@ -14,7 +14,7 @@ import { OwnLog } from "../log/own-log.ts";
 import type { ConsensusParts } from "../parts.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 
-type Parts = Pick<ConsensusParts, "chain" | "peers" | "state">;
+type Parts = Pick<ConsensusParts, "anchor" | "chain" | "peers" | "state">;
 
 export class ViewAnswers {
   private readonly state: ReplicaState;
@@ -68,6 +68,7 @@ export class ViewAnswers {
     fields.op = state.op;
     fields.commitMax = Math.min(state.commitMax, state.op);
     fields.checkpointOp = state.superblock.checkpointOp;
+    this.parts.anchor.listViewStarts(fields.viewStarts);
     const count = this.ownLog.unbroken();
     this.parts.peers.view(to, fields, this.ownLog.headers, count);
   }

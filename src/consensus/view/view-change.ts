@@ -12,7 +12,7 @@
  * - A replica never acknowledges an op in an older view after nacking it: acknowledgements carry the current view.
  * - No log is adopted while one of its slots is being written with another prepare. The log may bring back the op that
  *   this write destroys, and after a power cut that op would look damaged. Timers repeat the step.
- * - A log loses an op only when a new primary chooses a log without it.
+ * - A log loses an op only when a new primary chooses a log without it, and never one that is known to be committed.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -46,6 +46,7 @@ import { stallRemedy } from "./view-questions.ts";
 
 type Parts = Pick<
   ConsensusParts,
+  | "anchor"
   | "answers"
   | "fitness"
   | "follower"
@@ -115,6 +116,7 @@ export class ViewChange {
     if (state.replicaCount === 1 || state.isStandby) return;
     if (state.status === Status.recoveringHead || state.status === Status.stopped) return;
     if (state.superblock.view !== state.view || state.superblock.recovering) return;
+    if (!this.parts.watch.isVetted) return;
     if ((this.exitVotes & (1 << state.replica)) === 0) {
       this.exitVotes |= 1 << state.replica;
       this.exitTimer.start();
@@ -207,6 +209,15 @@ export class ViewChange {
     this.state.resumeViewChange();
     this.statusTimer.start();
     this.sendJoin();
+  }
+
+  /** Peers listen to this start from now on. The wait for their verdicts is not the fault of the new primary. */
+  onVetted(): void {
+    const { state } = this;
+    if (state.status === Status.recoveringHead) this.parts.questions.beginHead();
+    if (state.status !== Status.viewChange) return;
+    this.hearProgress();
+    if (state.viewDurable && state.logView < state.view) this.sendJoin();
   }
 
   /** The end of the log is uncertain: asks until a primary sends its head. */
@@ -323,7 +334,7 @@ export class ViewChange {
     assert(state.logView < state.view, "the new log is not known yet");
     assert(state.viewDurable, "a view is durable before the replica joins it");
     // The replica does not know yet what its lost file acknowledged, so it must not report a log.
-    if (state.superblock.recovering) return;
+    if (state.superblock.recovering || !this.parts.watch.isVetted) return;
     const end = this.ends.list[state.replica]!;
     this.ownLog.describe(end);
     this.parts.peers.joinView(end, end.headers, end.headerCount);
@@ -364,6 +375,7 @@ export class ViewChange {
       this.askForMissing();
       return;
     }
+    if (!this.parts.anchor.admitsLog(this.newLog.headers, 0, this.newLog.headerCount)) return;
     if (this.newLog.op < state.commitMin) {
       const ends = `the cluster's log ends at op ${this.newLog.op}`;
       const executed = `but op ${state.commitMin} was executed here`;
@@ -478,6 +490,10 @@ export class ViewChange {
     // A duplicate: this log is already adopted and is being made durable.
     const taken = view === state.view && state.logView === view;
     if (taken && state.status !== Status.recoveringHead) return;
+    const count = this.headerCountOf(words);
+    // A follower that passes a log on may lag.
+    if (passedOn && op < this.parts.anchor.op) return;
+    if (!this.parts.anchor.admitsLog(words, viewBodyHeaderAt(0), count)) return;
     if (op < state.commitMin) {
       // Not a divergence if the sender may lag, or if this replica synced to a checkpoint of a later view.
       const later = headerView(state.superblock.checkpointHeader, 0) > state.logView;
@@ -490,7 +506,6 @@ export class ViewChange {
     if (this.parts.stateSync.begin(message)) return;
     // No correct peer sends this: its log fits above its checkpoint, and state sync would have taken that.
     if (op > state.journal.opMax) return;
-    const count = this.headerCountOf(words);
     if (state.journal.isWritingOther(words, viewBodyHeaderAt(0), count)) return;
     if (state.status === Status.recoveringHead) this.recoverTo = op;
     else this.recoverTo = Math.min(this.recoverTo, op);

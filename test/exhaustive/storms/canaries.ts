@@ -5,7 +5,7 @@
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { u64ReadNumber } from "../../../src/core/u128.ts";
 import { frame } from "../../../src/wire/header.ts";
-import { pongHeader, viewHeader } from "../../../src/wire/replica-headers.ts";
+import { pongHeader, Verdict, viewHeader } from "../../../src/wire/replica-headers.ts";
 import type { Canary } from "../../simulator/canaries/canary.ts";
 import type { FamilyName } from "./families.ts";
 
@@ -41,7 +41,7 @@ function answerEveryPing({ watch, peers }: Replica): void {
     hasAnswered = false;
     onPing(ping);
     const from = ping.bytes[frame.at.replica]!;
-    if (!hasAnswered && watch.mayJudge(from)) pong(ping, from, watch["wall"], false);
+    if (!hasAnswered && watch.mayJudge(from)) pong(ping, watch["wall"], Verdict.accepted, null);
   };
 }
 
@@ -66,7 +66,7 @@ function hearPongs({ watch }: Replica): () => number {
   watch.onPong = (pong) => {
     const counts = unforgetting.sentAt(pong.words, pongHeader.word.monotonic) !== null;
     if (counts) last = { view: pong.words[frame.word.view]!, ticks: watch["ticks"] };
-    onPong(pong);
+    return onPong(pong);
   };
   return () => (watch["ticks"] - last.ticks > 300 ? -1 : last.view);
 }

@@ -1,0 +1,285 @@
+/** Machines come back with replaced, copied or outdated files. Peers refuse those, and never a correct one. */
+import { describe, expect, test } from "vitest";
+import { levelOfSides } from "../../src/core/format-level.ts";
+import { Refusal, refusalText } from "../../src/wal/refusal.ts";
+import { Command, frame } from "../../src/wire/header.ts";
+import { memoryFileSize } from "../replica/harness.ts";
+import { formatInto, openSuperblock } from "../wal/harness.ts";
+import { MemoryFileIo } from "../wal/memory-file-io.ts";
+import { Cluster, type ClusterOptions, Node } from "./cluster.ts";
+import { copyOf, newClient, restore } from "./copies.ts";
+
+const wait = (cluster: Cluster, seconds: number): boolean => cluster.until(() => false, seconds);
+const isRebuilt = (node: Node): boolean => node.opened && !node.replica.superblock.recovering;
+const belowLevel8 = { levels: { max: levelOfSides.number } };
+
+/** A cluster that has served, and whose replicas have stored each other's marks. The primary comes first. */
+function served(count = 3, options: ClusterOptions = {}): [Cluster, Node, Node, Node] {
+  const cluster = new Cluster(count, options);
+  work(cluster, 3);
+  const primary = cluster.primary!;
+  const [second, third] = cluster.nodes.filter((node) => node !== primary) as [Node, Node];
+  return [cluster, primary, second, third];
+}
+
+function work(cluster: Cluster, ops: number): void {
+  cluster.askTimes(ops);
+  wait(cluster, 7);
+}
+
+/** Another machine for the same replica, which is not connected yet. */
+function machineWith(cluster: Cluster, { index, format }: Node, io: MemoryFileIo): Node {
+  return Object.assign(new Node(cluster, index, format), { io, mayEnd: true });
+}
+
+function recovered(cluster: Cluster, node: Node, madeAt: number): Node {
+  const io = new MemoryFileIo(memoryFileSize, node.index, undefined, { ordered: true });
+  formatInto(io, node.format, true, madeAt);
+  return machineWith(cluster, node, io);
+}
+
+/** Gives this machine the replica's connections. The machine that had them is paused, and closes none. */
+function connect(cluster: Cluster, machine: Node): Node {
+  (cluster.nodes as Node[])[machine.index] = machine;
+  if (!machine.up) machine.start();
+  for (const peer of cluster.nodes) {
+    if (peer === machine || !peer.up) continue;
+    peer.replica.onPeerConnected(machine.index);
+    machine.replica.onPeerConnected(peer.index);
+  }
+  return machine;
+}
+
+/** Collects what this replica sends that could count towards a quorum. */
+function votesOf(cluster: Cluster, { index }: Node): number[] {
+  const binding: number[] = [Command.prepareOk, Command.joinView, Command.exitView];
+  const sent: number[] = [];
+  cluster.loses = (from, _to, bytes) => {
+    const command = bytes[frame.at.command]!;
+    if (from === index && binding.includes(command)) sent.push(command);
+    return false;
+  };
+  return sent;
+}
+
+function expectRefused(cluster: Cluster, node: Node, cause: Refusal): void {
+  expect(cluster.until(() => node.ended !== null)).toBe(true);
+  expect(node.ended).toBe(refusalText(cause));
+  // A service manager starts it again. No peer is needed to refuse it.
+  node.crash(1);
+  node.ended = null;
+  node.start();
+  expect(node.ended).toBe(refusalText(cause));
+  node.stop();
+}
+
+describe.each([
+  ["at the latest level", {}],
+  ["below level 8", belowLevel8],
+])("a rebuild %s", (_, options) => {
+  test.each(["paused", "rebooted"])("that was abandoned is refused when it returns %s", (how) => {
+    const [cluster, primary, lost, other] = served(3, options);
+    lost.stop();
+    cluster.loses = (_from, to, bytes) =>
+      to === lost.index && bytes[frame.at.command] === Command.prepare;
+    const abandoned = connect(cluster, recovered(cluster, lost, 100));
+    expect(cluster.until(() => abandoned.replica.isNormalFollower)).toBe(true);
+    if (how === "rebooted") abandoned.crash(1);
+    cluster.loses = () => false;
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+
+    // The successor is out of reach for a while, so only the peers' memory protects it.
+    successor.stop();
+    wait(cluster, 4);
+    expectRefused(cluster, connect(cluster, abandoned), Refusal.replaced);
+    expect(other.replica.watch.refusalOf(lost.index)).toBe(Refusal.replaced);
+    connect(cluster, successor);
+    primary.stop();
+    cluster.askTimes(2);
+    expect(successor.ended).toBe(null);
+  });
+
+  test("that never began does not displace a later one which is in use", () => {
+    const [cluster, , lost] = served(3, options);
+    lost.stop();
+    const unused = recovered(cluster, lost, 100);
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+    contend(cluster, unused, successor);
+    expect([unused.ended, successor.ended]).toEqual([refusalText(Refusal.inUse), null]);
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  });
+
+  test("stops the file that it has replaced, even if that reaches only one peer", () => {
+    const [cluster, , old, other] = served(3, options);
+    const replacement = connect(cluster, recovered(cluster, old, 100));
+    expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
+    cluster.cutBetween(old.index, other.index);
+    old.mayEnd = true;
+    expectRefused(cluster, connect(cluster, old), Refusal.replaced);
+  });
+});
+
+/** Two machines keep displacing each other's connections, until one ends. */
+function contend(cluster: Cluster, newcomer: Node, holder: Node): void {
+  for (let round = 0; round < 100 && newcomer.ended === null; round += 1) {
+    for (const machine of [newcomer, holder]) {
+      connect(cluster, machine);
+      wait(cluster, 0.1);
+    }
+  }
+}
+
+describe("an old copy", () => {
+  test.each(["running", "stopped"])("of a %s file never votes, and can be restored", (state) => {
+    const [cluster, primary, copied, other] = served();
+    if (state === "stopped") copied.stop();
+    const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+    if (state === "stopped") copied.start();
+    const { commitMin } = primary.replica;
+    work(cluster, 3);
+    for (const node of cluster.nodes) node.stop();
+
+    // However often it starts while no peer runs, it does not look newer.
+    for (let start = 0; start < 3; start += 1) {
+      connect(cluster, snapshot);
+      wait(cluster, 3);
+      snapshot.stop();
+    }
+    const votes = votesOf(cluster, snapshot);
+    other.start();
+    expectRefused(cluster, connect(cluster, snapshot), Refusal.oldCopy);
+    expect(votes).toEqual([]);
+    expect(other.replica.watch.refusalOf(copied.index)).toBe(Refusal.oldCopy);
+    expect(other.problems.map(({ code }) => code)).toContain("peer_wrong_file");
+
+    other.stop();
+    for (const node of cluster.nodes) {
+      if (node !== snapshot)
+        expect(restore(node, snapshot.io).op).toBeGreaterThanOrEqual(commitMin);
+    }
+    for (const node of [primary, other]) node.start();
+    newClient(cluster);
+    cluster.askTimes(2);
+  });
+
+  test("waits for the peer that knows better, and its original is still accepted", () => {
+    const [cluster, primary, copied, ignorant] = served();
+    const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+    ignorant.stop();
+    work(cluster, 3);
+    copied.stop();
+    primary.stop();
+    ignorant.start();
+    const votes = votesOf(cluster, snapshot);
+    connect(cluster, snapshot);
+    wait(cluster, 1.2);
+    primary.start();
+    expectRefused(cluster, snapshot, Refusal.oldCopy);
+    expect(votes).toEqual([]);
+    connect(cluster, copied);
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  });
+
+  test("from before the raise to level 8 is refused", () => {
+    const [cluster, , copied] = served(3, belowLevel8);
+    const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+    for (const node of cluster.nodes) {
+      node.levels = undefined;
+      node.restart();
+    }
+    work(cluster, 3);
+    copied.stop();
+    snapshot.levels = undefined;
+    expectRefused(cluster, connect(cluster, snapshot), Refusal.oldCopy);
+  });
+
+  test("of an idle replica does not evict its running original", () => {
+    const [cluster, primary, original] = served();
+    connect(cluster, original);
+    wait(cluster, 3);
+    const clone = machineWith(cluster, original, copyOf(original.io));
+    contend(cluster, clone, original);
+    expect(clone.ended).toBe(refusalText(Refusal.inUse));
+    expect(primary.replica.watch.refusalOf(original.index)).toBe(Refusal.inUse);
+    cluster.askTimes(2);
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  });
+
+  test("that has taken over from a paused original gets that refused", () => {
+    const [cluster, , original] = served();
+    connect(cluster, machineWith(cluster, original, copyOf(original.io)));
+    work(cluster, 2);
+    expect(cluster.level([0, 1, 2])).toBe(true);
+    original.mayEnd = true;
+    expectRefused(cluster, connect(cluster, original), Refusal.oldCopy);
+  });
+});
+
+test("a new connection counts for nothing until a ping shows whose it is", () => {
+  const [cluster, primary, follower] = served();
+  cluster.lost.add(Command.ping);
+  expect(primary.replica.watch.isForeign(follower.index)).toBe(false);
+  primary.replica.onPeerConnected(follower.index);
+  wait(cluster, 2);
+  expect(primary.replica.watch.isForeign(follower.index)).toBe(true);
+});
+
+test.each([2, 3])("no crash or move gets a file of %i replicas refused", (count) => {
+  const [cluster] = served(count);
+  for (let round = 0; round < 24; round += 1) {
+    const node = cluster.nodes[round % count]!;
+    // Stop within the superblock update that counts a start or stores a mark.
+    if (round % 2 === 0) node.restart();
+    else cluster.askTimes(1);
+    for (let tick = 0; tick < 300 && !node.replica.superblock.busy; tick += 1) {
+      node.tick();
+      if (!node.replica.superblock.busy) cluster.tick();
+    }
+    for (let step = 0; step < round % 7; step += 1) node.io.step();
+    node.crash(round);
+    if (round % 3 === 0) node.io = copyOf(node.io);
+    node.start();
+    cluster.askTimes(1);
+  }
+  expect(cluster.until(() => cluster.level(cluster.nodes.map(({ index }) => index)))).toBe(true);
+  for (const { replica } of cluster.nodes) expect(replica.counters.replica.filesRefused).toBe(0);
+});
+
+test("an idle cluster writes no marks", () => {
+  const [cluster] = served();
+  const sequences = () => cluster.nodes.map(({ replica }) => replica.superblock.sequence);
+  const before = sequences();
+  wait(cluster, 20);
+  expect(sequences()).toEqual(before);
+});
+
+test.each([
+  ["is shorter", 0, {}],
+  ["has other ops in their place", 4, {}],
+  ["has gone on for a while", 16, belowLevel8],
+  ["has gone on beyond the journal", 150, {}],
+])("a replica keeps its committed ops and stops, if the new log %s", (_, laterOps, options) => {
+  const [cluster, primary, copied, ignorant] = served(3, options);
+  const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+  ignorant.stop();
+  cluster.askTimes(4);
+  const known = primary.replica.commitMin - 1;
+  primary.stop();
+  copied.stop();
+  // No peer that runs knows the snapshot to be old.
+  ignorant.start();
+  connect(cluster, snapshot);
+  newClient(cluster);
+  if (laterOps > 0) cluster.askTimes(laterOps);
+  expect(cluster.until(() => cluster.level([copied.index, ignorant.index]))).toBe(true);
+
+  cluster.cutBetween(primary.index, copied.index);
+  primary.mayEnd = true;
+  const { checkpointOp } = openSuperblock(primary.io);
+  primary.start();
+  expectRefused(cluster, primary, Refusal.contradicted);
+  expect(openSuperblock(primary.io).checkpointOp).toBe(checkpointOp);
+  expect(restore(ignorant, primary.io).op).toBeGreaterThanOrEqual(known);
+});
