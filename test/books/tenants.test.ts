@@ -9,6 +9,7 @@ import { momentOf } from "../../src/books/calendar.ts";
 import { openBooks } from "../../src/books/index.ts";
 import { listBooks } from "../../src/books/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { type AnyExport, exportAny } from "../../src/tools/copy/export/export-any.ts";
@@ -43,7 +44,7 @@ async function bookOf(ledger: Ledger, number: number) {
 
 let requests = 0;
 
-async function open(path: string, levelMax = 7): Promise<Ledger> {
+async function open(path: string, levelMax = levelLatest.number): Promise<Ledger> {
   const onRequest = (): void => {
     requests += 1;
   };
@@ -78,7 +79,7 @@ nightlyTest(
     const old = await open(path, 6);
     const all = await Promise.all(times(1000, (number) => bookOf(old, number)));
     await expect(bookOf(old, 1000)).rejects.toThrow(
-      "at most 1000 books; raise its format level to 7",
+      `at most 1000 books; raise its format level to ${levelLatest.number}`,
     );
     // A start reads 256 books at a time, and their chains have different lengths.
     const changed = [3, 255, 256, 999];

@@ -10,6 +10,7 @@ import { levelLatest } from "../../src/core/format-level.ts";
 import { freePorts } from "../support/ports.ts";
 import { checks } from "./checks/index.ts";
 import { booksLevel, Life } from "./life.ts";
+import { sidesLevel } from "./model/calls.ts";
 import { situations } from "./situations.ts";
 import { booksStep } from "./steps/grow.ts";
 import { steps } from "./steps/index.ts";
@@ -84,9 +85,9 @@ function drawBeginning(
   if (has(/^(move|raise|books)$/) ?? random.chance(0.2))
     return { level: random.range(1, has(/^raise$/) ? latest - 1 : latest), hasBooks: false };
   if (steps !== undefined || random.chance(0.55)) return { level: latest, hasBooks: true };
-  // Most old books are from the level before the latest, which has guards with other rules.
+  // Most old books are from the level before sides, which has guards with other rules.
   return {
-    level: random.chance(0.6) ? latest - 1 : random.range(booksLevel, latest - 2),
+    level: random.chance(0.6) ? sidesLevel - 1 : random.range(booksLevel, latest - 1),
     hasBooks: true,
   };
 }

@@ -9,10 +9,11 @@ import { gunzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { freePorts } from "../support/processes/cluster.ts";
-import { levelsInFile } from "../support/processes/levels.ts";
+import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -36,8 +37,8 @@ function connect(ports: readonly number[], library = today): Open {
 }
 
 /** @returns The server's port. */
-async function serve(path: string, main = mainScript): Promise<number> {
-  const server = await ServerProcess.start(path, { main });
+async function serve(path: string, main = mainScript, args: string[] = []): Promise<number> {
+  const server = await ServerProcess.start(path, { main, args });
   onTestFinished(async () => void (await server.stop()));
   return server.port;
 }
@@ -136,8 +137,9 @@ export function testBookSets(
     expect(await questions.writeMore(open)).toMatchObject(released.imported.more);
   });
 
-  test(`the library of ${release} works with this server`, async () => {
-    const port = await serve(copyOf("stopped"));
+  test(`the library of ${release} works with this server, after a raise`, async () => {
+    const port = await serve(copyOf("stopped"), mainScript, [`--level-max=${levelLatest.number}`]);
+    await untilLevel([port], levelLatest.number);
     await expectAnswers(connect([port], releasedLibrary(release)), released.stopped);
   });
 

@@ -1,4 +1,5 @@
-/** The books that 0.4.0 stored at level 6. */
+// @module-tag nightly
+/** The books that 0.4.0 stored at level 6. In CI, level-7-files.test.ts asks the same questions of later files. */
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pacioli } from "../support/processes/server.ts";
