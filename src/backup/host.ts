@@ -12,6 +12,8 @@ import type { FormatOptions } from "../wal/data-file.ts";
 export interface Folder {
   readonly path: string;
   readonly host: Host;
+  /** Its files are read from the disk, not from the page cache. */
+  readonly isUncached?: boolean;
 }
 
 export interface Host {
@@ -31,8 +33,11 @@ export interface Host {
  * the file's sync, and a new, changed or removed name after the sync of its folder.
  */
 export interface Files {
-  /** `create` fails if the file exists. `direct` writes past the page cache, or fails with EINVAL. */
-  open(path: string, purpose: "read" | "create" | "direct"): Promise<OpenFile>;
+  /**
+   * `create` fails if the file exists. `direct` writes past the page cache, or fails with EINVAL. `check` reads past
+   * it, where the system can.
+   */
+  open(path: string, purpose: "read" | "check" | "create" | "direct"): Promise<OpenFile>;
   /** Null if it is absent. Synchronous, because a month of segments that are not joined is half a million files. */
   stat(path: string): FileStatus | null;
   list(path: string): Promise<string[]>;

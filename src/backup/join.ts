@@ -8,7 +8,7 @@
  * so the next round continues after a crash.
  *
  * Invariants:
- * - A part is removed only after its very bytes were read back from another durable segment.
+ * - A part is removed only after its very bytes were read back from another durable segment, past the page cache.
  * - Parts end in the same hour. So readers find the joined segment in their folder, and neither damage nor `--keep`
  *   is off by more than that hour.
  * - Joining is optional. A file that cannot be read, a protected day, or a lack of space never ends the backup.
@@ -21,7 +21,7 @@ import { formatOf } from "./identity.ts";
 import { checkFollows, readSegment, SegmentWriter } from "./log-files.ts";
 import { covers, type SegmentName } from "./names.ts";
 import type { Position } from "./prepares.ts";
-import { removeStored, sha256, statStored, syncFolder, writing } from "./stored-files.ts";
+import { removeStored, sha256, statStored, syncFolder, uncached, writing } from "./stored-files.ts";
 
 /** Larger segments are not worth writing and uploading twice. */
 const partBytesMax = 4 * 2 ** 20;
@@ -174,7 +174,7 @@ export class JoinRound {
   /** The parts whose digests match their place in the whole. */
   private async foundIn(whole: SegmentName, parts: SegmentName[]): Promise<SegmentName[]> {
     const { folder, identity } = this.catalog;
-    const content = await readSegment(folder, formatOf(identity).cluster, whole);
+    const content = await readSegment(uncached(folder), formatOf(identity).cluster, whole);
     const offsets = [0];
     for (const { prepare } of content) {
       offsets.push(offsets.at(-1)! + prepare.bytes.length);

@@ -132,6 +132,11 @@ export async function syncFolder({ path, host }: Folder, name: string): Promise<
   }
 }
 
+/** For reads that must show what the disk has stored. */
+export function uncached({ path, host }: Folder): Folder {
+  return { path, host, isUncached: true };
+}
+
 /** Null for a file that is absent. */
 export function statStored(folder: Folder, name: string): FileStatus | null {
   const path = join(folder.path, name);
@@ -157,7 +162,7 @@ export async function readPart(
   const path = join(folder.path, name);
   let handle: OpenFile | null = null;
   try {
-    handle = await folder.host.files.open(path, "read");
+    handle = await folder.host.files.open(path, folder.isUncached ? "check" : "read");
     const status = await handle.stat();
     if (!status.isFile()) throw damagedFile(path, "is not a regular file");
     if (status.size > sizeMax) throw damagedFile(path, "is too large");
@@ -215,7 +220,7 @@ const scrubbedSizeMax = 128 * 2 ** 20;
 const scrubbedPartBytes = 2 ** 20;
 
 /**
- * Compares a pack or a segment with its digest, in parts. A file that is gone is not damaged.
+ * Compares a pack or a segment on the disk with its digest, in parts. A file that is gone is not damaged.
  * @throws {BackupError}
  */
 export async function isDamaged(
@@ -224,9 +229,10 @@ export async function isDamaged(
   afterPart?: (bytes: number) => Promise<unknown>,
 ): Promise<boolean> {
   const hash = createHash("sha256");
+  const disk = uncached(folder);
   try {
     for (let at = 0; ; at += scrubbedPartBytes) {
-      const { bytes } = await readPart(folder, file.name, scrubbedSizeMax, at, scrubbedPartBytes);
+      const { bytes } = await readPart(disk, file.name, scrubbedSizeMax, at, scrubbedPartBytes);
       hash.update(bytes);
       await afterPart?.(bytes.length);
       if (bytes.length < scrubbedPartBytes) return hash.digest("hex") !== file.digest;

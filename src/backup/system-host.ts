@@ -12,13 +12,14 @@ import { syncDirectory } from "../native/create-data-file.ts";
 import { withFlush } from "../native/flush.ts";
 import { platform } from "../native/platform.ts";
 import { BackupError } from "./backup-error.ts";
+import { openForDiskReads, readFlags } from "./disk-reads.ts";
 import type { Files, Folder, Host } from "./host.ts";
 
 const files: Files = {
   async open(path, purpose) {
     if (purpose === "create") return withFlush(await open(path, "wx", 0o600));
-    // Opening a pipe would otherwise wait for a writer.
-    if (purpose === "read") return open(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
+    if (purpose === "read") return open(path, readFlags);
+    if (purpose === "check") return openForDiskReads(path);
     const direct: number | undefined = constants.O_DIRECT;
     if (direct === undefined) throw Object.assign(new Error("no Direct I/O"), { code: "EINVAL" });
     return open(path, constants.O_WRONLY | direct);

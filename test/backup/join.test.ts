@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Catalog, readCatalog } from "../../src/backup/catalog.ts";
 import type { Files } from "../../src/backup/host.ts";
 import { groupsOf, JoinRound } from "../../src/backup/join.ts";
+import { storeNote } from "../../src/backup/notes.ts";
 import { aroundDamage, planRestore } from "../../src/backup/plan.ts";
 import { prune } from "../../src/backup/prune.ts";
 import type { RecorderOptions } from "../../src/backup/recorder.ts";
@@ -346,6 +347,28 @@ describe("on a simulated disk", () => {
       await joinAtOnce(folderOn(left));
       expect(logOn(left)).toEqual(logOn(disk));
     }
+  });
+
+  test("a joined segment that is intact only in the page cache keeps its parts, and is written again", async () => {
+    const disk = diskWith(doubled);
+    const folder = folderOn(disk);
+    const joined = (await readCatalog(folder)).runs[0]!.segments.at(-1)!;
+    const file = disk.find(`${path}/${joined.name}`) as File;
+    file.cached = file.bytes;
+    file.bytes = file.synced = new Uint8Array(file.bytes.length);
+    const round = new JoinRound(await readCatalog(folder), () => true);
+    await round.removeParts(0);
+    expect(round.obstacles).toMatchObject([{ damaged: joined.digest }]);
+    // A survey must confirm the note, or the segment would count as sound again.
+    await storeNote(await readCatalog(folder), "damaged", joined.digest);
+    await joinAtOnce(folder);
+    expect(disk.filesBelow(`${path}/log`).filter((name) => name.includes("/2020-"))).toHaveLength(
+      3,
+    );
+    disk.losePower(new Prng(3));
+    expect((await planRestore(await readCatalog(folder), null, quiet)).last.op).toBe(
+      original.opKnown,
+    );
   });
 
   test("a copy that deletes last is whole wherever it is interrupted", async () => {

@@ -12,6 +12,8 @@ const empty: Uint8Array = new Uint8Array(0);
 export class File {
   bytes = empty;
   synced = empty;
+  /** What the page cache shows in place of `bytes`, after the disk has stored a write wrongly. */
+  cached: Uint8Array | null = null;
   /** A sync has failed, so the system has dropped the dirty pages, and no later sync saves them. */
   syncFailed = false;
   /** When the simulator damaged the content. */
@@ -131,7 +133,12 @@ export class FileSystem {
         });
       }
       const bytes = entry.bytes === entry.synced ? entry.bytes : torn(entry, random);
-      return Object.assign(new File(), entry, { bytes, synced: bytes, syncFailed: false });
+      return Object.assign(new File(), entry, {
+        bytes,
+        synced: bytes,
+        cached: null,
+        syncFailed: false,
+      });
     };
     return new FileSystem(survivor(this.root) as Directory);
   }

@@ -94,7 +94,7 @@ export class Process implements Host {
       this.call(purpose === "create" ? "create" : "open", path, () => {
         const file =
           purpose === "create" ? this.disk.create(path, new File()) : this.disk.find(path);
-        if (file instanceof File) return this.handle(path, file);
+        if (file instanceof File) return this.handle(path, file, purpose === "check");
         throw systemError(file === undefined ? "ENOENT" : "EISDIR", "open", path);
       }),
     stat: (path) => {
@@ -122,7 +122,7 @@ export class Process implements Host {
     },
   };
 
-  private handle(path: string, file: File): OpenFile {
+  private handle(path: string, file: File, isUncached: boolean): OpenFile {
     if (file.damagedUs !== null) this.damagedFiles.push(file);
     let closed = false;
     const call = <T>(syscall: string, action: () => T): Promise<T> =>
@@ -139,7 +139,8 @@ export class Process implements Host {
       read: (to, at, length, from) =>
         call("read", () => {
           if (file.unreadable) throw systemError("EIO", "read", path);
-          const part = file.bytes.subarray(from, from + this.shortened(length));
+          const content = (isUncached ? null : file.cached) ?? file.bytes;
+          const part = content.subarray(from, from + this.shortened(length));
           to.set(part, at);
           return { bytesRead: part.length };
         }),
