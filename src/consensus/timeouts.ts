@@ -28,6 +28,8 @@ export const reportValidTicks = 50;
 /** Between two pings while the cluster's time is known, and while it is not. */
 export const pingTicks = 100;
 export const pingTicksUnsynchronized = 10;
+/** A replica that reaches its peers and whose clock is right finds the cluster's time within this. */
+export const timelessTicks = 100;
 /** A peer that has answered no ping for this long counts as unreachable. */
 export const thereTicks = 300;
 

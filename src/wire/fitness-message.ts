@@ -37,6 +37,10 @@ export const FitnessFlag = {
   resting: 8,
   /** Its state is open and complete, in whatever status. */
   open: 16,
+  /** It knows the cluster's time. Releases before 0.6.0 set neither this flag nor the next. */
+  hasTime: 32,
+  /** It has been without that time for longer than a start explains. */
+  lacksTime: 64,
 } as const;
 
 export class FitnessFields {

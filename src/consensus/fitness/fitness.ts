@@ -15,7 +15,13 @@ import type { Ailment } from "../../wire/status-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
-import { repetitionTicks, reportTicks, restDoublingsMax, restTicks } from "../timeouts.ts";
+import {
+  repetitionTicks,
+  reportTicks,
+  restDoublingsMax,
+  restTicks,
+  timelessTicks,
+} from "../timeouts.ts";
 import { DiskGauge, ProcessorGauge, QueueWait } from "./gauges.ts";
 
 /** Each ailment as a clause about the replica. */
@@ -29,7 +35,7 @@ const backgroundMsMax = 1500;
 
 type Parts = Pick<
   ConsensusParts,
-  "execution" | "follower" | "peers" | "primary" | "state" | "viewChange" | "watch"
+  "clock" | "execution" | "follower" | "peers" | "primary" | "state" | "viewChange" | "watch"
 >;
 type Options = Pick<ReplicaOptions, "ioAgeMs" | "log" | "time" | "warn">;
 
@@ -56,6 +62,7 @@ export class Fitness {
   private gaveWayAt = Number.NEGATIVE_INFINITY;
   private restedAt = 0;
   private reportedAt = 0;
+  private knewTimeAt = 0;
   private doublings = 0;
   private primaryHeard = false;
 
@@ -88,6 +95,7 @@ export class Fitness {
   /** Every 10 ms, in a cluster of several. */
   tick(): void {
     this.ticks += 1;
+    if (this.parts.clock.synchronized) this.knewTimeAt = this.ticks;
     this.readGauges();
     this.diagnose();
     if (this.primaryHeard && this.ticks - this.reportedAt >= reportTicks) this.report();
@@ -148,6 +156,8 @@ export class Fitness {
       (open ? FitnessFlag.open : 0) |
       (votes && open && this.parts.follower.hasCaughtUp ? FitnessFlag.mayLead : 0) |
       (this.lacksRoom ? FitnessFlag.lacksRoom : 0) |
+      (this.knewTimeAt === this.ticks ? FitnessFlag.hasTime : 0) |
+      (this.ticks - this.knewTimeAt > timelessTicks ? FitnessFlag.lacksTime : 0) |
       (resting ? FitnessFlag.resting : 0);
     // No journal write renews the peak during an election.
     fields.diskMs =

@@ -159,6 +159,7 @@ export class Followers {
       const { flags, lag } = this.reports[replica]!;
       if ((able & (1 << replica)) === 0 || (isNormalPrimary && lag > this.lagMax)) continue;
       const faults =
+        ((flags & FitnessFlag.lacksTime) === 0 ? 0 : 8) +
         ((flags & FitnessFlag.lacksRoom) === 0 ? 0 : 4) +
         ((flags & FitnessFlag.resting) === 0 ? 0 : 2) +
         (lag <= lagUsual ? 0 : 1);

@@ -7,10 +7,12 @@
  *   slow_disk   has waited for its disk for about a second   waits a quarter as long            enough to elect
  *   starved     gets a third of its processor time           loses a quarter as much            enough to elect
  *   stranded    cannot write, and hears too few fit peers    is fit                             enough to elect
+ *   no_clock    has no cluster time                          has it                             one
  *   behind      still opens or replays                       is ahead, or has a far faster disk one
  *
  * One of the fitter replicas must be able to lead, and must reach the rest of them. A replica that this primary cannot
- * hear counts as fitter: a cut link must not hide a healthy quorum.
+ * hear counts as fitter: a cut link must not hide a healthy quorum. A follower without cluster time could serve
+ * nobody, so it succeeds no primary that has the time.
  *
  * Invariants:
  * - No replica gives way to its equals, so a cluster in which all have the same trouble keeps its primary.
@@ -22,7 +24,13 @@ import { FitnessFlag } from "../../wire/fitness-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import type { ReplicaState } from "../replica-state.ts";
-import { behindTicksMax, fullTicksMax, pingedTicks, strandedTicks } from "../timeouts.ts";
+import {
+  behindTicksMax,
+  fullTicksMax,
+  pingedTicks,
+  strandedTicks,
+  timelessTicks,
+} from "../timeouts.ts";
 import { slowDiskMs } from "./gauges.ts";
 
 /** "Much better": a follower waits or loses at most this share of the primary's time. */
@@ -37,6 +45,7 @@ const handicapText = {
   slow_disk: "its disk is much slower than those of the followers",
   starved: "it gets much less processor time than the followers",
   stranded: "it reaches too few followers that can acknowledge",
+  no_clock: "it cannot agree on the time with a quorum, but a follower can; check its clock",
   behind: "it takes long to open its data file and catch up",
 } as const;
 type Handicap = keyof typeof handicapText;
@@ -45,6 +54,7 @@ const unfit = FitnessFlag.resting | FitnessFlag.lacksRoom;
 
 type Parts = Pick<
   ConsensusParts,
+  | "clock"
   | "fitness"
   | "followers"
   | "handover"
@@ -63,6 +73,8 @@ export class Leadership {
   /** The ticks of this view in which it was behind and there was a successor. */
   private behindTicks = 0;
   private starvedTicks = 0;
+  /** For how long it has had no cluster time while there was a successor. */
+  private noClockTicks = 0;
   /** For how long it has taken no writes because its followers lack room. */
   private pausedTicks = 0;
 
@@ -79,6 +91,7 @@ export class Leadership {
     this.fullTicks = 0;
     this.behindTicks = 0;
     this.starvedTicks = 0;
+    this.noClockTicks = 0;
     this.pausedTicks = 0;
   }
 
@@ -91,18 +104,27 @@ export class Leadership {
     // Equal disks fill at the same op, and room may return at any moment.
     this.fullTicks = this.successor("full") === -1 ? 0 : this.fullTicks + 1;
     if (this.successor("behind") !== -1) this.behindTicks += 1;
-    if (this.fullTicks >= fullTicksMax) this.giveWay("full");
+    this.noClockTicks = this.successor("no_clock") === -1 ? 0 : this.noClockTicks + 1;
+    if (this.noClockTicks >= timelessTicks) this.giveWay("no_clock");
+    else if (this.fullTicks >= fullTicksMax) this.giveWay("full");
     else if (symptom !== null && this.successor(symptom) !== -1) this.giveWay(symptom);
     else if (this.behindTicks >= behindTicksMax) this.giveWay("behind");
     else this.giveWay("stranded");
   }
 
-  /** Whether that follower, as the primary, would give way again at once because its disk is full. */
+  /** Whether that follower, as the primary, would give way again at once because of its disk or its clock. */
   wouldGiveWay(follower: number): boolean {
     const { fitness, followers } = this.parts;
+    if ((this.timeless() & (1 << follower)) !== 0) return true;
     if ((followers.reporting(FitnessFlag.lacksRoom) & (1 << follower)) === 0) return false;
     const withRoom = bitCount(this.withRoom()) + (fitness.lacksRoom ? 0 : 1);
     return withRoom >= this.state.quorums.replication;
+  }
+
+  /** A bit for each follower that lacks the cluster time that this primary has. */
+  private timeless(): number {
+    const { clock, followers } = this.parts;
+    return clock.synchronized ? followers.reporting(FitnessFlag.lacksTime) : 0;
   }
 
   /** Idle followers know nothing about their disks, which may be just as slow. A pulse tries them all. */
@@ -140,12 +162,14 @@ export class Leadership {
     if (fitter === 0) return -1;
     const { unheard } = watch;
     const present = followers.answering(pingedTicks) | (1 << replica);
-    if (handicap === "behind") return followers.successor(fitter, present | unheard);
+    const able = fitter & ~this.timeless();
+    if (handicap === "behind" || handicap === "no_clock")
+      return followers.successor(able, present | unheard);
     if (handicap === "stranded")
-      return followers.successor(fitter, fitter | unheard | (1 << replica));
-    if (handicap !== "full") return followers.successor(fitter, fitter | unheard);
+      return followers.successor(able, fitter | unheard | (1 << replica));
+    if (handicap !== "full") return followers.successor(able, fitter | unheard);
     // Full replicas still vote.
-    const candidates = followers.reaching(fitter | unheard, quorums.replication) & fitter;
+    const candidates = followers.reaching(fitter | unheard, quorums.replication) & able;
     const successor = followers.successor(candidates, present | unheard);
     if (successor !== -1 || bitCount(fitter) < quorums.replication) return successor;
     // Otherwise the highest of those that send no reports, or −1.
@@ -180,6 +204,9 @@ export class Leadership {
         // A paused primary still answers reads, so this is no emergency.
         return isStuck ? fit : fit & followers.reporting(0, FitnessFlag.resting);
       }
+      case "no_clock":
+        if (this.parts.clock.synchronized || !isNormalPrimary) return 0;
+        return followers.reporting(FitnessFlag.hasTime);
       case "behind":
         return isNormalPrimary ? 0 : this.sooner();
     }

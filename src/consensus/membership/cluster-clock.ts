@@ -76,6 +76,8 @@ export class ClusterClock {
   private fresh = false;
   /** Bit r: replica r has answered in the window, if only an earlier ping. */
   private answered = 0;
+  /** Bit r: the clock of replica r was too far away to be compared. */
+  private distant = 0;
   /** Per replica, the best sample of the window; `noSample` in `delays` is none. Nanoseconds. */
   private readonly offsets = new Float64Array(replicasMax);
   private readonly delays = new Float64Array(replicasMax);
@@ -134,7 +136,10 @@ export class ClusterClock {
     const best = this.delays[replica]!;
     if (best !== noSample && best <= delay) return;
     this.lastOffsetsNs[replica] = offset;
-    if (Math.abs(offset) > offsetNsMax) return;
+    if (Math.abs(offset) > offsetNsMax) {
+      this.distant |= 1 << replica;
+      return;
+    }
     this.offsets[replica] = offset;
     this.delays[replica] = delay;
     this.fresh = true;
@@ -165,7 +170,7 @@ export class ClusterClock {
     let heard = 1;
     let longestMs = 0;
     for (let replica = 0; replica < this.replicaCount; replica += 1) {
-      if (this.delays[replica] !== noSample) heard += 1;
+      if (this.delays[replica] !== noSample || (this.distant & (1 << replica)) !== 0) heard += 1;
       if ((this.answered & (1 << replica)) === 0) continue;
       longestMs = Math.max(longestMs, this.roundTripsMs[replica]!);
     }
@@ -221,6 +226,7 @@ export class ClusterClock {
     this.time.wallNs(this.window.wall, 0);
     this.delays.fill(noSample);
     this.answered = 0;
+    this.distant = 0;
     this.fresh = false;
   }
 

@@ -77,7 +77,8 @@ export async function switchOver(
     }
     const who = wanted === undefined ? "no follower is" : `replica ${wanted} is not`;
     throw new UserError(
-      `${who} ready to take over: it must be up to date, reach a quorum, and run version 0.4.0 or later; ${look}.`,
+      `${who} ready to take over: it must be up to date, reach a quorum, agree on the time, ` +
+        `and run version 0.4.0 or later; ${look}.`,
     );
   }
 
