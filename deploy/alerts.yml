@@ -297,6 +297,14 @@ groups:
           summary: "The backup at {{ $labels.instance }} is incomplete, or cannot follow its cluster."
           action: Its /readyz and its log name the cause. If it is copying a base, wait for that.
 
+      # The window covers a backup that exits, and is started again and again.
+      - alert: PacioliBackupOutdated
+        expr: max by (cluster) (max_over_time(pacioli_backup_outdated[5m])) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "A backup of cluster {{ $labels.cluster }} cannot read its format level, so it copies no base."
+          action: Restart 'pacioli backup' with the release of the replicas, on the same folder.
+
       - alert: PacioliBackupBaseFailing
         expr: pacioli_backup_failed_attempts > 0
         for: 15m

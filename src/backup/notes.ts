@@ -4,6 +4,7 @@
  * Invariant: no restore needs a note, and no note makes anything restorable. Losing one costs only work.
  */
 import { join } from "node:path";
+import { levelLatest } from "../core/format-level.ts";
 import { codeOf } from "../native/file-errors.ts";
 import { lastRowsWords } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
@@ -50,6 +51,7 @@ export function storeHead({ folder, identity }: Backup, head: Head): Promise<Sto
     op,
     checksum: hexOf(head.checksum),
     isRefused,
+    writerLevel: levelLatest.number,
     witness: witness && {
       op: witness.op,
       checksum: hexOf(witness.checksum),
@@ -65,11 +67,24 @@ function rowsText({ transfers, accounts, books }: LastRows): string {
   return hexOf(new Uint8Array(BigUint64Array.from(values).buffer));
 }
 
+async function readFields(folder: Folder, head: Stored): Promise<Record<string, unknown>> {
+  return Object(parseJson((await readStored(folder, head, 4096)).bytes));
+}
+
+/**
+ * The highest format level of the release that wrote this head, or 0 before 0.6.0.
+ * @throws {BackupError}
+ */
+export async function readWriterLevel(folder: Folder, head: Stored): Promise<number> {
+  const { writerLevel } = await readFields(folder, head);
+  return typeof writerLevel === "number" ? writerLevel : 0;
+}
+
 /** Null if it is damaged. */
 export async function readHead(folder: Folder, file: StoredMoment): Promise<Head | null> {
   let fields: Record<string, unknown>;
   try {
-    fields = Object(parseJson((await readStored(folder, file, 4096)).bytes));
+    fields = await readFields(folder, file);
   } catch (error) {
     if (error instanceof BackupError && error.damaged !== null) return null;
     throw error;

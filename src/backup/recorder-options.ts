@@ -10,6 +10,7 @@ type BackupLogCode =
   | "backup_join_failed"
   | "backup_loss"
   | "backup_no_replica"
+  | "backup_outdated"
   | "backup_stuck";
 
 export interface RecorderOptions {

@@ -11,6 +11,7 @@
  * - A single run succeeds only if a survey at its end finds the folder healthy, with every op that it set out to copy.
  */
 import { setMaxListeners } from "node:events";
+import { levelLatest } from "../core/format-level.ts";
 import { BackupError } from "./backup-error.ts";
 import { type Catalog, readCatalog } from "./catalog.ts";
 import { Diverged, type LogStart, logStartOf } from "./continuity.ts";
@@ -26,6 +27,7 @@ import {
 } from "./identity.ts";
 import { type Moment, whenText } from "./names.ts";
 import { storeNote } from "./notes.ts";
+import { outdatedText } from "./outdated.ts";
 import { idleMs, type RecorderOptions } from "./recorder-options.ts";
 import { type ReplicaReport, Replicas } from "./replicas.ts";
 import { Upkeep } from "./upkeep.ts";
@@ -57,6 +59,8 @@ export class Recorder {
   private turnedMs = 0;
   private silent = false;
   private stuck = false;
+  /** Why this release cannot back the ledger up any more, or null. */
+  private outdated: string | null = null;
 
   constructor(private readonly options: RecorderOptions) {
     const { links, cluster, folder, follow, intervalMs } = options;
@@ -105,6 +109,7 @@ export class Recorder {
   get trouble(): string | null {
     if (this.parts === null || this.sources.length === 0)
       return "no replica answers; see the backup's log";
+    if (this.outdated !== null) return this.outdated;
     if (this.stuck) return "no replica can read the next op";
     const { copy, health } = this.parts;
     if (this.nowMs - this.replicas.confirmedMs > this.options.patienceMs)
@@ -279,6 +284,7 @@ export class Recorder {
       this.checkedClaim();
       this.checkAnswers(this.sources.length > 0);
       this.checkProgress(copy);
+      this.checkLevel();
       // A view change may discard the op that an earlier claim named.
       if (!this.hasCaughtUp) target = Math.min(target, this.targetOp(startedMs));
       const catchesUp = !this.hasCaughtUp && copy.isFlowing && copy.op >= target;
@@ -346,6 +352,16 @@ export class Recorder {
     if (!follow) throw new BackupError(text);
     log("error", text, "backup_no_replica");
     this.silent = true;
+  }
+
+  /** One that follows goes on for as long as it can read the log, which a later release can restore. */
+  private checkLevel(): void {
+    const { folder, follow, log } = this.options;
+    const later = this.sources.find(({ level }) => level > levelLatest.number);
+    if (later === undefined || this.outdated !== null) return;
+    this.outdated = outdatedText(folder.path, later.level);
+    if (!follow) throw new BackupError(`${this.outdated}.`);
+    log("error", this.outdated, "backup_outdated");
   }
 
   private checkProgress({ op, stuckSinceMs }: LogCopy): void {

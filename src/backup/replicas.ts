@@ -10,7 +10,7 @@
  */
 
 import { quorumsFor } from "../consensus/membership/quorums.ts";
-import { formatLevel } from "../core/format-level.ts";
+import { formatLevel, levelLatest } from "../core/format-level.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Memory } from "../wal/headers.ts";
 import { historyText, readHistory } from "../wal/history.ts";
@@ -51,6 +51,8 @@ interface ReplicaState {
   readonly commitChecksum: Uint32Array;
   readonly checkpointOp: number;
   readonly levelMax: number;
+  /** The ledger's format level, or 0 if the replica does not tell. */
+  readonly level: number;
   /** From a primary. */
   readonly claim: Moment | null;
 }
@@ -141,7 +143,11 @@ export class Replicas {
     const { op, restorable } = this.options.progress();
     const askedAt = ++this.events;
     const words = new Uint32Array(BigUint64Array.of(restorable).buffer);
-    const answer = await link.ask({ topic: Topic.state, restorable: words });
+    const answer = await link.ask({
+      topic: Topic.state,
+      restorable: words,
+      level: levelLatest.number,
+    });
     const state = answer === null ? null : readState(answer, this.options.cluster);
     if (state === null) {
       this.reports.delete(link);
@@ -205,6 +211,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
     commitChecksum: words.slice(at.commitChecksum, at.commitChecksum + 4),
     checkpointOp,
     levelMax: formatLevel(levelMax) === null ? 0 : levelMax,
+    level: words[at.level] ?? 0,
     claim: time === 0n ? null : { op, time },
   };
 }

@@ -6,7 +6,7 @@
  * - It only reads the replica, in any status, and allocates: call it when somebody asks, not per event.
  * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
  */
-import type { Ailment, Condition, Role } from "../wire/status-message.ts";
+import type { Ailment, Condition, Role, WaitingRaise } from "../wire/status-message.ts";
 import type { Replica } from "./replica.ts";
 import { Status } from "./replica-state.ts";
 import { stalledTicks } from "./timeouts.ts";
@@ -55,6 +55,7 @@ export interface Health {
   /** The op of its durable checkpoint. */
   readonly checkpoint: number;
   readonly level: number;
+  readonly raise: WaitingRaise | null;
   readonly condition: Condition;
   /** A slow replica may still be ready. */
   readonly ailment: Ailment | null;
@@ -91,6 +92,7 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
     lag: Math.max(0, replica.commitMax - commit),
     checkpoint: superblock.checkpointOp,
     level: replica.levels.level,
+    raise: replica.levels.waitingRaise,
     condition: conditionOf(replica, peers, around),
     ailment: replica.fitness.ailment,
     peers,

@@ -19,6 +19,7 @@ export const logCodes = [
   "backup_join_failed",
   "backup_loss",
   "backup_no_replica",
+  "backup_outdated",
   "backup_stuck",
   "block_damaged",
   "block_lost",

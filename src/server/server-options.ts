@@ -73,6 +73,8 @@ export interface Observed {
   readonly deviceBytes: number | null;
   /** Unix time of the latest restorable moment, as a backup last reported it. */
   readonly backupRestorableSeconds: number | null;
+  /** A connected backup cannot read the ledger's format level. */
+  readonly hasOutdatedBackup: boolean;
   /** Ticks so far. Null while none are due: before the server listens, and while it stops. */
   readonly ticks: number | null;
 }

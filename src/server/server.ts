@@ -286,6 +286,8 @@ export class Server {
       onFatal: (text) => this.fail(text),
     });
     this.parts = parts;
+    if (returns) backups.levels.expectReturn();
+    parts.replica.levels.backups = backups.levels;
     this.stalls = new StallReport(parts, time, this.events.onLog);
     const driver: Driver = new Driver({
       parts,
@@ -405,6 +407,7 @@ export class Server {
       deviceBytes,
       ticks,
       backupRestorableSeconds: this.backups?.restorableS ?? null,
+      hasOutdatedBackup: this.backups?.levels.hasLateOne ?? false,
     };
   }
 

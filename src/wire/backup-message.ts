@@ -30,6 +30,7 @@ export const backupHeader = defineLayout(
     ["outcome", 4],
     /** `log`: the position to read from, as an op and a byte offset into its prepare. */
     ["op", 8],
+    /** In a `state` question: the highest format level that the backup reads. Releases before 0.6.0 leave it 0. */
     ["offset", 4],
     ["padding", 4],
     /** `hold`, `blocks`, `release`: chosen by the backup. */
@@ -98,7 +99,8 @@ export const stateBody = defineLayout(
     ["fileId", 8],
     /** 1: the file is no replacement from `recover`. Version 0.1.0 ends the body before this field. */
     ["isFirstFile", 4],
-    ["padding", 4],
+    /** The format level of op `commit`. Releases before 0.6.0 send 0. */
+    ["level", 4],
   ],
   headerSize,
 );
@@ -117,12 +119,19 @@ export interface BackupQuestion {
   /** Low and high word. */
   readonly restorable?: Uint32Array;
   readonly wantsWitness?: boolean;
+  /** For `state`. */
+  readonly level?: number;
   readonly addresses?: readonly number[];
 }
 
 export const questionSizeMax = headerSize + 4 * blocksPerAnswer;
 
 const { word } = backupHeader;
+
+/** The highest level that a backup may be able to read. The last release that stated none had level 7. */
+export function backupLevelMax(stated: number): number {
+  return stated === 0 ? 7 : stated;
+}
 
 /** @returns The size of the message. */
 export function writeBackupQuestion(
@@ -138,7 +147,7 @@ export function writeBackupQuestion(
   words[word.tag] = tag;
   words[word.topic] = question.topic;
   u64WriteNumber(words, word.op, question.op ?? 0);
-  words[word.offset] = question.offset ?? 0;
+  words[word.offset] = question.level ?? question.offset ?? 0;
   if (question.hold !== undefined) u128Copy(words, word.hold, question.hold, 0);
   if (question.wantsWitness) words[word.hold] = 1;
   if (question.restorable !== undefined) words.set(question.restorable, word.restorable);

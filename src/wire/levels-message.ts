@@ -25,7 +25,9 @@ export const levelsHeader = defineLayout(
     ["answer", 1],
     /** In a primary's question: the level that the receiver's file must be ready for before it answers; or 0. */
     ["ready", 1],
-    ["reserved", 102],
+    /** Why `max` is lower than the sender's option: 1 more than the index in `backupHolds`, or 0. */
+    ["hold", 1],
+    ["reserved", 101],
   ],
   128,
 );
@@ -41,7 +43,12 @@ export interface LevelRange {
   readonly level: number;
 }
 
+/** A connected backup cannot read a higher level, or the member has just started and one may reconnect. Only append. */
+export const backupHolds = ["backup", "just_started"] as const;
+
 export interface LevelReport extends LevelRange {
+  /** Absent unless the member has lowered its `max` for backups. */
+  readonly hold?: (typeof backupHolds)[number];
   /** The durable format version of its data file. */
   readonly fileVersion: number;
 }
@@ -70,13 +77,16 @@ export function writeLevels(
   bytes[at.level] = fields.level;
   bytes[at.answer] = fields.answer ? 1 : 0;
   bytes[at.ready] = fields.ready;
+  bytes[at.hold] = fields.hold === undefined ? 0 : 1 + backupHolds.indexOf(fields.hold);
   sealHeader(bytes, words, 0);
 }
 
 /** For the message at the start of the memory. */
 export function readLevelReport(bytes: Uint8Array, words: Uint32Array): LevelReport {
   const { at, word } = levelsHeader;
+  const hold = backupHolds[bytes[at.hold]! - 1];
   return {
+    ...(hold !== undefined && { hold }),
     levelMin: bytes[at.levelMin]!,
     supported: bytes[at.supported]!,
     max: bytes[at.max]!,

@@ -51,6 +51,17 @@ test("an answer says whether a copy is unfinished, unless an earlier version has
   ]);
 });
 
+test("an answer says what a raise waits for, up to the last standby", () => {
+  const message = frameOf(256);
+  const waitsFor = [{ replica: 11, cause: "just_started" }] as const;
+  writeStatusAnswer(message, cluster, { ...report, raise: { level: 8, waitsFor } });
+  message.bytes[at.raiseObstacles] = 200;
+  expect(readStatusAnswer(message).raise).toEqual({
+    level: 8,
+    waitsFor: [{ replica: 0, cause: null }, ...waitsFor],
+  });
+});
+
 test.each([0, 42, 100])("an answer says that a state sync is at %i percent", (syncPercent) => {
   const message = frameOf(256);
   writeStatusAnswer(message, cluster, { ...report, syncPercent });

@@ -57,7 +57,11 @@ export const statusHeader = defineLayout(
     ["booksMax", 4],
     ["chartsBytes", 4],
     ["chartsBytesMax", 4],
-    ["reserved", 48],
+    /** The format level that the sender would raise to, if members hold that back. Otherwise 0. */
+    ["raiseLevel", 1],
+    /** By member: 1 more than the index in `raiseObstacles`, or 0. */
+    ["raiseObstacles", replicasMax + standbysMax],
+    ["reserved", 35],
   ],
   128,
 );
@@ -88,6 +92,15 @@ export const conditions = [
 
 export const ailments = ["slow_disk", "starved"] as const;
 
+export const raiseObstacles = [
+  "no_answer",
+  "earlier_release",
+  "level_max",
+  "backup",
+  "just_started",
+] as const;
+
+export type RaiseObstacle = (typeof raiseObstacles)[number];
 export type Ailment = (typeof ailments)[number];
 export type Role = (typeof roles)[number];
 export type Condition = (typeof conditions)[number];
@@ -98,6 +111,13 @@ export interface BookUsage {
   readonly max: number;
   readonly chartsBytes: number;
   readonly chartsBytesMax: number;
+}
+
+/** A raise of the format level that members hold back. */
+export interface WaitingRaise {
+  readonly level: number;
+  /** Ascending by member. A null cause is one of a later release. */
+  readonly waitsFor: readonly { readonly replica: number; readonly cause: RaiseObstacle | null }[];
 }
 
 /** consensus/health.ts explains the fields. */
@@ -126,6 +146,7 @@ export interface StatusReport {
   /** Those whose client is connected to any member, and the limit. Absent if the sender does not tell. */
   readonly sessions?: { readonly connected: number; readonly max: number } | undefined;
   readonly ailment?: Ailment | null;
+  readonly raise?: WaitingRaise | null;
   /** Only during a state sync. */
   readonly syncPercent?: number | undefined;
   /** Only in the answer to a request for a handover. */
@@ -205,6 +226,10 @@ export function writeStatusAnswer(
   words[word.sessionsConnected] = report.sessions?.connected ?? 0;
   words[word.sessionsMax] = report.sessions?.max ?? 0;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
+  bytes[at.raiseLevel] = report.raise?.level ?? 0;
+  for (const { replica, cause } of report.raise?.waitsFor ?? []) {
+    if (cause !== null) bytes[at.raiseObstacles + replica] = 1 + raiseObstacles.indexOf(cause);
+  }
   if (report.syncPercent !== undefined) bytes[at.synced] = 1 + report.syncPercent;
   if (report.handoverBegun !== undefined) {
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
@@ -236,7 +261,12 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const expiryMs = words[word.certificateExpiry]! * 1000;
   const ailment = ailments[bytes[at.ailment]! - 1];
   const sessions = { connected: words[word.sessionsConnected]!, max: words[word.sessionsMax]! };
+  const raise = {
+    level: bytes[at.raiseLevel]!,
+    waitsFor: readCauses(bytes, at.raiseObstacles, raiseObstacles),
+  };
   return {
+    ...(raise.level !== 0 && { raise }),
     ...(sessions.max !== 0 && { sessions }),
     ...(ailment !== undefined && { ailment }),
     ...(bytes[at.handover] !== 0 && { handoverBegun: bytes[at.handover] === Handover.begun }),
@@ -258,6 +288,13 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     level: bytes[at.level]!,
     reaches: all.filter((replica) => (words[word.reaches]! & (1 << replica)) !== 0),
   };
+}
+
+/** The members whose byte is not 0. */
+function readCauses<Cause>(bytes: Uint8Array, at: number, causes: readonly Cause[]) {
+  return [...bytes.subarray(at, at + replicasMax + standbysMax)].flatMap((value, replica) =>
+    value === 0 ? [] : [{ replica, cause: causes[value - 1] ?? null }],
+  );
 }
 
 export function statusRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {

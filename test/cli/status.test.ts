@@ -58,6 +58,25 @@ function reporting(...changes: Partial<StatusReport>[]): ReplicaAnswer[] {
   });
 }
 
+test("a raise that waits gets a line for each cause, from the primary or else from a follower", () => {
+  const waitsFor = [
+    { replica: 0, cause: "backup" },
+    { replica: 1, cause: "level_max" },
+    { replica: 3, cause: "backup" },
+  ] as const;
+  const raise = { level: 3, waitsFor };
+  const other = { level: 4, waitsFor: waitsFor.slice(1) };
+  const { text, healthy } = clusterView(reporting({ raise: other }, { raise }));
+  expect(healthy).toBe(true);
+  expect(text).toContain(
+    "format level 3 waits for replicas 0 and 3 (a backup of an earlier release",
+  );
+  expect(text).toContain("format level 3 waits for replica 1 (--level-max)\n");
+  expect(judge(reporting({ raise: other })).raise).toEqual(other);
+  // A follower that lags has not seen the raise yet.
+  expect(judge(reporting({ raise }, { level: 3 })).raise).toBe(null);
+});
+
 test("the table has each replica's facts, and sentences follow it", () => {
   const isolated = { op: 70, commit: 70, condition: "no_primary", reaches: [2] } as const;
   const { text, healthy } = clusterView(reporting(isolated, { op: 91, reaches: [2] }));

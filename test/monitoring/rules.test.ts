@@ -68,6 +68,7 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
     add(replica, journal, (minute) => 1000 * minute, 'le="+Inf"');
     add(replica, "pacioli_blocks_damaged_total", always(2));
     add(replica, "pacioli_copy_unfinished", from(10, 1, 0));
+    add(replica, "pacioli_backup_outdated", from(10, 1, 0));
     add(replica, "pacioli_blocks_unrepaired", always(0));
     add(replica, "pacioli_scrub_damage_total", always(0), 'zone="prepares"');
     add(replica, scrubAge, always(2 * 86_400));
@@ -241,6 +242,11 @@ const cases: readonly Case[] = [
     "an unhealthy backup",
     ["BackupUnhealthy"],
     { [on("backup", "pacioli_backup_healthy")]: always(0) },
+  ],
+  [
+    "a backup that has exited at a later format level",
+    ["BackupOutdated"],
+    { [on(1, "pacioli_backup_outdated")]: (minute) => Number(minute === 18) },
   ],
   [
     "bases that keep failing",

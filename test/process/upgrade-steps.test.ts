@@ -2,7 +2,7 @@
 /**
  * Follows "Upgrading from 0.4.0" of the changelog under load: three replicas, a following backup, a gateway, a feed to
  * stdout and one to PostgreSQL. The steps replace the gateway and the feeds after the raise, so the old ones also work
- * at the new level. The operator forgets a second backup, which must stop there and say why.
+ * at the new level. The operator forgets a second backup, for which the raise must wait.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { levelLatest } from "../../src/core/format-level.ts";
 import type { ClusterStatus } from "../../src/tools/status/judge.ts";
 import { filesOf, now, statusOf } from "../backup/backups.ts";
 import { all, chart } from "../books/shop.ts";
-import { allEvents, fails, newPath, succeeds } from "../feeds/harness.ts";
+import { allEvents, newPath, succeeds } from "../feeds/harness.ts";
 import { Child, Postgres } from "../feeds/services.ts";
 import { type Library, releasedLibrary } from "../releases/modules.ts";
 import { releasedLevel, releasedMain } from "../releases/released.ts";
@@ -194,10 +194,11 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   await load.untilMore();
   const keysMax = load.keys;
   await upgradeReplica(primary);
+  await cluster.untilLog(await untilReady(cluster), /a backup of an earlier release is connected/);
+  await untilCurrent(forgotten, forgottenFolder);
+  await forgotten.restart();
   await untilLevel(ports, levelLatest.number);
 
-  await fails(forgotten.child, "run the backup with the release of the replicas");
-  forgotten.startNew();
   await expectRetries();
   await untilAllWork();
 

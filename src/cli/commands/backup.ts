@@ -122,15 +122,18 @@ const status = defineCommand({
   summary: "Show what a backup can restore",
   description:
     "Lists the periods that DIR can restore, and the gaps between them. It checks that all " +
-    "files are there and have the right size. The exit code is 1 if one is not, or if the " +
-    "latest ops cannot be restored.",
+    "files are there and have the right size. The exit code is 1 if one is not, if the " +
+    "latest ops cannot be restored, or if the backup's release is too old for the ledger.",
   options: { "backup-id": backupIdOption, json },
   positionals: ["DIR"],
   examples: ["pacioli backup status /backup/ledger"],
   async run(values, [folder], terminal) {
     const { readCatalog } = await import("../../backup/catalog.ts");
     const { backupView } = await import("../backup/backup-status.ts");
-    const view = backupView(await readCatalog(userPath(folder!), { id: values["backup-id"] }));
+    const { outdatedProblem } = await import("../../backup/outdated.ts");
+    const catalog = await readCatalog(userPath(folder!), { id: values["backup-id"] });
+    const outdated = await outdatedProblem(catalog);
+    const view = backupView({ ...catalog, problems: catalog.problems.concat(outdated ?? []) });
     terminal.out(values.json ? formatJson(view.json) : view.text);
     return view.isSound ? 0 : 1;
   },

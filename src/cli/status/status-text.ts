@@ -4,7 +4,9 @@
  */
 
 import { ailmentText } from "../../consensus/fitness/fitness.ts";
+import { obstacleText } from "../../consensus/levels/peer-levels.ts";
 import { levelLatest } from "../../core/format-level.ts";
+import { replicasText } from "../../core/log.ts";
 import { formatCount, formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
 import { addonCost, addonRemedy } from "../../native/addon-advice.ts";
 import { releaseText } from "../../protocol/release.ts";
@@ -45,6 +47,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, ({ reason }) => reason),
     ...grouped(replicas, ({ ailment }) => (ailment === null ? "" : ailmentText[ailment])),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
+    ...raiseNotes(status),
     ...booksNote(replicas),
     ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
     ...grouped(replicas, ({ addon }) => (addon === false ? addonNote : "")),
@@ -52,6 +55,17 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     verdict(status, replies),
   ];
   return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;
+}
+
+/** One line per cause. */
+function raiseNotes({ raise }: ClusterStatus): string[] {
+  if (raise === null) return [];
+  return [...new Set(raise.waitsFor.map(({ cause }) => cause))].map((cause) => {
+    const members = raise.waitsFor.filter((one) => one.cause === cause);
+    const bits = members.reduce((all, { replica }) => all | (1 << replica), 0);
+    const why = cause === null ? "see the primary's log" : obstacleText[cause];
+    return `format level ${raise.level} waits for ${replicasText(bits)} (${why})`;
+  });
 }
 
 /** From 80 % of either limit on, by the replica that has executed the most. */

@@ -4,6 +4,9 @@
  *
  *   members agree and raise their files (level-poll.ts) ─▶ the primary logs the op ─▶ each replica executes it
  *
+ * A member does not agree to a level that one of its backups could not read. It then reports a lower `max`, which every
+ * release obeys.
+ *
  * A cluster of one needs no agreement. It raises its file at the end of opening, and the op precedes all requests.
  *
  * Invariants:
@@ -24,6 +27,7 @@ import { Operation } from "../../protocol/operations.ts";
 import { headerOp } from "../../wal/headers.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import { type LevelRange, type LevelReport, readLevelReport } from "../../wire/levels-message.ts";
+import type { WaitingRaise } from "../../wire/status-message.ts";
 import { prepareLevel, readUpgrade } from "../../wire/upgrade.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
@@ -40,7 +44,16 @@ type Options = Pick<
   "levels" | "log" | "onFatal" | "seed" | "stateMachine" | "storage" | "time" | "warn"
 >;
 
+export interface ConnectedBackups {
+  /** The highest level that all of them are known to read. Infinity if there is none. */
+  readonly level: number;
+  /** This member has just started, so one may be about to reconnect. */
+  readonly mayReturn: boolean;
+}
+
 export class Levels implements LevelRange {
+  /** The server sets this. */
+  backups: ConnectedBackups = { level: Number.POSITIVE_INFINITY, mayReturn: false };
   readonly levelMin = levelFirst.number;
   readonly supported: number;
   readonly max: number;
@@ -66,7 +79,13 @@ export class Levels implements LevelRange {
     this.guard = guard;
     this.poll = new LevelPoll({ state, peers, guard, time, seed, ownReport: () => this.report() });
     const { replica, memberCount } = state;
-    this.reports = new PeerLevels({ replica, memberCount, log, warn });
+    this.reports = new PeerLevels({
+      replica,
+      memberCount,
+      log,
+      warn,
+      ownReport: () => this.report(),
+    });
   }
 
   /** The level of the last executed op, which is the checkpoint's op at first. */
@@ -76,12 +95,25 @@ export class Levels implements LevelRange {
 
   /** What a member reported within the last seconds, or null. */
   reportOf(member: number): LevelReport | null {
-    return member === this.state.replica ? this.report() : this.reports.reportOf(member);
+    return this.reports.reportOf(member);
+  }
+
+  /** The raise that this member would make, with the members that hold it back. Null if there are none. */
+  get waitingRaise(): WaitingRaise | null {
+    const { headLevel, isNormalFollower, isNormalPrimary, replicaCount } = this.state;
+    const isInView = replicaCount > 1 && (isNormalPrimary || isNormalFollower);
+    if (!isInView || this.max <= headLevel) return null;
+    const waitsFor = this.reports.obstacles(this.max);
+    return waitsFor.length === 0 ? null : { level: this.max, waitsFor };
   }
 
   private report(): LevelReport {
-    const { levelMin, supported, max, level } = this;
-    return { levelMin, supported, max, level, fileVersion: this.state.superblock.fileVersion };
+    const { levelMin, supported, max, level, backups } = this;
+    const { fileVersion } = this.state.superblock;
+    const report = { levelMin, supported, max, level, fileVersion };
+    const allowed = backups.mayReturn ? level : Math.max(level, backups.level);
+    if (allowed >= max) return report;
+    return { ...report, max: allowed, hold: backups.level < max ? "backup" : "just_started" };
   }
 
   // ── Peers ────────────────────────────────────────────────────────────────────────────────────

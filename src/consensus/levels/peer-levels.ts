@@ -5,6 +5,7 @@
 import { levelFirst } from "../../core/format-level.ts";
 import type { LogProblem } from "../../core/log.ts";
 import type { LevelReport } from "../../wire/levels-message.ts";
+import type { RaiseObstacle } from "../../wire/status-message.ts";
 
 /** A report is forgotten after this many seconds. */
 const reportSeconds = 3;
@@ -13,9 +14,19 @@ const waitingSeconds = 5;
 /** A peer that pings but reports nothing for this many seconds runs early 0.1.0. */
 const silentSeconds = 10;
 
+/** What each obstacle says about its member. */
+export const obstacleText: Readonly<Record<RaiseObstacle, string>> = {
+  no_answer: "no answer: down, or an earlier release",
+  earlier_release: "an earlier release",
+  level_max: "--level-max",
+  backup: "a backup of an earlier release is connected; restart it with the new one",
+  just_started: "just started, and a backup may reconnect",
+};
+
 interface PeerLevelsOptions {
   readonly replica: number;
   readonly memberCount: number;
+  readonly ownReport: () => LevelReport;
   readonly log: (text: string) => void;
   readonly warn: LogProblem;
 }
@@ -38,9 +49,9 @@ export class PeerLevels {
     this.peers = Array.from({ length: options.memberCount }, () => new PeerEntry());
   }
 
-  /** Null if the member is this replica, is down, or runs early 0.1.0. */
+  /** Null if the member is down, or runs early 0.1.0. */
   reportOf(member: number): LevelReport | null {
-    return this.peers[member]!.report;
+    return member === this.options.replica ? this.options.ownReport() : this.peers[member]!.report;
   }
 
   onReport(member: number, report: LevelReport): void {
@@ -83,17 +94,26 @@ export class PeerLevels {
     if (text !== "" && this.waitedSeconds === waitingSeconds) this.options.log(text);
   }
 
-  /** Empty if no peer holds the level back. */
+  /** The members that hold a level back, this one included. */
+  obstacles(wanted: number): { replica: number; cause: RaiseObstacle }[] {
+    return this.peers.flatMap((_, replica) => {
+      const report = this.reportOf(replica);
+      if (report !== null && report.max >= wanted) return [];
+      return [{ replica, cause: obstacleOf(report, wanted) }];
+    });
+  }
+
+  /** Empty if no member holds the level back. */
   private describeWait(wanted: number): string {
-    const blockers = this.peers.flatMap(({ report }, member) => {
-      if (member === this.options.replica || (report !== null && report.max >= wanted)) return [];
-      return [`replica ${member} (${obstacleOf(report, wanted)})`];
+    const blockers = this.obstacles(wanted).map(({ replica, cause }) => {
+      const value = cause === "level_max" ? `=${this.reportOf(replica)!.max}` : "";
+      return `replica ${replica} (${obstacleText[cause]}${value})`;
     });
     return blockers.length === 0 ? "" : `format level ${wanted} waits for ${blockers.join(", ")}`;
   }
 }
 
-function obstacleOf(report: LevelReport | null, wanted: number): string {
-  if (report === null) return "no answer: down, or an earlier release";
-  return report.supported < wanted ? "an earlier release" : `--level-max=${report.max}`;
+function obstacleOf(report: LevelReport | null, wanted: number): RaiseObstacle {
+  if (report === null) return "no_answer";
+  return report.supported < wanted ? "earlier_release" : (report.hold ?? "level_max");
 }

@@ -1,6 +1,6 @@
 /**
  * A replica's side of online backups: it answers their questions (wire/backup-message.ts) from the spool, the journal
- * and a held checkpoint. Consensus does not know of backups, and they change nothing that is replicated.
+ * and a held checkpoint. Backups change nothing that is replicated, but a raise waits for them (backup-levels.ts).
  *
  * Invariants:
  * - Until a backup asks, nothing is allocated and no op is copied, unless the operator asked for a spool.
@@ -31,6 +31,7 @@ import {
 import { sealHeader } from "../../wire/build.ts";
 import { frame } from "../../wire/header.ts";
 import type { ServerOptions } from "../server-options.ts";
+import { BackupLevels } from "./backup-levels.ts";
 import { HeldCheckpoint, lanesBytes } from "./held-checkpoint.ts";
 import { LogReads, logGone } from "./log-reads.ts";
 import { openSideFile, type SideFile } from "./side-file.ts";
@@ -103,6 +104,7 @@ export class BackupSource {
   readonly files: FileIo;
   /** The latest restorable time that a backup has reported. Seconds since 1970; null: none has. */
   restorableS: number | null = null;
+  readonly levels: BackupLevels;
   private parts: ReplicaParts | null = null;
   private serving: Serving | null = null;
   private spool: Spool | null = null;
@@ -117,6 +119,7 @@ export class BackupSource {
 
   constructor(private readonly options: BackupSourceOptions) {
     const { io } = options;
+    this.levels = new BackupLevels(options.warn);
     this.files = {
       allocate: io.allocate.bind(io),
       read: io.read.bind(io),
@@ -170,6 +173,7 @@ export class BackupSource {
   /** Every 10 ms. */
   tick(): void {
     this.ticks += 1;
+    this.levels.tick();
     if (this.hold !== null && this.ticks > this.hold.untilTick) this.hold.blocks.end();
     if (this.ticks > this.spoolUntilTick) this.freeSpool();
   }
@@ -203,11 +207,13 @@ export class BackupSource {
    */
   onQuestion({ words }: Memory, send: SendAnswer): boolean {
     const { parts } = this;
-    if (parts === null || parts.replica.status === Status.stopped) return false;
     if (words[word.outcome] !== 0) return false;
+    const topic = words[word.topic]!;
+    if (topic === Topic.state)
+      this.levels.onQuestion(Math.min(words[word.offset]!, 0xff), parts?.replica.levels.level ?? 0);
+    if (parts === null || parts.replica.status === Status.stopped) return false;
     this.serving ??= this.allocate(parts);
     this.keepSpool();
-    const topic = words[word.topic]!;
     const wantsWitness = topic === Topic.log && words[word.hold] === 1;
     const asked = { tag: words[word.tag]!, topic, wantsWitness, send };
     const isLarge = asked.topic === Topic.log || asked.topic === Topic.blocks;
@@ -271,6 +277,7 @@ export class BackupSource {
     words[at.levelMax] = superblock.levelMax;
     words.set(replica.executedChecksum, at.commitChecksum);
     words.set(superblock.fileId, at.fileId);
+    words[at.level] = replica.levels.level;
     words[at.isFirstFile] = superblock.replacement ? 0 : 1;
     this.answer(asked, message, Outcome.ok, stateBody.size);
   }

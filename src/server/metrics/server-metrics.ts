@@ -193,6 +193,14 @@ export class ServerMetrics {
       restorableGauge,
       () => this.server?.observed.backupRestorableSeconds ?? null,
     );
+    addGauge(
+      this.registry,
+      {
+        name: "pacioli_backup_outdated",
+        help: "1 while a connected backup cannot read the ledger's format level.",
+      },
+      () => Number(this.server?.observed.hasOutdatedBackup ?? false),
+    );
     for (const [index, figure] of counterFigures.entries()) {
       addCounter(this.registry, figure, () => this.total(index));
     }

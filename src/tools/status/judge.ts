@@ -6,7 +6,13 @@
  * inferred, from the views.
  */
 import { conditionText } from "../../consensus/health.ts";
-import type { Ailment, BookUsage, Condition, Role } from "../../wire/status-message.ts";
+import type {
+  Ailment,
+  BookUsage,
+  Condition,
+  Role,
+  WaitingRaise,
+} from "../../wire/status-message.ts";
 import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
 
 export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
@@ -45,6 +51,8 @@ export interface ClusterStatus {
   /** The exit code is 0. */
   readonly healthy: boolean;
   readonly leader: ReturnType<typeof leaderOf>;
+  /** Null if no raise of the format level waits. Versions before 0.6.0 report none. */
+  readonly raise: WaitingRaise | null;
   readonly replicas: readonly ReplicaStatus[];
 }
 
@@ -65,7 +73,16 @@ export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
   // Early 0.1.0 has no report, and so no `op`. A condition of a later release is a reason not to be ready.
   const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
   const allReady = replicas.every(({ health }) => health === "ready");
-  return { healthy: led || (asksSome(replies) && allReady), leader, replicas };
+  const healthy = led || (asksSome(replies) && allReady);
+  return { healthy, leader, raise: raiseOf(replies), replicas };
+}
+
+/** The primary decides. It reports no raise if its own release or option is the obstacle, but a follower then does. */
+function raiseOf(replies: readonly ReplicaAnswer[]): WaitingRaise | null {
+  const reports = replies.flatMap(({ report }) => report ?? []);
+  const reached = Math.max(...reports.map(({ level }) => level));
+  const waiting = reports.filter(({ raise }) => raise && raise.level > reached);
+  return (waiting.find(({ role }) => role === "primary") ?? waiting[0])?.raise ?? null;
 }
 
 function judgeReplica(
