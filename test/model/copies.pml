@@ -60,9 +60,10 @@ typedef Machine {
   unsigned current : 1;      /* The file has the last answered write. */
   unsigned refusal : 1;      /* In the file. */
   unsigned up : 1;
-  unsigned accepted : 1;     /* A peer has accepted this start. */
   unsigned awaited : 2;      /* The peers that it reaches within its vetting and that have yet to answer, as bits. */
-  unsigned unsavedCount : 1; /* A crash takes the last raise back. Only switches set these two. */
+  /* Only switches set these. */
+  unsigned accepted : 1;     /* A peer has admitted this start. */
+  unsigned unsavedCount : 1; /* A crash takes the last raise back. */
   unsigned unsavedMark : 1;
   /* Only the judge uses the rest. */
   unsigned ran : 1;          /* It has been past its vetting since the copy was taken. */
@@ -131,7 +132,7 @@ inline copy() {
   copiedMark = M[1].now.mark
 }
 
-/* The vetting ends when the peers y have answered. The others answer only after its time is over, if at all. */
+/* The vetting ends when the peers y, at least one, have answered. Another answers too late, if at all. */
 #define mayStart(m) (starts < STARTS && !M[m].up && !M[m].refusal && (m == 0 || copied))
 inline start() {
   printf("start %d %d", x, y);
@@ -155,13 +156,13 @@ inline stop() {
 inline crash() { printf("crash %d", x); stop() }
 
 #define mayRaise(m) (marks < MARKS && M[m].up && !M[m].unsavedMark && \
-  (M[m].accepted || BROKEN(mark_unaccepted)) && (VETTED(m) || BROKEN(mark_while_vetting)))
+  (VETTED(m) || BROKEN(mark_unaccepted) || BROKEN(mark_while_vetting) && M[m].accepted))
 inline raise() {
   printf("mark %d", x);
   marks++;
   M[x].now.mark++;
   M[x].unsavedMark = BROKEN(mark_sent_early);
-  IF(copied && M[x].accepted && VETTED(x)) M[x].earned++ END
+  IF(copied && VETTED(x)) M[x].earned++ END
 }
 
 #define maySave(m) (M[m].unsavedCount || M[m].unsavedMark)
@@ -173,7 +174,7 @@ inline save() { printf("save %d", x); M[x].unsavedCount = 0; M[x].unsavedMark = 
 #define ADMITS(known, ping) (SAME(known, ping) -> ping.mark >= known.mark : \
   (ping.count > known.count || BROKEN(mark_without_count)) && (ping.base >= known.mark || BROKEN(count_without_mark)))
 /* A start that another peer may yet refuse must not turn this peer against the original. */
-#define REMEMBERS(isVetting) (!(isVetting) || BROKEN(vetting_start_remembered))
+#define REMEMBERS(isVetting) (!(isVetting) || BROKEN(vetting_start_remembered) || BROKEN(no_vetting))
 
 inline refuse() {
   printf(" refused");
@@ -189,9 +190,8 @@ inline ping() {
   IF(KNOWS(y, x)) M[x].exposed = 1 END;
   IF(LACKED(y, x)) M[x].outran = 1 END;
   IF(ADMITS(P[y].heard, M[x].now))
-    IF(REMEMBERS(M[x].awaited)) assign(P[y].heard, M[x].now) END;
-    P[y].link = x;
-    M[x].accepted = 1;
+    IF(REMEMBERS(M[x].awaited)) assign(P[y].heard, M[x].now); P[y].link = x ELSE P[y].link = NOBODY fi;
+    M[x].accepted = BROKEN(mark_while_vetting);
     M[x].awaited = M[x].awaited & ~(1 << y)
   ELSE refuse() fi
 }
@@ -248,7 +248,6 @@ inline write() {
 inline forget() {
   for (x : 0 .. 1) {
     IF(copied && VETTED(x)) M[x].ran = 1 END;
-    IF(marks == MARKS) M[x].accepted = 0 END;
     IF(copied && !M[x].up && (starts == STARTS || M[x].refusal))
       M[x].now.count = 0; M[x].now.mark = 0; M[x].refusal = 1;
       M[x].current = 0; M[x].earned = 0; M[x].exposed = 0; M[x].outran = 0
@@ -282,7 +281,7 @@ inline printState() {
 
 active proctype cluster() {
   d_step {
-    M[0].up = 1; M[0].accepted = 1; M[0].current = 1; M[0].now.count = 1;
+    M[0].up = 1; M[0].current = 1; M[0].now.count = 1;
     for (y : 0 .. 1) { P[y].heard.count = 1; P[y].kept.count = 1; P[y].partnerCount = 1; P[y].current = 1 };
     y = 0
   };
@@ -295,7 +294,7 @@ active proctype cluster() {
       :: PAIR(mayPing); d_step { ping() }
       :: mayRestartPeer; PEER; d_step { keep() }
       :: ONE(mayRaise); d_step { raise() }
-      :: ONE(mayStart); if :: y = 3 :: y = 2 :: y = 1 :: y = 0 fi; d_step { start() }
+      :: ONE(mayStart); if :: y = 3 :: y = 2 :: y = 1 fi; d_step { start() }
       :: ONE(mayCrash); d_step { crash() }
       :: ONE(maySave); d_step { save() }
       :: mayRestartPeer; PEER; d_step { restartPeer() }

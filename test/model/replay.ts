@@ -9,6 +9,7 @@ import { divergedText } from "../../src/consensus/membership/diverged.ts";
 import { Status } from "../../src/consensus/replica-state.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerView } from "../../src/wal/headers.ts";
+import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { Command, prepareHeader } from "../../src/wire/header.ts";
 import {
   getPrepareHeader,
@@ -55,6 +56,8 @@ export class Replay {
     const composeReplica: typeof thisRelease.composeReplica = (options) => {
       const parts = thisRelease.composeReplica(options);
       for (const name of switches) breakRule(name, parts);
+      // A replica would stop at the first sign of a loss, where the model goes on to show the harm.
+      if (switches.length > 0) parts.replica.anchor["stopIf"] = () => true;
       this.lateStates.onStart(parts);
       // Until it has heard its primary, a replica puts off executing for half a second. The model has no time.
       parts.replica.follower["heard"] = true;
@@ -198,6 +201,9 @@ export class Replay {
     },
     hear: (node, peer) => {
       this.network.told.add(peer);
+      // The peer answers only once it has stored the new file's id.
+      node.replica.watch.pingSoon();
+      wait(this.cluster, 0.02);
       this.network.passing([{ command: Command.pong, from: peer }], () => wait(this.cluster, 0.12));
       if (this.network.told.size === 2) this.cluster.until(() => this.summons(node).length > 0, 1);
     },
@@ -377,14 +383,18 @@ export class Replay {
     }
     for (let second = 0; second < 15; second += 1) {
       wait(cluster, 0.5);
-      // A replica stops if the cluster's log contradicts an op that it has executed.
-      if (cluster.nodes.some(({ ended }) => ended?.endsWith(divergedText("")))) return "lost";
+      const ended = cluster.nodes.find(({ ended }) => ended !== null)?.ended;
+      if (ended) return isContradiction(ended) ? "lost" : `stopped: ${ended}`;
       const found = this.lookUp(cluster.primary ?? this.node(0), wanted, 0.5);
       if (found !== null) return found < wanted.length ? "lost" : "sound";
     }
     return "stuck";
   }
 }
+
+/** A replica stops if the cluster's log lacks an op that it has executed, or knows to be committed. */
+const isContradiction = (text: string): boolean =>
+  text.endsWith(divergedText("")) || text === refusalText(Refusal.contradicted);
 
 const accountId = ({ id }: WatchedClient): number => 1000 + id;
 

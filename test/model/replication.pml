@@ -653,7 +653,7 @@ inline lose() {
 
 /* Peer y gets the replacement's ping, and answers with its view once that is durable. */
 #define NEW_FILE(a) (R[a].voteless && R[a].status == awaiting)
-#define UNHEARD(a, p) (NEW_FILE(a) && !BIT(heard, p) && R[p].status != leaving)
+#define UNHEARD(a, p) (NEW_FILE(a) && !BIT(heard, p) && R[p].status != leaving && R[p].status != opening)
 #ifdef WALK
 /* The code first brings both peers to the same view. Searches leave that out, and so allow more than the code does. */
 #define mayHear(a, p) (UNHEARD(a, p) && (!heard || R[p].view == highest))
