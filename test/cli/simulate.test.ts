@@ -11,6 +11,8 @@ test.each([
     "--seed=1 --canaries --save-disks=disks",
     "--save-disks records a single run; use it without --canaries.",
   ],
+  ["--machines --books", "--books does not apply to --machines"],
+  ["--machines --replicas=1", "--machines needs a cluster; give --replicas=2 or more."],
   ["--record", "--record applies to canaries; give --canaries as well."],
   ["--canaries --ci", "--ci chooses seeds to record; give --record as well."],
   ["--canaries --record --replicas=5", "--replicas does not apply to --record"],

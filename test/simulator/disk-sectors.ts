@@ -51,6 +51,16 @@ export class DiskSectors {
     }
   }
 
+  /** For `load`, before anything changes here. With `stableOnly`, what a snapshot of the volume would have. */
+  image(stableOnly: boolean): number[] {
+    const image: number[] = [];
+    for (let sector = 0; sector < this.touchedEnd; sector += 1) {
+      const content = stableOnly ? this.stable[sector]! : this.content(sector);
+      if (content !== 0) image.push(sector, content);
+    }
+    return image;
+  }
+
   clear(): void {
     for (const content of this.volatileContent) this.pool.unref(content);
     this.volatileSector.length = 0;

@@ -138,6 +138,12 @@ export class SimulatedDisk {
     this.medium.load(image);
   }
 
+  /** Begins with a copy of another disk: of what is on stable storage, or else of what its readers see. */
+  copy(other: SimulatedDisk, stableOnly: boolean): void {
+    this.medium.load(other.medium.image(stableOnly));
+    this.writtenBytes = other.writtenBytes;
+  }
+
   /** Gives all content back: nothing is left on the disk. Its process is dead. */
   clear(): void {
     for (const operation of this.inFlight) this.recycleContent(operation);

@@ -16,9 +16,10 @@ import {
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import { canaryGoal } from "./canaries/finding.ts";
-import { type Cuts, cutOptions } from "./cuts.ts";
+import { type Cuts, cutOptions, isCut } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job, rememberingControls } from "./jobs.ts";
+import { hasMachines } from "./machines/seed-run.ts";
 import { writeOutput } from "./output-file.ts";
 import { folderProblem, saveDisks } from "./save-disks.ts";
 import { runAnySeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
@@ -58,6 +59,8 @@ export interface DriverOptions {
   readonly backup?: boolean;
   /** Simulates resizes and promotions instead. */
   readonly resize?: boolean;
+  /** Every seed gives replicas several machines. */
+  readonly machines?: boolean;
   /** Kinds of faults that are left out. */
   readonly without: readonly string[];
   /** With one seed: what else is left out. */
@@ -126,6 +129,13 @@ export async function drive(options: DriverOptions, terminal: Terminal): Promise
     return 1;
   }
   if (options.canaries) return new Driver(options, terminal).runCanaries();
+  if (options.seed !== undefined && new Driver(options, terminal).lacksTools(options.seed)) {
+    terminal.error(
+      `pacioli: seed ${options.seed} simulates machines, and such a seed cannot be cut, drawn or saved; ` +
+        "use --log, or add --without=machines for an ordinary seed.\n",
+    );
+    return 1;
+  }
   if (options.seed !== undefined && options.shrink) {
     return new Driver(options, terminal).shrink(options.seed);
   }
@@ -161,6 +171,7 @@ class Driver {
       copies: this.options.copies === true,
       without,
       cuts,
+      ...(this.options.machines ? { machines: true } : {}),
       ...(replicas === undefined ? {} : { replicas }),
       ...(checksum === undefined ? {} : { checksum }),
     };
@@ -172,6 +183,13 @@ class Driver {
   }
 
   // ── One seed ─────────────────────────────────────────────────────────────────────────────────
+
+  /** Whether the options ask for what only ordinary seeds offer. */
+  lacksTools(seed: bigint): boolean {
+    const { shrink, html, saveDisks, cuts } = this.options;
+    const needsTools = shrink || html !== undefined || saveDisks !== undefined || isCut(cuts);
+    return needsTools && hasMachines(seed, this.seedOptions());
+  }
 
   async runOne(seed: bigint): Promise<number> {
     const { terminal, options } = this;
@@ -284,6 +302,7 @@ class Driver {
     if (replicas !== undefined) words.push(`--replicas=${replicas}`);
     if (this.options.backup === true) words.push("--backup");
     if (this.options.resize === true) words.push("--resize");
+    if (this.options.machines === true) words.push("--machines");
     if (this.options.mixed === true) words.push("--mixed");
     if (this.options.books === true) words.push("--books");
     if (this.options.copies === true) words.push("--copies");

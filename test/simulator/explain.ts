@@ -8,7 +8,13 @@ import { checkpointDifference } from "./compare-checkpoints.ts";
 import { copyOf, type Sectors } from "./disk-image.ts";
 import { processFailure } from "./jobs.ts";
 import { LastMoments } from "./last-moments.ts";
-import { runSeed, type SeedFailure, type SeedOptions, type SeedReport } from "./seed-run.ts";
+import {
+  isOrdinary,
+  runSeed,
+  type SeedFailure,
+  type SeedOptions,
+  type SeedReport,
+} from "./seed-run.ts";
 import { type Simulation, SimulationFailure } from "./simulation.ts";
 import type { LogEvent } from "./trace.ts";
 
@@ -21,17 +27,15 @@ export function failureText(seed: bigint, options: SeedOptions, report: SeedRepo
   const text = `${message} (after ${(report.simulatedUs / 1e6).toFixed(3)} simulated seconds)`;
   if ([SimulationFailure.name, processFailure].includes(name)) return text;
   // A job's stack points into the bundle. The same seed in this process names the files.
-  const repeats =
-    stack.includes("/job.mjs:") && !options.overrides.backup && !options.overrides.resize;
+  const repeats = stack.includes("/job.mjs:") && isOrdinary(seed, options);
   const again = repeats ? runSeed(seed, { ...options, twice: false }) : null;
   const frames = (again?.failure?.stack ?? stack).split("\n").slice(0, stackLines);
   return `${text}\n${frames.join("\n")}`;
 }
 
-/** What led to the failure; empty when the seed cannot be run in this process, or is one of backups. */
+/** What led to the failure; empty when the seed cannot be run in this process, or is of another kind. */
 export function courseText(seed: bigint, options: SeedOptions, failure: SeedFailure): string {
-  if (failure.name === processFailure || options.overrides.backup || options.overrides.resize)
-    return "";
+  if (failure.name === processFailure || !isOrdinary(seed, options)) return "";
   const witness = new Witness(failure.message);
   const onLog = (event: LogEvent): void => witness.take(event);
   const again = runSeed(seed, { ...options, twice: false }, onLog, witness);

@@ -14,6 +14,7 @@
 
 import type { MessageBus } from "../../src/bus/message-bus.ts";
 import type { Message, MessagePool } from "../../src/bus/message-pool.ts";
+import type { ReplicaAddress } from "../../src/bus/replica-dialer.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { ScrubPace } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
@@ -115,6 +116,8 @@ export class Place implements Receiver, SocketHost {
   stopping = false;
   /** Of the latest start. */
   launch: Launch = { release: thisRelease, levelMax: undefined, changedPagesMax: undefined };
+  /** The next start has `--new-address`. */
+  hasNewAddress = false;
   /** Highest op ever executed here: whatever is executed at or below it is executed again. */
   executedMax = 0;
   /** Something was done to the machine after which the process may give up. */
@@ -301,9 +304,9 @@ export class Place implements Receiver, SocketHost {
     this.messageBus = null;
     const { network, sockets } = this.owner;
     for (let end = 0; end < network.ends; end += 1) {
-      if (end !== this.index) network.breakConnection(this.index, end);
+      if (end !== this.end) network.breakConnection(this.end, end);
     }
-    sockets?.hostDown(this.index, power);
+    sockets?.hostDown(this.end, power);
     this.memory.release();
   }
 
@@ -345,6 +348,14 @@ export class Place implements Receiver, SocketHost {
 
   get end(): number {
     return this.index;
+  }
+
+  /** What a start is given as `--addresses`. */
+  protected get addresses(): readonly ReplicaAddress[] {
+    return Array.from({ length: this.owner.replicaTotal }, (_, index) => ({
+      host: hostOf(index),
+      port: portOf(index),
+    }));
   }
 
   allocate(sizeBytes: number): IoBuffer {
@@ -446,6 +457,7 @@ export class Place implements Receiver, SocketHost {
       cluster,
       replica: this.index,
       replicaCount: owner.replicaTotal,
+      hasNewAddress: this.hasNewAddress,
       connectionsMax: clientsMax + owner.replicaTotal + 2,
       largeReceivesMax: 2,
       smallReserve,
@@ -459,14 +471,8 @@ export class Place implements Receiver, SocketHost {
   private listen(): void {
     const bus = this.messageBus;
     if (bus === null) return;
-    bus.listen(hostOf(this.index), portOf(this.index));
-    const { replicaTotal } = this.owner;
-    if (replicaTotal === 1) return;
-    const addresses = Array.from({ length: replicaTotal }, (_, index) => ({
-      host: hostOf(index),
-      port: portOf(index),
-    }));
-    bus.dialReplicas(addresses);
+    bus.listen(hostOf(this.end), portOf(this.end));
+    if (this.owner.replicaTotal > 1) bus.dialReplicas(this.addresses);
   }
 
   /** The durable id of the latest checkpoint. Valid until the next call. */

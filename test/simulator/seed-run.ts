@@ -7,6 +7,7 @@ import { canaries } from "./canaries/all.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { createLoad } from "./clients/load.ts";
 import { largeRowsSituation } from "./levels/large-rows.ts";
+import { hasMachines, runMachineSeed } from "./machines/seed-run.ts";
 import { lastRun } from "./place.ts";
 import { beginCoverage, takeCoverage, watchSeed } from "./reach/watch.ts";
 import {
@@ -55,11 +56,16 @@ export interface Onlooker {
   onEnd?(simulation: Simulation): void;
 }
 
-/** A seed of either simulation. That of backups has no onlooker. */
+/** Whether the seed runs `Simulation`. Seeds of backups, resizes and machines have no onlooker. */
+export function isOrdinary(seed: bigint, options: SeedOptions): boolean {
+  return !options.overrides.backup && !options.overrides.resize && !hasMachines(seed, options);
+}
+
+/** A seed of any kind. */
 export async function runAnySeed(...given: Parameters<typeof runSeed>): Promise<SeedReport> {
   const [seed, options, onLog] = given;
-  const { backup, resize } = options.overrides;
-  return backup || resize ? runBackupSeed(seed, options, onLog) : runSeed(...given);
+  if (isOrdinary(seed, options)) return runSeed(...given);
+  return (hasMachines(seed, options) ? runMachineSeed : runBackupSeed)(seed, options, onLog);
 }
 
 export function runSeed(
@@ -127,7 +133,7 @@ function coverageOf({ mixed }: SwarmOverrides): Counts {
 const framesMax = 60;
 
 /** An error thrown by a replica's own code does not name the replica. */
-function failureOf({ name, message, stack = "" }: Error): SeedFailure {
+export function failureOf({ name, message, stack = "" }: Error): SeedFailure {
   const inReplica = name !== SimulationFailure.name && /\bat Place\./.test(stack);
   return { name, message: inReplica ? `${lastRun!.name}: ${message}` : message, stack };
 }

@@ -85,8 +85,8 @@ const gridRoomOf = (checkpointInterval: number): number =>
   Math.max(512, 4 * checkpointInterval) * 1024 * 1024;
 
 /** Kept from seed to seed. */
-const pool = new SectorPool();
-const memory = new SharedMemory();
+export const pool = new SectorPool();
+export const memory = new SharedMemory();
 
 export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner {
   readonly seed: bigint;

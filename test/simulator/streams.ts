@@ -35,6 +35,8 @@ export const Stream = {
   fullDisks: "full-disks",
   /** Whether a seed consists of fillings, and what happens in them. */
   fillings: "fillings",
+  /** Whether a seed has several machines for one replica. */
+  machines: "machines",
   /** When and how replicas forget their heads. */
   amnesia: "amnesia",
   /** Which old messages they get then. */

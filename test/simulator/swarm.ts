@@ -136,6 +136,8 @@ export interface SwarmOverrides {
   readonly backup?: boolean;
   /** The seed simulates resizes and promotions instead (`resize/`). */
   readonly resize?: boolean;
+  /** The seed gives replicas several machines instead (`machines/`). Default: one seed in five does. */
+  readonly machines?: boolean;
   readonly replicas?: number;
   readonly standbys?: number;
   /** Default: a few seeds have the journal of a production file. */
@@ -196,6 +198,8 @@ export const faultNames = {
   handover: "handoverUs",
   /** Without them, such a seed is an ordinary one. */
   trials: "trials",
+  /** Likewise. */
+  machines: "machines",
   "lost-head": "lostHeadUs",
   "rebuild-gap": "rebuildGapUs",
   echo: "echoShare",

@@ -52,6 +52,7 @@ const options = {
   }),
   backup: flag("Simulate backups, their copies and restores instead"),
   resize: flag("Simulate resizes and promotions of standbys instead"),
+  machines: flag("Move, rebuild, restore and clone machines in every seed"),
   mixed: flag("Start every cluster with members of the previous release"),
   books: flag("Post journal entries in every seed"),
   copies: flag("Copy records and read the feed in every seed"),
@@ -142,12 +143,14 @@ const oneSeedOnly = [
   "shrink",
 ] as const;
 
-const notForBackups = [
+const notForMachines = [
   "mixed",
   "books",
   "copies",
   ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
 ];
+
+const notForBackups = [...notForMachines, "machines"];
 
 const notForResizes = [...notForBackups, "backup", "canary", "canaries", "without"];
 
@@ -186,13 +189,18 @@ export const simulateCommand = defineCommand({
       }
     }
     checkRecording(values, parsed.given);
-    const unfit = (resize ? notForResizes : notForBackups).find(
-      (name) => (backup || resize) && parsed.given.has(name),
-    );
-    if (unfit !== undefined) {
-      throw new CommandError(
-        `--${unfit} does not apply to --${resize ? "resize" : "backup"}; leave one of them out.`,
-      );
+    for (const [kind, names] of [
+      ["resize", notForResizes],
+      ["backup", notForBackups],
+      ["machines", notForMachines],
+    ] as const) {
+      const unfit = names.find((name) => values[kind] && parsed.given.has(name));
+      if (unfit !== undefined) {
+        throw new CommandError(`--${unfit} does not apply to --${kind}; leave one of them out.`);
+      }
+    }
+    if (values.machines && values.replicas === 1) {
+      throw new CommandError("--machines needs a cluster; give --replicas=2 or more.");
     }
     if (seed === undefined) {
       for (const name of oneSeedOnly) {
@@ -229,6 +237,7 @@ export const simulateCommand = defineCommand({
         replicas: values.replicas,
         backup,
         resize,
+        machines: values.machines,
         mixed: values.mixed,
         books: values.books,
         copies: values.copies,

@@ -28,6 +28,7 @@ import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
 import { logEndCanaries } from "./log-ends.ts";
+import { machineCanaries } from "./machines.ts";
 import { markCanaries } from "./marks.ts";
 import { promiseCanaries } from "./promises.ts";
 import { readCanaries } from "./reads.ts";
@@ -95,4 +96,5 @@ export const canaries: readonly Canary[] = [
   ...promiseCanaries,
   ...fitnessCanaries,
   ...roomCanaries,
+  ...machineCanaries,
 ];

@@ -1,0 +1,407 @@
+/**
+ * The checker of machine seeds. It keeps its own record of what each file has done and heard (`file-record.ts`), from
+ * the messages and writes that it sees.
+ *
+ * Invariants:
+ * - All replicas execute the same op at each number.
+ * - A peer accepts no ping of a file that it knows to be replaced or out of date. That file does not vote after the
+ *   peer's answer, nor before it if nothing kept the two apart.
+ * - Only a replaced file, a copy, or an original whose copy a peer has accepted is refused.
+ * - A refused file writes nothing but its superblock, sends nothing, and is refused at every start.
+ * - No file writes or executes another op in the place of one that its journal has shown as committed.
+ *
+ * A loss is excused only after a peer that could not know better has taken the vote of a wrong file, in a way that the
+ * fault model names. The other invariants hold even then.
+ */
+import type { Message } from "../../../src/bus/message-pool.ts";
+import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import type { ReplicaBus } from "../../../src/consensus/replica-bus.ts";
+import { formatLevel } from "../../../src/core/format-level.ts";
+import { DataFileLayout } from "../../../src/wal/data-file.ts";
+import { headerCommit, headerOp } from "../../../src/wal/headers.ts";
+import { Refusal } from "../../../src/wal/refusal.ts";
+import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
+import { pingHeader, pongHeader, Verdict } from "../../../src/wire/replica-headers.ts";
+import { prepareLevel } from "../../../src/wire/upgrade.ts";
+import { History } from "../backup/history.ts";
+import { fail, second } from "../backup/loop.ts";
+import { hex } from "../checkers/prepare.ts";
+import { PlaceState } from "../place.ts";
+import { watched } from "../watched.ts";
+import { type Limit, MachineCounts, type RefusalLimit } from "./counts.ts";
+import { type FileRecord, replaces, type Step } from "./file-record.ts";
+import type { Machine } from "./machine.ts";
+import type { Site } from "./site.ts";
+
+const pollUs = second / 10;
+
+/** A file may take so many polls to mark a step, and its peer as many to store the mark: 5 s in all. */
+const storePolls = 25;
+
+/** The messages by which a file takes part in a quorum, or leads one. */
+const votes: ReadonlySet<number> = new Set([
+  Command.prepareOk,
+  Command.exitView,
+  Command.joinView,
+  Command.commit,
+]);
+
+/** One process of a replica. */
+class Run {
+  /** Polls at which it was open and not paused. */
+  polls = 0;
+  /** The last poll that it has missed. Microseconds. */
+  absentUs: number;
+  accepted = false;
+  /** Its file's last work, at each poll since a peer has accepted it. */
+  readonly work: (Step | null)[] = [];
+  /** Steps of peers that it has heard of, and may not have stored yet. */
+  readonly unstored: { readonly step: Step; readonly atPoll: number }[] = [];
+  /** By replica: the sender of the last ping, unless this process has refused it. */
+  readonly admitted = new Map<number, Run>();
+  /** The peers that knew better when it began, and that it dials. */
+  informed: Run[] = [];
+  /** What the answer of such a peer has told it. */
+  warning: string | null = null;
+
+  constructor(
+    readonly machine: Machine,
+    readonly file: FileRecord,
+    readonly startUs: number,
+  ) {
+    this.absentUs = startUs;
+  }
+}
+
+interface Ping {
+  readonly sender: Run;
+  readonly madeAt: number;
+  /** Its file is a replacement whose rebuild has not begun, and may still take a later time. */
+  readonly mayRetry: boolean;
+  /** A step that it must show. */
+  readonly step: Step | null;
+  /** By replica: what the peer that has answered it knew against the sender. */
+  readonly objections: Map<number, string>;
+}
+
+export class Judge {
+  readonly history = new History();
+  readonly counts = new MachineCounts();
+  /** A loss was excused, so there is no longer one history. */
+  hasLoss = false;
+  private excuse: Limit | null = null;
+  private readonly runs = new Map<Machine, Run>();
+  /** By stamp. */
+  private readonly pings = new Map<string, Ping>();
+
+  constructor(private readonly site: Site) {
+    this.poll();
+  }
+
+  private poll(): void {
+    const { site } = this;
+    for (const [machine, run] of this.runs) {
+      this.noticeWork(machine);
+      if (machine.state === PlaceState.up && !machine.paused) this.age(run);
+      else run.absentUs = site.queue.nowUs;
+    }
+    site.callbacks.after(pollUs, () => this.poll());
+  }
+
+  private age(run: Run): void {
+    const { file, unstored } = run;
+    run.polls += 1;
+    if (run.accepted && countsStarts(file)) run.work.push(file.worked);
+    while (unstored.length > 0 && unstored[0]!.atPoll + storePolls <= run.polls) {
+      const { step } = unstored.shift()!;
+      const { replica, generation } = step.file;
+      const known = file.knows.get(replica)!;
+      if (known.generation === generation) file.knows.set(replica, { ...known, step });
+    }
+  }
+
+  noticeWork({ file, parts, state }: Machine): void {
+    if (state !== PlaceState.up) return;
+    file.isRebuilding = parts!.superblock.recovering;
+    if (parts!.replica.op <= file.head) return;
+    file.head = parts!.replica.op;
+    file.worked = file.step();
+  }
+
+  /** Whether the last ping that `peer` has had of that replica came from the present process of `machine`, and passed. */
+  admits(peer: Machine, machine: Machine): boolean {
+    const run = this.runs.get(machine)!;
+    return run.accepted && this.runs.get(peer)!.admitted.get(machine.index) === run;
+  }
+
+  /** Every member has executed a new op of the one history, so no earlier vote can excuse a later loss. */
+  onSettled(): void {
+    this.excuse = null;
+    for (const { file } of this.site.members)
+      for (const rival of this.rivalsOf(file)) rival.voted = null;
+  }
+
+  private filesOf(replica: number): FileRecord[] {
+    return this.site.machines.filter(({ index }) => index === replica).map(({ file }) => file);
+  }
+
+  private rivalsOf(file: FileRecord): FileRecord[] {
+    return this.filesOf(file.replica).filter(
+      (other) => other !== file && other.generation === file.generation,
+    );
+  }
+
+  private hasAcceptedRival(file: FileRecord): boolean {
+    return this.rivalsOf(file).some(({ accepted }) => accepted);
+  }
+
+  /** An earlier file counts as the newer one, because its clock was ahead, or because its rebuild had not begun. */
+  private isDisplaced(file: FileRecord): boolean {
+    return this.filesOf(file.replica).some(
+      ({ generation, madeAt }) => generation < file.generation && madeAt >= file.madeAt,
+    );
+  }
+
+  private isCorrect(file: FileRecord): boolean {
+    return (
+      !file.isMistake &&
+      this.filesOf(file.replica).every(({ generation }) => generation <= file.generation)
+    );
+  }
+
+  // ── Processes ────────────────────────────────────────────────────────────────────────────────
+
+  onStart(machine: Machine): void {
+    const { file, hosts, index } = machine;
+    const run = new Run(machine, file, this.site.queue.nowUs);
+    this.runs.set(machine, run);
+    file.worked = file.step();
+    if (file.refusal !== null) this.counts.add("starts of refused files");
+    else if (this.isCorrect(file)) this.counts.add("correct starts");
+    if (!countsStarts(file)) return;
+    run.informed = hosts
+      .slice(index + 1)
+      .flatMap(({ machine: peer }) => this.runs.get(peer) ?? [])
+      .filter(
+        (peer) => peer.machine.state === PlaceState.up && peer.file.objectionTo(file) !== null,
+      );
+  }
+
+  onOpened({ name, file }: Machine): void {
+    if (file.retired) fail(`${name} runs a retired file`);
+    if (file.refusal !== null) fail(`${name} runs again after its refusal: ${file.refusal}`);
+  }
+
+  onStopped({ name, file, parts }: Machine, text: string): void {
+    if (file.retired || file.refusal !== null) return;
+    const cause = parts?.superblock.refusal ?? Refusal.none;
+    if (cause !== Refusal.none) file.refusal = text;
+    if (cause === Refusal.contradicted || text.includes("have diverged")) {
+      this.onLoss(`${name} has stopped: ${text}`);
+      this.counts.add("replicas stopped for a committed op");
+    } else if (!this.isCorrect(file)) {
+      this.counts.add("files refused");
+    } else if (this.hasAcceptedRival(file)) {
+      this.excuseRefusal(name, "a peer had taken a copy for the original");
+    } else if (this.isDisplaced(file)) {
+      this.excuseRefusal(name, "an earlier file had a later time");
+    } else {
+      fail(`${name} has a correct file, and has stopped: ${text}`);
+    }
+  }
+
+  private excuseRefusal(name: string, limit: RefusalLimit): void {
+    this.counts.add(`refusals excused: ${limit}`);
+    this.site.world.note(name, "excused", limit);
+  }
+
+  excusesAssertion({ name }: Machine, { message }: Error): boolean {
+    if (this.excuse === null) return false;
+    this.onLoss(`${name}: ${message}`);
+    this.counts.add("assertions after an excused loss");
+    return true;
+  }
+
+  onQuorumLost(lost: readonly Machine[]): void {
+    if (!lost.some(({ file }) => this.hasAcceptedRival(file) || this.isDisplaced(file)))
+      fail(`no quorum is left without ${lost.map(({ name }) => name).join(" and ")}`);
+    this.counts.add("quorums lost to excused refusals");
+  }
+
+  // ── Ops ──────────────────────────────────────────────────────────────────────────────────────
+
+  watchDisk(machine: Machine): void {
+    const { headerRingAt } = new DataFileLayout(machine.options.format);
+    machine.disk.onWrite = (fileAt) => {
+      if (machine.file.refusal !== null && fileAt >= headerRingAt)
+        fail(`${machine.name} changes its refused file at offset ${fileAt}`);
+    };
+  }
+
+  onComposed(machine: Machine, { journal, superblock }: ReplicaParts): void {
+    const { file } = machine;
+    journal.writePrepare = watched(journal.writePrepare, {
+      done: ({ bytes, words }) => {
+        keepsCommitted(machine, headerOp(words, 0), hex(bytes, 0));
+        const commit = headerCommit(words, 0);
+        return () => {
+          file.commitShown = Math.max(file.commitShown, commit);
+        };
+      },
+    });
+    // A checkpoint beyond the journal cannot be compared with it.
+    superblock.updateSync = watched(superblock.updateSync, { before: () => file.executed.clear() });
+  }
+
+  onExecuted(machine: Machine, { bytes, words, size }: Message): void {
+    const { history } = this;
+    const { file, name } = machine;
+    const op = headerOp(words, 0);
+    const checksum = hex(bytes, 0);
+    const parent = hex(bytes, prepareHeader.at.parent);
+    keepsCommitted(machine, op, checksum);
+    keepsCommitted(machine, op - 1, parent);
+    file.executed.set(op, checksum);
+    file.level = Math.max(file.level, prepareLevel(words, 0));
+    if (op > history.head || !history.has(op, checksum))
+      this.site.world.note(name, "commit", `op ${op} ${checksum}`);
+    if (this.hasLoss) return;
+    const continues =
+      op > history.head ? op === 1 || history.has(op - 1, parent) : history.has(op, checksum);
+    if (continues) history.commit(op, bytes.subarray(0, size));
+    else this.onLoss(`${name} has executed op ${op} of another log, so a committed op is lost`);
+  }
+
+  private onLoss(text: string): void {
+    if (this.hasLoss) return;
+    if (this.excuse === null) fail(text);
+    this.hasLoss = true;
+    this.counts.add(`losses excused: ${this.excuse}`);
+    this.site.world.note("seed", "excused", `${text}; ${this.excuse}`);
+  }
+
+  // ── Messages ─────────────────────────────────────────────────────────────────────────────────
+
+  watchBus(machine: Machine, bus: ReplicaBus): ReplicaBus {
+    const run = this.runs.get(machine)!;
+    bus.sendToReplica = watched(bus.sendToReplica, {
+      before: (_to, message) => this.onSend(run, message),
+    });
+    return bus;
+  }
+
+  private onSend(run: Run, { command, words }: Message): void {
+    const { name } = run.machine;
+    if (run.file.refusal !== null) fail(`${name} sends command ${command} after its refusal`);
+    if (command === Command.ping) {
+      const { file } = run;
+      const { recovering, lostView } = run.machine.parts!.superblock;
+      const mayRetry = recovering && lostView === 0;
+      if (lostView === 0) file.madeAt = words[pingHeader.word.fileId + 1]!;
+      const stamp = stampOf(words, pingHeader.word.monotonic);
+      const step = run.work.at(-storePolls) ?? null;
+      if (!this.pings.has(stamp))
+        this.pings.set(stamp, {
+          sender: run,
+          madeAt: file.madeAt,
+          mayRetry,
+          step,
+          objections: new Map(),
+        });
+    } else if (command === Command.pong) {
+      const ping = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
+      this.onAnswer(run, ping, words[pongHeader.word.verdict]!);
+    } else if (votes.has(command)) {
+      if (run.warning !== null) fail(`${name} votes, although ${run.warning}`);
+      const peer = run.informed.find((each) => this.wasInReach(run, each));
+      if (peer !== undefined)
+        fail(`${name} votes before it has heard ${peer.machine.name}, which knows better`);
+      run.informed = [];
+    }
+  }
+
+  private wasInReach(run: Run, peer: Run): boolean {
+    const { network, linksChangedUs } = this.site;
+    const { machine } = peer;
+    if (this.runs.get(machine) !== peer || run.machine.hosts[machine.index]!.machine !== machine)
+      return false;
+    if (machine.isDown || machine.paused || network.isCut(run.machine.end, machine.end))
+      return false;
+    return Math.max(linksChangedUs, peer.absentUs) < run.startUs && run.machine.pausedUntilUs === 0;
+  }
+
+  private onAnswer(
+    peer: Run,
+    { sender, madeAt, mayRetry, step, objections }: Ping,
+    verdict: number,
+  ): void {
+    const { replica, generation } = sender.file;
+    const objection = peer.file.objectionTo(sender.file);
+    if (objection !== null) {
+      const text = `${peer.machine.name} knows that the file of ${sender.machine.name} is ${objection}`;
+      const passes = verdict === Verdict.accepted || verdict === Verdict.admitted;
+      const hasOwnMarks = objection === "out of date" && sender.file.accepted;
+      if (passes && !hasOwnMarks) fail(`${text}, and accepts it`);
+      if (passes) this.counts.add("pings excused: a copy had earned marks of its own");
+      else if (verdict !== Verdict.inUse && !mayRetry) objections.set(peer.file.replica, text);
+    }
+    if (verdict !== Verdict.accepted) {
+      peer.admitted.delete(replica);
+      return;
+    }
+    sender.accepted = true;
+    sender.file.accepted = true;
+    const known = peer.file.knows.get(replica);
+    const stored = known?.generation === generation && objection === null ? known.step : null;
+    peer.file.knows.set(replica, { generation, madeAt, step: stored });
+    if (step !== null && countsStarts(peer.file)) peer.unstored.push({ step, atPoll: peer.polls });
+  }
+
+  onDelivered(machine: Machine, { command, bytes, words }: Message): void {
+    const run = this.runs.get(machine)!;
+    const from = bytes[frame.at.replica]!;
+    if (command === Command.ping) {
+      run.admitted.set(from, this.pings.get(stampOf(words, pingHeader.word.monotonic))!.sender);
+    } else if (command === Command.pong) {
+      const { sender, objections } = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
+      if (sender === run) run.warning ??= objections.get(from) ?? null;
+    } else if (votes.has(command)) {
+      const voter = run.admitted.get(from);
+      if (voter === undefined) return;
+      voter.file.voted = voter.file.step();
+      if (this.excuse !== null) return;
+      this.excuse = this.limitOf(voter.file, run.file);
+      if (this.excuse !== null)
+        this.site.world.note(voter.machine.name, "uncaught", `${this.excuse}, at ${machine.name}`);
+    }
+  }
+
+  /** Why `peer` may take this vote of a wrong file. Null if the file is right, or if the fault model has no excuse. */
+  private limitOf(file: FileRecord, peer: FileRecord): Limit | null {
+    if (peer.objectionTo(file) !== null) return null;
+    const successor = this.filesOf(file.replica).find(
+      (other) => other.accepted && other.generation !== file.generation && replaces(other, file),
+    );
+    if (successor !== undefined && peer.generation > successor.generation)
+      return "a replaced file that only a newer peer heard";
+    const rival = this.rivalsOf(file).find(({ voted }) => file.lacks(voted));
+    if (rival === undefined) return null;
+    if (!countsStarts(file)) return "a copy below level 8";
+    return this.site.running.some((machine) => machine.file === rival)
+      ? "a clone that no peer in reach knew to be behind"
+      : "a copy that no peer in reach knew to be behind";
+  }
+}
+
+function keepsCommitted({ name, file }: Machine, op: number, checksum: string): void {
+  if (op <= file.commitShown && (file.executed.get(op) ?? checksum) !== checksum)
+    fail(`${name} discards op ${op}, which its journal showed as committed`);
+}
+
+function countsStarts({ level }: FileRecord): boolean {
+  return formatLevel(level)?.countsStarts === true;
+}
+
+function stampOf(words: Uint32Array, at: number): string {
+  return `${words[at]} ${words[at + 1]}`;
+}
