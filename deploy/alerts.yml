@@ -25,6 +25,20 @@ groups:
           action: >-
             Read the last lines of its log and start it. If its disk is lost, use 'pacioli recover', never 'format'.
 
+      # A refused process exits, so its peers report it.
+      - alert: PacioliFileRefused
+        expr: max by (cluster, peer, cause) (pacioli_peer_file_refused) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Replica {{ $labels.peer }} of cluster {{ $labels.cluster }} was started with a data file that its peers
+            refuse ({{ $labels.cause }}).
+          action: >-
+            'pacioli recover' has replaced the file (replaced), it is a snapshot or a clone (old_copy), or a second
+            process runs for the replica (in_use). If 'pacioli status' shows the replica as ready, only stop the service
+            that has the refused file. Otherwise start its latest file, or run 'pacioli recover'. If a quorum has only
+            copies left, use 'pacioli restore'.
+
       - alert: PacioliNotScraped
         expr: absent(up{job="pacioli"})
         for: 5m

@@ -6,7 +6,15 @@
  * - It only reads the replica, in any status, and allocates: call it when somebody asks, not per event.
  * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
  */
-import type { Ailment, Condition, Role, WaitingRaise } from "../wire/status-message.ts";
+import {
+  type Ailment,
+  type Condition,
+  type MemberCauses,
+  type RefusalCause,
+  type Role,
+  refusalCauses,
+  type WaitingRaise,
+} from "../wire/status-message.ts";
 import type { Replica } from "./replica.ts";
 import { Status } from "./replica-state.ts";
 import { stalledTicks } from "./timeouts.ts";
@@ -59,6 +67,8 @@ export interface Health {
   readonly condition: Condition;
   /** A slow replica may still be ready. */
   readonly ailment: Ailment | null;
+  /** The peers of which it has refused a data file within the last ten minutes. */
+  readonly refusedFiles: MemberCauses<RefusalCause>;
   /** The other voting replicas. */
   readonly peers: readonly PeerHealth[];
 }
@@ -95,6 +105,10 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
     raise: replica.levels.waitingRaise,
     condition: conditionOf(replica, peers, around),
     ailment: replica.fitness.ailment,
+    refusedFiles: peers.flatMap(({ replica: peer }) => {
+      const cause = refusalCauses[replica.watch.refusalOf(peer) - 1];
+      return cause === undefined ? [] : [{ replica: peer, cause }];
+    }),
     peers,
   };
 }

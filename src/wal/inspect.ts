@@ -22,6 +22,7 @@ import {
   superblockCopySpacing,
   u128Text,
 } from "./data-file.ts";
+import { notesLayout, notesWords, readNotes } from "./file-notes.ts";
 import {
   bodyIntact,
   copyHeader,
@@ -40,6 +41,7 @@ import {
 import { historyText, isOriginal, readHistory } from "./history.ts";
 import { concludeRecovery, JournalScan, type Recovery } from "./journal-scan.ts";
 import type { RecordedLog } from "./recorded-log.ts";
+import type { Refusal } from "./refusal.ts";
 import { type Retirement, readRetirement } from "./retirement.ts";
 import { Decision } from "./slot-state.ts";
 import {
@@ -91,6 +93,7 @@ export interface SuperblockContent {
   /** Releases that do not know this version refuse the file. */
   readonly fileVersion: number;
   readonly retirement: Retirement | null;
+  readonly refusal: Refusal;
   /** What `format` recorded as the highest format level to raise to; 0: nothing. */
   readonly levelMax: number;
   /** The format level of the checkpoint. The journal may hold a later one. */
@@ -182,11 +185,14 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
   const history = readHistory(words, first + word.history);
   const id = new Uint32Array(4);
   computeCheckpointId(id, 0, bytes, checkpoint * 4);
+  const notes = new Uint32Array(notesWords);
+  readNotes(notes, words, first + word.notes, first + word.fileId);
   return {
     sequence: superblockSequence(words, first),
     format: readFormatOptions(words, first),
     fileVersion: readFileVersion(words, first),
     retirement: readRetirement(words, first),
+    refusal: notes[notesLayout.word.refusal] as Refusal,
     levelMax: words[first + word.levelMax]!,
     checkpointLevel: prepareLevel(words, checkpoint),
     cluster: u128Text(words, first + word.cluster),

@@ -1,6 +1,7 @@
 // @module-tag quick
 import { expect, test } from "vitest";
 import { frameOf } from "../../test/wire/bytes.ts";
+import { Refusal } from "../wal/refusal.ts";
 import { checkFrame, FrameVerdict, HeaderRule, headerRule } from "./frame-check.ts";
 import { frame } from "./header.ts";
 import { readStatusAnswer, statusHeader, writeStatusAnswer } from "./status-message.ts";
@@ -60,6 +61,16 @@ test("an answer says what a raise waits for, up to the last standby", () => {
     level: 8,
     waitsFor: [{ replica: 0, cause: null }, ...waitsFor],
   });
+});
+
+test.each([
+  [Refusal.replaced, "replaced"],
+  [Refusal.oldCopy, "old_copy"],
+  [Refusal.inUse, "in_use"],
+  [200, null],
+])("an answer names the refusal %i as %s", (refusal, cause) => {
+  const { refusedFiles } = readStatusAnswer(answerWith(at.refusedFiles + 2, refusal));
+  expect(refusedFiles).toEqual([{ replica: 2, cause }]);
 });
 
 test.each([0, 42, 100])("an answer says that a state sync is at %i percent", (syncPercent) => {

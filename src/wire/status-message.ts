@@ -61,7 +61,9 @@ export const statusHeader = defineLayout(
     ["raiseLevel", 1],
     /** By member: 1 more than the index in `raiseObstacles`, or 0. */
     ["raiseObstacles", replicasMax + standbysMax],
-    ["reserved", 35],
+    /** By member: 1 more than the index in `refusalCauses`, if the sender has lately refused a file of it. Otherwise 0. */
+    ["refusedFiles", replicasMax + standbysMax],
+    ["reserved", 23],
   ],
   128,
 );
@@ -100,6 +102,10 @@ export const raiseObstacles = [
   "just_started",
 ] as const;
 
+/** The values of `Refusal` from 1 on, as far as a peer can know them. */
+export const refusalCauses = ["replaced", "old_copy", "in_use"] as const;
+
+export type RefusalCause = (typeof refusalCauses)[number];
 export type RaiseObstacle = (typeof raiseObstacles)[number];
 export type Ailment = (typeof ailments)[number];
 export type Role = (typeof roles)[number];
@@ -113,11 +119,16 @@ export interface BookUsage {
   readonly chartsBytesMax: number;
 }
 
+/** Ascending by member. A null cause is one of a later release. */
+export type MemberCauses<Cause> = readonly {
+  readonly replica: number;
+  readonly cause: Cause | null;
+}[];
+
 /** A raise of the format level that members hold back. */
 export interface WaitingRaise {
   readonly level: number;
-  /** Ascending by member. A null cause is one of a later release. */
-  readonly waitsFor: readonly { readonly replica: number; readonly cause: RaiseObstacle | null }[];
+  readonly waitsFor: MemberCauses<RaiseObstacle>;
 }
 
 /** consensus/health.ts explains the fields. */
@@ -147,6 +158,7 @@ export interface StatusReport {
   readonly sessions?: { readonly connected: number; readonly max: number } | undefined;
   readonly ailment?: Ailment | null;
   readonly raise?: WaitingRaise | null;
+  readonly refusedFiles?: MemberCauses<RefusalCause>;
   /** Only during a state sync. */
   readonly syncPercent?: number | undefined;
   /** Only in the answer to a request for a handover. */
@@ -227,9 +239,8 @@ export function writeStatusAnswer(
   words[word.sessionsMax] = report.sessions?.max ?? 0;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
   bytes[at.raiseLevel] = report.raise?.level ?? 0;
-  for (const { replica, cause } of report.raise?.waitsFor ?? []) {
-    if (cause !== null) bytes[at.raiseObstacles + replica] = 1 + raiseObstacles.indexOf(cause);
-  }
+  writeCauses(bytes, at.raiseObstacles, raiseObstacles, report.raise?.waitsFor);
+  writeCauses(bytes, at.refusedFiles, refusalCauses, report.refusedFiles);
   if (report.syncPercent !== undefined) bytes[at.synced] = 1 + report.syncPercent;
   if (report.handoverBegun !== undefined) {
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
@@ -265,7 +276,9 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     level: bytes[at.raiseLevel]!,
     waitsFor: readCauses(bytes, at.raiseObstacles, raiseObstacles),
   };
+  const refusedFiles = readCauses(bytes, at.refusedFiles, refusalCauses);
   return {
+    ...(refusedFiles.length > 0 && { refusedFiles }),
     ...(raise.level !== 0 && { raise }),
     ...(sessions.max !== 0 && { sessions }),
     ...(ailment !== undefined && { ailment }),
@@ -288,6 +301,17 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     level: bytes[at.level]!,
     reaches: all.filter((replica) => (words[word.reaches]! & (1 << replica)) !== 0),
   };
+}
+
+function writeCauses<Cause>(
+  bytes: Uint8Array,
+  at: number,
+  causes: readonly Cause[],
+  members: MemberCauses<Cause> = [],
+): void {
+  for (const { replica, cause } of members) {
+    if (cause !== null) bytes[at + replica] = 1 + causes.indexOf(cause);
+  }
 }
 
 /** The members whose byte is not 0. */

@@ -8,6 +8,7 @@ const superblock: SuperblockContent = {
   sequence: 1,
   fileVersion: 1,
   retirement: null,
+  refusal: 0,
   levelMax: 0,
   checkpointLevel: 1,
   format: tinyFormat,

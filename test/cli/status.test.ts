@@ -77,6 +77,19 @@ test("a raise that waits gets a line for each cause, from the primary or else fr
   expect(judge(reporting({ raise }, { level: 3 })).raise).toBe(null);
 });
 
+test("a refused file is named once, and its remedy depends on whether the replica is ready", () => {
+  const refusedFiles = [{ replica: 2, cause: "old_copy" }] as const;
+  const replies = reporting({ refusedFiles }, { refusedFiles });
+  const linesOf = (some: ReplicaAnswer[]) =>
+    clusterView(some)
+      .text.replaceAll("\n  ", " ")
+      .match(/^replica 2: .*/gm);
+  expect(linesOf(replies)).toEqual([expect.stringMatching(/an old copy or a clone; .* only stop/)]);
+  expect(linesOf(replies.with(2, answers(1, 1, null)[2]!))).toEqual([
+    expect.stringMatching(/an old copy or a clone; .*'pacioli recover'.*'pacioli restore'/),
+  ]);
+});
+
 test("the table has each replica's facts, and sentences follow it", () => {
   const isolated = { op: 70, commit: 70, condition: "no_primary", reaches: [2] } as const;
   const { text, healthy } = clusterView(reporting(isolated, { op: 91, reaches: [2] }));

@@ -50,6 +50,7 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
     add(replica, "pacioli_primary", always(Number(replica === 0)));
     // Replicas are scraped at different moments.
     add(replica, "pacioli_executed_op", (minute) => (minute + 1 - replica / 8) * opsPerMinute);
+    add(replica, "pacioli_peer_file_refused", from(10, 1, 0), `${peer},cause="in_use"`);
     add(replica, "pacioli_peer_reachable", always(1), peer);
     add(replica, "pacioli_peer_clock_offset_seconds", always(0.02), peer);
     add(replica, "pacioli_view_changes_total", from(10, 1, 3));
@@ -247,6 +248,11 @@ const cases: readonly Case[] = [
     "a backup that has exited at a later format level",
     ["BackupOutdated"],
     { [on(1, "pacioli_backup_outdated")]: (minute) => Number(minute === 18) },
+  ],
+  [
+    "an old copy of a data file",
+    ["FileRefused"],
+    { [on(0, "pacioli_peer_file_refused", 'peer="1",cause="old_copy"')]: from(19, 0, 1) },
   ],
   [
     "bases that keep failing",

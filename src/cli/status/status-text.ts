@@ -45,6 +45,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ),
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
+    ...status.refusedFiles.map(({ replica, reason }) => `replica ${replica}: ${reason}`),
     ...grouped(replicas, ({ ailment }) => (ailment === null ? "" : ailmentText[ailment])),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
     ...raiseNotes(status),

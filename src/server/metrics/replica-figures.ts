@@ -15,7 +15,7 @@ import { wordRange } from "../../core/u128.ts";
 import type { IoStats } from "../../io/io.ts";
 import type { Definition, Reading } from "../../service/metrics/registry.ts";
 import { prepareHeader } from "../../wire/header.ts";
-import { ailments } from "../../wire/status-message.ts";
+import { ailments, refusalCauses } from "../../wire/status-message.ts";
 
 export interface Figure<Source> extends Definition {
   readonly read: (source: Source) => Reading;
@@ -82,6 +82,11 @@ export const counterFigures: readonly Figure<Counts>[] = [
     labels: ["cause"],
     read: ({ counters: { refusals, bus } }) =>
       byLabel("cause", { ...refusals, full: bus.refused + bus.closes[CloseCause.limit]! }),
+  },
+  {
+    name: "pacioli_files_refused_total",
+    help: "Data files of peers that were refused as replaced, copied or out of date.",
+    read: ({ counters }) => counters.replica.filesRefused,
   },
   {
     name: "pacioli_cache_hits_total",
@@ -214,6 +219,16 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     labels: ["peer"],
     read: ({ health }) =>
       health.peers.map(({ replica, reachable }) => [{ peer: replica }, Number(reachable)]),
+  },
+  {
+    name: "pacioli_peer_file_refused",
+    help: "1 for ten minutes after a data file of a peer was refused.",
+    labels: ["peer", "cause"],
+    read: ({ health: { peers, refusedFiles } }) =>
+      peers.flatMap(({ replica: peer }) => {
+        const refused = refusedFiles.find(({ replica }) => replica === peer)?.cause;
+        return refusalCauses.map((cause) => [{ peer, cause }, Number(cause === refused)] as const);
+      }),
   },
   {
     name: "pacioli_peer_clock_offset_seconds",

@@ -23,6 +23,7 @@ import {
   integrityView,
   isSyncing,
   journalView,
+  refusalOf,
   repliesView,
   summaryView,
   superblockView,
@@ -75,7 +76,7 @@ async function inspectTopic(
     case "wal": {
       const journal = inspectJournal(file, layout, superblock);
       const content = readJournalContent(file, layout, superblock, journal);
-      const { json, text } = journalView(journal, content);
+      const { json, text } = journalView(journal, content, refusalOf(superblock));
       const damaged = journal.fatal !== null || journal.damaged.length > 0;
       return { json, text: text + damageText(journal.damaged, superblock), damaged };
     }

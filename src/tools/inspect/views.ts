@@ -23,7 +23,9 @@ import type {
   SuperblockContent,
   SuperblockSummary,
 } from "../../wal/inspect.ts";
+import { Refusal, refusalText } from "../../wal/refusal.ts";
 import { retiredText } from "../../wal/retirement.ts";
+import { refusalCauses } from "../../wire/status-message.ts";
 import { type JournalContent, journalContentText, requestedText } from "./journal-content.ts";
 import { fileLevels, levelFacts, levelNeededFor, opensWithFact } from "./levels.ts";
 import type { RepliesAtRest } from "./replies.ts";
@@ -41,6 +43,15 @@ function decimal(words: Uint32Array): string {
   return value.toString();
 }
 
+/** The error of every start, if the file was refused. Otherwise null. */
+export function refusalOf({ refusal }: SuperblockContent): string | null {
+  return refusal === Refusal.none ? null : refusalText(refusal);
+}
+
+function refusalName(refusal: Refusal): string | null {
+  return refusal === Refusal.none ? null : (refusalCauses[refusal - 1] ?? "contradicted");
+}
+
 function superblockJson(content: SuperblockContent): unknown {
   const { checkpointHeader: _header, storageRoot: _root, format, ...rest } = content;
   return {
@@ -48,6 +59,8 @@ function superblockJson(content: SuperblockContent): unknown {
     cluster: decimal(format.cluster),
     format: { ...format, cluster: decimal(format.cluster), formatVersion: content.fileVersion },
     release: releaseText(content.release),
+    refusal: refusalName(content.refusal),
+    refusalText: refusalOf(content),
   };
 }
 
@@ -104,6 +117,7 @@ export function superblockView(superblock: SuperblockSummary): View {
     ["committed", `op ${current.commitMax} or later`],
     ["written by", `release ${releaseText(current.release)}`],
     ...stateFacts(current),
+    ...startFacts(refusalOf(current)),
   ]);
   return { json, text: `${copies}\n${facts}` };
 }
@@ -148,13 +162,13 @@ function logText({ checkpointOp, opHead }: JournalSummary): string {
   }
 }
 
-function journalFacts(journal: JournalSummary): [string, string][] {
+function journalFacts(journal: JournalSummary, refusal: string | null): [string, string][] {
   const facts: [string, string][] = [];
   // If a start would refuse, the log has no known end.
   if (journal.fatal === null) facts.push(["log", logText(journal)]);
   facts.push(["committed", `op ${journal.commitKnown} or later`]);
   if (journal.headUncertain) facts.push(["head", "uncertain: a newer op may have been lost"]);
-  facts.push(...startFacts(journal.fatal, journal.doubt));
+  facts.push(...startFacts(refusal ?? journal.fatal, journal.doubt));
   for (const note of journal.notes) facts.push(["note", note]);
   return facts;
 }
@@ -165,7 +179,11 @@ function startFacts(fatal: string | null, doubt: string | null = null): [string,
   return doubt === null ? [] : [["start", doubt]];
 }
 
-export function journalView(journal: JournalSummary, content: JournalContent | null): View {
+export function journalView(
+  journal: JournalSummary,
+  content: JournalContent | null,
+  refusal: string | null = null,
+): View {
   const used = journal.slots.filter((slot) => slot.prepare !== null || slot.header !== null);
   const headerOf = (slot: (typeof used)[number]): HeaderSummary => (slot.prepare ?? slot.header)!;
   const rows = [...used]
@@ -186,7 +204,7 @@ export function journalView(journal: JournalSummary, content: JournalContent | n
   const head = ["op", "slot", "state", "operation", "bytes", "view", "commit", "checksum"];
   const empty = journal.slots.length - used.length;
   const text =
-    formatFacts(journalFacts(journal)) +
+    formatFacts(journalFacts(journal, refusal)) +
     journalContentText(content) +
     (rows.length === 0 ? "" : `\n${formatTable(head, rows)}`) +
     (empty === 0
@@ -305,7 +323,7 @@ export function summaryView(all: Everything): View {
     ...identityFacts(all.superblock),
     ...levelFacts(levels),
     ...stateFacts(all.superblock),
-    ...journalFacts(all.journal),
+    ...journalFacts(all.journal, refusalOf(all.superblock)),
     ["replies", `${used} of ${all.replies.slots.length} slots used`],
     ...startFacts(all.replies.fatal),
     ...gridFacts,
@@ -393,6 +411,9 @@ export function integrityView(
   const problems = isSyncing(superblock) ? [] : [...grid.problems, ...totalsProblems(totals)];
   const places = damaged.length + problems.length;
   const intact = places === 0 && fatal === null;
+  // A start reads the superblock first.
+  const { retirement } = superblock;
+  const startError = (retirement && retiredText(retirement)) ?? refusalOf(superblock) ?? fatal;
   // The checkpoint may be from another release, so nothing is known to be damaged.
   const unread = places > 0 && damaged.length === 0 && grid.blocksInUse === 0;
   const facts = formatFacts([
@@ -407,8 +428,8 @@ export function integrityView(
       problem,
     ]),
     ...stateFacts(superblock),
-    ...startFacts(fatal, doubt),
-    ...aloneFacts(superblock, fatal, damaged),
+    ...startFacts(startError, doubt),
+    ...aloneFacts(superblock, startError, damaged),
     ["result", intact ? intactText(missing.length) : unread ? unreadText : damagedPlaces(places)],
   ]);
   return {
@@ -420,7 +441,7 @@ export function integrityView(
       damaged,
       missing,
       problems,
-      startWouldRefuse: fatal,
+      startWouldRefuse: startError,
       doubt,
     },
     text: facts + damageText(damaged, superblock) + missingText(missing),

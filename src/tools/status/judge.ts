@@ -14,6 +14,7 @@ import type {
   WaitingRaise,
 } from "../../wire/status-message.ts";
 import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
+import { type RefusedFile, refusedFilesOf } from "./refused-files.ts";
 
 export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
   /** The index that it reports. */
@@ -53,6 +54,8 @@ export interface ClusterStatus {
   readonly leader: ReturnType<typeof leaderOf>;
   /** Null if no raise of the format level waits. Versions before 0.6.0 report none. */
   readonly raise: WaitingRaise | null;
+  /** Within the last ten minutes. Versions before 0.6.0 report none. */
+  readonly refusedFiles: readonly RefusedFile[];
   readonly replicas: readonly ReplicaStatus[];
 }
 
@@ -74,7 +77,13 @@ export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
   const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
   const allReady = replicas.every(({ health }) => health === "ready");
   const healthy = led || (asksSome(replies) && allReady);
-  return { healthy, leader, raise: raiseOf(replies), replicas };
+  return {
+    healthy,
+    leader,
+    raise: raiseOf(replies),
+    refusedFiles: refusedFilesOf(replies),
+    replicas,
+  };
 }
 
 /** The primary decides. It reports no raise if its own release or option is the obstacle, but a follower then does. */
