@@ -198,6 +198,7 @@ export class Round {
     this.ticks += 1;
     this.cluster.time.now += tickNs;
     this.endDelays();
+    if (this.running.length < replicas.length) this.shortenVetting();
     for (const { node } of this.running) node.tick();
     do this.settle();
     while (this.request());
@@ -214,6 +215,14 @@ export class Round {
       if (hasAnswered || (leads && plan.lateState?.mayLead === true))
         this.lateStates.open(node.index);
       if (hasAnswered) node.io.stalled.clear();
+    }
+  }
+
+  /** A start would wait 1.5 s for the replica that stays down. That costs time, and would pass for a quiet round. */
+  private shortenVetting(): void {
+    for (const { node } of this.running) {
+      const start = node.replica.watch["start"];
+      if (start["accepted"] !== 0) start["acceptedAt"] = -Infinity;
     }
   }
 

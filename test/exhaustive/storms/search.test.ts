@@ -11,9 +11,9 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
 
 // One for each check that storms add to the judge's, and the rules of overlapping reads.
 test.each([
-  ["recover-runs-ahead", 11],
+  ["recover-runs-ahead", 27],
   ["rely-on-executed", 276],
-  ["damaged-gives-up", 24],
+  ["damaged-gives-up", 30],
   ["sync-without-replies", 1],
   ["fetched-reply-unsaved", 6],
   ["read-without-quorum", 1],
