@@ -30,18 +30,18 @@ test("a cluster that restarts with the new release waits for it, and status says
   const folder = join(temporaryFolder(), "backup");
   const backup = followWithOld(cluster.addresses, folder);
   await backup.says("is complete");
-  for (const replica of [0, 1]) {
+  for (const [replica, names] of ["replica 0", "replicas 0 and 1"].entries()) {
     await cluster.kill(replica);
     await cluster.startReplica(replica, cluster.addresses, { args: [] });
+    let text = "";
+    await until(
+      async () => {
+        text = (await pacioliHere(["status", `--addresses=${cluster.addresses}`])).stdout;
+        return text.includes(`level ${levelLatest.number} waits for ${names} (a backup of`);
+      },
+      () => text,
+    );
   }
-  let text = "";
-  await until(
-    async () => {
-      text = (await pacioliHere(["status", `--addresses=${cluster.addresses}`])).stdout;
-      return text.includes(`level ${levelLatest.number} waits for replicas 0 and 1 (a backup of`);
-    },
-    () => text,
-  );
   expect(await levelsOn(cluster.ports)).toEqual([7, 7]);
   expect(await backup.stop(), backup.stderr).toBe(0);
   expect(await statusOf(folder)).toMatchObject({ status: 0 });
