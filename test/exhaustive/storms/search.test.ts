@@ -9,9 +9,10 @@ test.each(familyNames)("no storm of the family '%s' breaks a rule", (family) => 
   expect(searchStorms(family, { first: 1, count: 5 })).toEqual({ cases: 5, failure: null });
 });
 
-// One for each check that storms add to the judge's, and the rules of overlapping reads.
+// One for each check that storms add to the judge's, a rule that only old pings break, and those of overlapping reads.
 test.each([
   ["recover-runs-ahead", 27],
+  ["alone-on-any-pong", 20],
   ["rely-on-executed", 276],
   ["damaged-gives-up", 30],
   ["sync-without-replies", 1],

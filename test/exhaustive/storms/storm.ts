@@ -63,9 +63,10 @@ class Run {
     private readonly canary: Canary | undefined,
   ) {
     reuseMemory();
-    const { replicas, checkpointInterval } = storm;
+    const { replicas, checkpointInterval, levelMax } = storm;
     const format = { checkpointInterval, slotCount: checkpointInterval > 6 ? 64 : 32 };
-    this.cluster = new Cluster(replicas, { format, stopped: true });
+    const levels = levelMax === undefined ? {} : { levels: { max: levelMax } };
+    this.cluster = new Cluster(replicas, { format, ...levels, stopped: true });
     this.nodes = this.cluster.nodes;
     this.rot = new Rot(this.nodes);
     this.judge = new Judge(this.nodes[0]!.format, canary);
