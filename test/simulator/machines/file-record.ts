@@ -20,6 +20,8 @@ export interface Knowledge {
 }
 
 export class FileRecord {
+  /** One of its pings has reached a peer. */
+  heard = false;
   /** A peer has accepted one of its pings, after its vetting. */
   accepted = false;
   /** Its creation time in its last ping, or in the last before its rebuild began. Seconds. */

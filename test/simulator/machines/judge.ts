@@ -158,7 +158,8 @@ export class Judge {
   /** An earlier file counts as the newer one, because its clock was ahead, or because its rebuild had not begun. */
   private isDisplaced(file: FileRecord): boolean {
     return this.filesOf(file.replica).some(
-      ({ generation, madeAt }) => generation < file.generation && madeAt >= file.madeAt,
+      ({ heard, generation, madeAt }) =>
+        heard && generation < file.generation && madeAt >= file.madeAt,
     );
   }
 
@@ -361,7 +362,9 @@ export class Judge {
     const run = this.runs.get(machine)!;
     const from = bytes[frame.at.replica]!;
     if (command === Command.ping) {
-      run.admitted.set(from, this.pings.get(stampOf(words, pingHeader.word.monotonic))!.sender);
+      const { sender } = this.pings.get(stampOf(words, pingHeader.word.monotonic))!;
+      sender.file.heard = true;
+      run.admitted.set(from, sender);
     } else if (command === Command.pong) {
       const { sender, objections } = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
       if (sender === run) run.warning ??= objections.get(from) ?? null;

@@ -46,17 +46,10 @@ export class Operator {
   async run(): Promise<void> {
     const { site, random } = this;
     await this.begin();
-    const tasks = [
-      this.rebuild,
-      this.rebuild,
-      this.move,
-      this.restore,
-      this.restore,
-      this.clone,
-      this.clone,
-    ];
-    for (let left = random.range(4, 6); left > 0 && !this.isOver; left -= 1) {
-      await anyOf(random, tasks).call(this, random.below(site.replicaTotal));
+    const tasks = [this.rebuild, this.rebuild, this.move, this.restore, this.restore, this.clone];
+    while (tasks.length > 0 && !this.isOver) {
+      const [task] = tasks.splice(random.below(tasks.length), 1);
+      await task!.call(this, random.below(site.replicaTotal));
       await this.settle();
       if (site.levelMax !== undefined && !this.isOver && random.chance(0.15)) await this.upgrade();
     }
@@ -93,9 +86,10 @@ export class Operator {
       this.abandon(site.members[replica]!);
       const machine = await this.recover(replica, random.chance(0.4));
       if (again === 0) return;
-      const hasBegun = (): boolean => (machine.parts?.superblock.lostView ?? 0) > 0;
-      if (random.chance(0.85)) await this.until(hasBegun, 5 * second, 5000);
-      await this.sleep(logarithmicRange(random, 5000, second / 2));
+      // A small ledger is rebuilt in milliseconds, so a random moment would seldom lie within that.
+      const stage = anyOf(random, ["lostView", "view", "view", "view", null] as const);
+      if (stage === null) await this.sleep(logarithmicRange(random, 5000, 2 * second));
+      else await this.until(() => (machine.parts?.superblock[stage] ?? 0) > 0, 5 * second, 1000);
       if (machine.parts?.superblock.recovering !== false)
         site.judge.counts.add("rebuilds abandoned");
     }
@@ -295,6 +289,9 @@ export class Operator {
       site.judge.onQuorumLost(lost);
       this.isOver = true;
       return false;
+    }
+    if (machine.lastWords!.includes("stop the other process")) {
+      for (const other of site.running) if (other.index === machine.index) site.stop(other, false);
     }
     await this.recover(machine.index, false);
     return true;
