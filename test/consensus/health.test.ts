@@ -89,7 +89,9 @@ test("a primary that commits nothing is stalled, and an election without end say
   reaches(first, "view_change");
   expect(health(first).role).toBe("none");
   expect(primary.notes.join()).toContain(`on the disk of replica ${primary.index}, and the rest`);
-  expect(first.notes.join()).toMatch(/stopped sending heartbeats.*changing from view/);
+  // The follower whose timer ends first completes the quorum of votes.
+  const voter = cluster.nodes.find(({ notes }) => notes.join().includes("stopped sending"));
+  expect(voter?.notes.join()).toMatch(/stopped sending heartbeats.*changing from view/);
 });
 
 test("a follower that gets no ops is behind, and shows by how many", () => {

@@ -196,7 +196,7 @@ test("nor does it with three replicas, where a hung disk lets one peer run ahead
   expectKept(cluster, op);
 });
 
-test("repeating `recover` does not raise the requested view while the peers' disks hang", () => {
+test("a replacement asks for no view while the peers' disks hang and cannot store its id", () => {
   const [cluster, primary, other, lost] = begin();
   const { view } = primary.replica;
   for (const { io } of [primary, other]) io.stalled.add(0);
@@ -209,9 +209,10 @@ test("repeating `recover` does not raise the requested view while the peers' dis
     replaceFile(lost);
     wait(cluster, 2);
   }
-  expect(Math.max(...asked)).toBe(view + 3);
+  expect(Math.max(...asked)).toBe(0);
   for (const { io } of [primary, other]) io.stalled.clear();
   reach(cluster, () => votes(lost));
+  expect(Math.max(...asked)).toBe(view + 3);
 });
 
 test.each(["lost pings", "late pongs"])(

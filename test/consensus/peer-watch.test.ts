@@ -73,6 +73,8 @@ class Watched {
   /** Of the own ping. */
   pong(from: number, view: number): void {
     const { state } = this;
+    // A pong counts only from a peer that has shown its file.
+    if (!this.watch.mayJudge(from)) this.ping(from, 0, null);
     const ping = this.pool.get(headerSize)!;
     this.watch["stamps"].write(this.fields.monotonic);
     writePing(ping.bytes, ping.words, state.cluster, 0, state.replica, this.fields);

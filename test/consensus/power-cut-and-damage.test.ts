@@ -94,6 +94,7 @@ test.each([{ cuts: 1 }, { cuts: 2 }])(
     cluster.loses = (_, __, bytes) => commandOf(bytes) === Command.prepare && opOf(bytes) > op + 1;
     first.start();
     reach(cluster, () => first.opened && first.replica.journal.isWriting(op));
+    reach(cluster, () => first.replica.journal.isWriting(op + 1));
     tear(first, op, "prepare");
     cluster.loses = () => false;
     if (cuts === 2) {

@@ -1,7 +1,9 @@
 /** A restarted replica takes part with its journal while its state opens, however long that takes. */
 import { expect, test } from "vitest";
 import { healthOf } from "../../src/consensus/health.ts";
+import { firstAnswerTicks } from "../../src/consensus/timeouts.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { Command, frame } from "../../src/wire/header.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { FileOperation } from "../support/submitted-file-io.ts";
 import { Cluster, type Node } from "./cluster.ts";
@@ -46,6 +48,8 @@ function connect(...nodes: Node[]): void {
   }
 }
 
+/** How long a start waits for the verdict of a peer that is down. */
+const vettingSeconds = firstAnswerTicks / 100;
 const never = Number.POSITIVE_INFINITY;
 
 test("it votes and acknowledges before its state is open", () => {
@@ -56,7 +60,7 @@ test("it votes and acknowledges before its state is open", () => {
   const delay = slowGrid(cluster, last, never);
   last.start();
   connect(next, last);
-  expect(cluster.until(() => cluster.primary === next, 0.7)).toBe(true);
+  expect(cluster.until(() => cluster.primary === next, vettingSeconds + 0.7)).toBe(true);
   cluster.askTimes(2);
   expect(last.opened).toBe(false);
   const around = {
@@ -132,23 +136,24 @@ test("while it opens, it leaves the lead to a replica that has executed more", (
   slowGrid(cluster, next, 1000);
   next.start();
   connect(next, last);
-  expect(cluster.until(() => cluster.primary === last, 1)).toBe(true);
+  expect(cluster.until(() => cluster.primary === last, vettingSeconds + 1)).toBe(true);
   cluster.ask();
   expect(next.opened).toBe(false);
 });
 
 test("it replays once it has heard its primary, or has waited for it in vain", () => {
   for (const primaryRuns of [true, false]) {
-    const [cluster, primary, next, last] = running();
-    next.stop();
-    cluster.cutBetween(primary.index, last.index);
+    const [cluster, primary, , last] = running();
+    const verdicts: number[] = [Command.ping, Command.pong];
+    cluster.loses = (_, to, bytes) =>
+      to === last.index && !verdicts.includes(bytes[frame.at.command]!);
     last.restart();
     const { replica } = last;
     const { checkpointOp } = replica.superblock;
     cluster.until(() => false, 0.1);
     expect([last.opened, replica.commitMin]).toEqual([true, checkpointOp]);
     expect(replica.commitMax).toBeGreaterThan(checkpointOp);
-    if (primaryRuns) cluster.cut.clear();
+    if (primaryRuns) cluster.loses = () => false;
     connect(primary, last);
     expect(cluster.until(() => replica.commitMin > checkpointOp, 0.25)).toBe(primaryRuns);
     expect(cluster.until(() => replica.commitMin > checkpointOp, 1)).toBe(true);

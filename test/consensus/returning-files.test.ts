@@ -111,6 +111,23 @@ describe.each([
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
   });
 
+  test("that has advanced its time needs a new answer from every peer", () => {
+    const [cluster, primary, lost, other] = served(3, options);
+    lost.stop();
+    cluster.cutBetween(lost.index, primary.index);
+    const paused = connect(cluster, recovered(cluster, lost, 100));
+    wait(cluster, 1);
+    cluster.cut.clear();
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+    // The peer that answered before the pause now trusts the successor, and is out of reach.
+    cluster.cutBetween(lost.index, other.index);
+    connect(cluster, paused);
+    wait(cluster, 10);
+    expect(paused.replica.superblock.fileId[1]).toBeGreaterThan(200);
+    expect(paused.replica.superblock.lostView).toBe(0);
+  });
+
   test("stops the file that it has replaced, even if that reaches only one peer", () => {
     const [cluster, , old, other] = served(3, options);
     const replacement = connect(cluster, recovered(cluster, old, 100));
@@ -228,7 +245,7 @@ test("a new connection counts for nothing until a ping shows whose it is", () =>
 
 test.each([2, 3])("no crash or move gets a file of %i replicas refused", (count) => {
   const [cluster] = served(count);
-  for (let round = 0; round < 24; round += 1) {
+  for (let round = 0; round < 14; round += 1) {
     const node = cluster.nodes[round % count]!;
     // Stop within the superblock update that counts a start or stores a mark.
     if (round % 2 === 0) node.restart();

@@ -69,7 +69,8 @@ describe("in a cluster", () => {
     const node = role === "primary" ? primary : follower;
     const { replyAt } = storeReply(cluster);
     const { op } = acknowledged(cluster);
-    wait(cluster, 0.5);
+    // Storing a mark would overwrite the damage before the scrubber finds it.
+    wait(cluster, 7);
     const places = [placeOf(node, op, "prepare")[0], placeOf(node, op, "header sector")[0]];
     places.push(superblockCopySpacing, 3 * superblockCopySpacing);
     const content = (offsets: number[]) => offsets.map((at) => node.io.peek(at, sectorSize));

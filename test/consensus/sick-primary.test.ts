@@ -299,8 +299,9 @@ test("a follower's hiccup of long ago does not keep a hung primary in place", ()
   const [cluster, primary, next, last] = begin();
   slowDisk(cluster, last, 450);
   writeFor(cluster, 0.01);
-  wait(cluster, 5);
+  wait(cluster, 2);
   slowDisk(cluster, last, 0);
+  wait(cluster, 3);
   slowDisk(cluster, primary, Number.POSITIVE_INFINITY);
   writeFor(cluster, 0.01);
   reach(cluster, () => cluster.primary === next, 1.2);

@@ -150,7 +150,8 @@ function viewHolds(b: Uint8Array): boolean {
     commitMax! > op! ||
     checkpoint! > commitMax! ||
     b[168]! > 1 ||
-    !zero(b, 169, 256)
+    !zero(b, 169, 172) ||
+    !zero(b, 244, 256)
   ) {
     return false;
   }
@@ -194,9 +195,12 @@ export function replicaRuleModel(b: Uint8Array): boolean {
     case 1:
       if (b[184]! < 1 || b[184]! > 6 || b[185]! > 1 || b[186]! > 1) return false;
       if (u64(b, 200) >= safe || (u64(b, 192) === 0n && u64(b, 200) !== 0n)) return false;
-      return alone && u64(b, 144) < safe && zero(b, 187, 192) && zero(b, 208, 256);
+      if (u32(b, 208) === 0 && !zero(b, 212, 228)) return false;
+      if (u32(b, 216) > u32(b, 220) || u32(b, 224) > 1) return false;
+      return alone && u64(b, 144) < safe && zero(b, 187, 192) && zero(b, 228, 256);
     case 2:
-      return alone && b[144]! <= 1 && zero(b, 145, 256);
+      if (b[144] !== 3 && !zero(b, 152, 168)) return false;
+      return alone && b[144]! <= 5 && zero(b, 145, 152) && zero(b, 168, 256);
     case 7: {
       const [op, commitMin, checkpoint] = [144, 152, 160].map((at) => u64(b, at));
       if (op! < 1n || op! >= safe || commitMin! >= safe || checkpoint! > commitMin!) return false;

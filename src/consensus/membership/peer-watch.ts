@@ -627,8 +627,11 @@ export class PeerWatch {
     this.ticksToPing -= 1;
     if (this.ticksToPing > 0) return;
     this.ticksToPing = clock.synchronized ? pingTicks : pingTicksUnsynchronized;
-    // Peers may still reject pings that carried the earlier time.
-    if (this.start.isUncontested && this.files.correctTime()) this.stamps.forget();
+    if (this.start.isUncontested && this.files.correctTime()) {
+      // Answers to the earlier time are void. A peer that accepted it may have taken another replacement since.
+      this.stamps.forget();
+      this.views.fill(-1);
+    }
     this.ping(-1);
   }
 
