@@ -20,8 +20,8 @@ export interface Knowledge {
 }
 
 export class FileRecord {
-  /** One of its pings has reached a peer. */
-  heard = false;
+  /** The latest creation time in a ping that has reached a peer. A crash may undo an advance. Seconds. */
+  heardAt = 0;
   /** A peer has accepted one of its pings, after its vetting. */
   accepted = false;
   /** Its creation time in its last ping, or in the last before its rebuild began. Seconds. */
@@ -38,7 +38,7 @@ export class FileRecord {
   level = 0;
   /** The highest commit number in its durable prepares. */
   commitShown = 0;
-  /** The checksum of each op that it has executed. */
+  /** The checksum of each op that it has executed, and still knows to be committed. */
   executed = new Map<number, string>();
   knows = new Map<number, Knowledge>();
   private steps = new Map<FileRecord, number>();

@@ -158,8 +158,7 @@ export class Judge {
   /** An earlier file counts as the newer one, because its clock was ahead, or because its rebuild had not begun. */
   private isDisplaced(file: FileRecord): boolean {
     return this.filesOf(file.replica).some(
-      ({ heard, generation, madeAt }) =>
-        heard && generation < file.generation && madeAt >= file.madeAt,
+      ({ generation, heardAt }) => generation < file.generation && heardAt >= file.madeAt,
     );
   }
 
@@ -177,6 +176,8 @@ export class Judge {
     const run = new Run(machine, file, this.site.queue.nowUs);
     this.runs.set(machine, run);
     file.worked = file.step();
+    // Only the last process knew that the later ones are committed.
+    for (const op of file.executed.keys()) if (op > file.commitShown) file.executed.delete(op);
     if (file.refusal !== null) this.counts.add("starts of refused files");
     else if (this.isCorrect(file)) this.counts.add("correct starts");
     if (!countsStarts(file)) return;
@@ -362,8 +363,8 @@ export class Judge {
     const run = this.runs.get(machine)!;
     const from = bytes[frame.at.replica]!;
     if (command === Command.ping) {
-      const { sender } = this.pings.get(stampOf(words, pingHeader.word.monotonic))!;
-      sender.file.heard = true;
+      const { sender, madeAt } = this.pings.get(stampOf(words, pingHeader.word.monotonic))!;
+      sender.file.heardAt = Math.max(sender.file.heardAt, madeAt);
       run.admitted.set(from, sender);
     } else if (command === Command.pong) {
       const { sender, objections } = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
