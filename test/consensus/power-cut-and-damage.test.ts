@@ -94,16 +94,16 @@ test.each([{ cuts: 1 }, { cuts: 2 }])(
     cluster.loses = (_, __, bytes) => commandOf(bytes) === Command.prepare && opOf(bytes) > op + 1;
     first.start();
     reach(cluster, () => first.opened && first.replica.journal.isWriting(op));
-    reach(cluster, () => first.replica.journal.isWriting(op + 1));
     tear(first, op, "prepare");
-    cluster.loses = () => false;
     if (cuts === 2) {
-      // Recovery writes the headers of the neighbours.
+      // Repair writes the headers of the neighbours, but has not replaced the op yet.
+      cluster.loses = (_, __, bytes) => commandOf(bytes) === Command.prepare && opOf(bytes) === op;
       first.io.stalled.add(placeOf(first, op, "header sector")[0]);
       first.start();
-      wait(cluster, 0.05);
+      wait(cluster, 1.5);
       tear(first, op, "header sector");
     }
+    cluster.loses = () => false;
     cluster.askTimes(36);
     // The only damage: the primary's disk, while the first fetches its checkpoint.
     expect(cluster.primary).toBe(second);
