@@ -11,7 +11,7 @@ import { clientCount, machinesMax, type Site } from "./site.ts";
 
 const retryUs = 200_000;
 
-/** Then the program starts again. After a loss its session is ahead of the cluster, and only a new op shows the loss. */
+/** Then the program starts again. After a loss its session is too far ahead, and only a new op shows the loss. */
 const attemptsMax = 20;
 
 export function startClients(site: Site): void {

@@ -128,7 +128,7 @@ export class Judge {
     file.worked = file.step();
   }
 
-  /** Whether the last ping that `peer` has had of that replica came from the present process of `machine`, and passed. */
+  /** Whether the last ping of that replica at `peer` came from the present process of `machine`, and passed. */
   admits(peer: Machine, machine: Machine): boolean {
     const run = this.runs.get(machine)!;
     return run.accepted && this.runs.get(peer)!.admitted.get(machine.index) === run;

@@ -297,7 +297,7 @@ export class Operator {
     return true;
   }
 
-  /** A member that works with an old machine, or with a copy that it cannot tell apart, may never reach the right one. */
+  /** A member that works with an old machine or an undetected copy may never reach the right one. */
   private switchOffStrays(): void {
     const { site } = this;
     const { members, judge } = site;
