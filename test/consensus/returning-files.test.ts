@@ -300,3 +300,21 @@ test.each([
   expect(openSuperblock(primary.io).checkpointOp).toBe(checkpointOp);
   expect(restore(ignorant, primary.io).op).toBeGreaterThanOrEqual(known);
 });
+
+test("a replica stops if a peer's later log lacks its committed ops, although no view can begin", () => {
+  const [cluster, primary, copied, ignorant] = served();
+  const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+  ignorant.stop();
+  cluster.askTimes(4);
+  primary.stop();
+  copied.stop();
+  ignorant.start();
+  connect(cluster, snapshot);
+  expect(cluster.until(() => cluster.level([copied.index, ignorant.index]))).toBe(true);
+  snapshot.stop();
+  ignorant.restart();
+  cluster.lost.add(Command.view);
+  primary.mayEnd = true;
+  primary.start();
+  expectRefused(cluster, primary, Refusal.contradicted);
+});

@@ -5,7 +5,7 @@
  * The _anchor_ is the newest such op. Every header names its parent by checksum, so a log that has the anchor has all
  * earlier ops too. A new log is compared with it in three ways:
  *
- * - By its last headers, before the replica adopts it.
+ * - By its last headers, before the replica adopts it, and when a peer reports it in an election.
  * - By its chain, when repair gets down to the anchor, and before any prepare up to there is replaced.
  * - By the first ops of its views, which each `view` lists. That also works once no journal has the anchor's op.
  *

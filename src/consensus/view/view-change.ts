@@ -23,8 +23,8 @@ import { replicasText } from "../../core/log.ts";
 import { u64ReadNumber, u128IsZero } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
-import { viewHeader } from "../../wire/replica-headers.ts";
-import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
+import { joinViewHeader, viewHeader } from "../../wire/replica-headers.ts";
+import { bodyHeaderAt, viewBodyHeaderAt } from "../../wire/replica-messages.ts";
 import { OwnLog } from "../log/own-log.ts";
 import { divergedText } from "../membership/diverged.ts";
 import type { ConsensusParts } from "../parts.ts";
@@ -346,6 +346,9 @@ export class ViewChange {
     const { state } = this;
     const view = message.words[frame.word.view]!;
     const from = message.bytes[frame.at.replica]!;
+    // The log of a later view has every op that was committed before. If it does not, no election could ever end.
+    const isLater = message.words[joinViewHeader.word.logView]! > state.logView;
+    if (isLater && !this.parts.anchor.admitsLog(message.words, bodyHeaderAt(0), 1)) return;
     if (!this.mayJoin(view)) return;
     if (view > state.view) this.enter(view, `replica ${from} is there already`);
     if (!state.isPrimary) return;
