@@ -326,6 +326,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
   joinCluster(headUncertain: boolean): void {
     assert(this.replicaCount > 1, "a cluster of one serves by itself");
     assert(this.status === Status.recovering, "a replica joins once");
+    // A replacement waits for its head, but an intact journal still shows what is committed.
+    if (!headUncertain) this.anchor.advance();
     if (headUncertain || this.superblock.recovering) this.viewChange.awaitHead();
     else if (this.logView < this.view) this.viewChange.resume();
     else if (this.isPrimary) this.viewChange.enter(this.view + 1, "this primary has just started");

@@ -144,6 +144,7 @@ export class Server {
       io: this.io.files,
       file: this.file.fd,
       release: ownRelease,
+      continuesStart: this.options.reopened,
       warn: (text) => this.events.onLog("warn", text, "superblock_damaged"),
       onFatal: (text) => this.fail(text),
     });

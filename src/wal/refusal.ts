@@ -30,8 +30,8 @@ export function refusalText(cause: Refusal): string {
     case Refusal.oldCopy:
       return (
         "this data file is an older copy, because another replica has seen the file get further or start elsewhere: " +
-        "start the latest copy instead, or move this file away and run 'pacioli recover'; if too few replicas are " +
-        "left for that, use 'pacioli restore'."
+        "keep this file, as it may still have writes that the others lack, and start the latest copy or a new file " +
+        "from 'pacioli recover'; if too few replicas are left for that, use 'pacioli restore'."
       );
     case Refusal.inUse:
       return (

@@ -65,6 +65,8 @@ interface SuperblockOptions {
   readonly release: number;
   /** For tools. A replica must not open a retired file. */
   readonly opensRetired?: boolean;
+  /** This process has had the file open before, and reopens it for a state sync. Peers need not judge it again. */
+  readonly continuesStart?: boolean | undefined;
   /** For the operator: names a copy that has gone bad. */
   readonly warn?: (text: string) => void;
   /** A write failed, or too few copies verified: stop the replica. */
@@ -100,7 +102,7 @@ export class Superblock {
   /** See file-notes.ts. The caller writes them here, and the next update persists them. */
   readonly notes = new Uint32Array(notesWords);
   readonly durableNotes = new Uint32Array(notesWords);
-  /** How far the start of this process has got (consensus/membership/own-start.ts). A state sync does not repeat it. */
+  /** How far the start of this process has got (consensus/membership/own-start.ts). */
   readonly process = { isCounted: false, isVetted: false };
 
   /** Has the next superblock, while that is being written. */
@@ -120,6 +122,7 @@ export class Superblock {
     this.file = options.file;
     this.release = options.release;
     this.opensRetired = options.opensRetired ?? false;
+    this.process.isVetted = options.continuesStart ?? false;
     const { io, file, warn = ignore, onFatal } = options;
     this.writer = new SuperblockWriter({ io, file, warn, onFatal });
     this.afterUpdate = () => this.onUpdated();

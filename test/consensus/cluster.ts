@@ -90,6 +90,8 @@ export class Node {
   /** Of the process that runs: what an earlier one still wants to say is nothing. */
   private starts = 0;
   private files = 0;
+  /** Its next start is the reopening after a state sync. */
+  private hasMoved = false;
 
   constructor(
     private readonly cluster: Cluster,
@@ -116,7 +118,8 @@ export class Node {
   }
 
   start(): void {
-    const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock);
+    const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock, this.hasMoved);
+    this.hasMoved = false;
     this.starts += 1;
     const { starts, sessionsMax, disk, connected } = this;
     const { gridAt } = new DataFileLayout(superblock.formatOptions);
@@ -167,7 +170,9 @@ export class Node {
         this.problems.push({ code, text });
       },
       onMoved: () => {
-        if (starts === this.starts) this.restart();
+        if (starts !== this.starts) return;
+        this.hasMoved = true;
+        this.restart();
       },
       onFatal,
     });

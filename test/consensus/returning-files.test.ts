@@ -1,6 +1,7 @@
 /** Machines come back with replaced, copied or outdated files. Peers refuse those, and never a correct one. */
 import { describe, expect, test } from "vitest";
 import { levelOfSides } from "../../src/core/format-level.ts";
+import { writePromotion } from "../../src/tools/restore/promote.ts";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { memoryFileSize } from "../replica/harness.ts";
@@ -136,6 +137,104 @@ describe.each([
     old.mayEnd = true;
     expectRefused(cluster, connect(cluster, old), Refusal.replaced);
   });
+});
+
+test("an unused replacement waits for all verdicts, even if its network comes late", () => {
+  const [cluster, primary, lost, other] = served();
+  lost.stop();
+  const unused = recovered(cluster, lost, 100);
+  unused.start();
+  cluster.loses = () => true;
+  for (let tick = 0; tick < 200; tick += 1) {
+    unused.tick();
+    unused.io.run();
+  }
+  cluster.loses = () => false;
+  const successor = connect(cluster, recovered(cluster, lost, 200));
+  expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+  // The first peer that it meets has just restarted, and has not heard the successor since.
+  other.restart();
+  (cluster.nodes as Node[])[lost.index] = unused;
+  cluster.cutBetween(lost.index, primary.index);
+  wait(cluster, 0.3);
+  cluster.cut.clear();
+  contend(cluster, unused, successor);
+  expect([unused.ended, successor.ended]).toEqual([refusalText(Refusal.inUse), null]);
+});
+
+describe("a standby", () => {
+  function withStandby(): [Cluster, Node, Node, Node, Node] {
+    const parts = served(3, { standbyCount: 1 });
+    return [...parts, parts[0].nodes[3]!];
+  }
+
+  function promoted(cluster: Cluster, lost: Node, standby: Node, madeAt: number): Node {
+    standby.stop();
+    const io = copyOf(standby.io);
+    const fileId = Uint32Array.of(777, madeAt);
+    openSuperblock(io).rewrite(
+      (words) => writePromotion(words, lost.index, fileId),
+      () => {},
+    );
+    io.run();
+    return machineWith(cluster, lost, io);
+  }
+
+  test("that was promoted and left unused does not displace a later replacement", () => {
+    const [cluster, , lost, , standby] = withStandby();
+    lost.stop();
+    const unused = promoted(cluster, lost, standby, 100);
+    const successor = connect(cluster, recovered(cluster, lost, 200));
+    expect(cluster.until(() => isRebuilt(successor))).toBe(true);
+    contend(cluster, unused, successor);
+    expect([unused.ended, successor.ended]).toEqual([refusalText(Refusal.inUse), null]);
+  });
+
+  test("still knows its committed ops once it is promoted", () => {
+    const [cluster, primary, copied, ignorant, standby] = withStandby();
+    const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+    ignorant.stop();
+    work(cluster, 4);
+    primary.stop();
+    copied.stop();
+    const replacement = promoted(cluster, primary, standby, 300);
+    ignorant.start();
+    connect(cluster, snapshot);
+    newClient(cluster);
+    cluster.askTimes(150);
+    expectRefused(cluster, connect(cluster, replacement), Refusal.contradicted);
+  });
+
+  test("cannot refuse a replacement that the voters accept", () => {
+    const [cluster, primary, lost, other] = withStandby();
+    cluster.askTimes(150);
+    lost.stop();
+    // A later attempt reaches only the standby.
+    for (const { index } of [primary, other]) cluster.cutBetween(lost.index, index);
+    const attempt = connect(cluster, recovered(cluster, lost, 200));
+    wait(cluster, 2);
+    attempt.stop();
+    cluster.cut.clear();
+    cluster.lost.add(Command.block);
+    const used = connect(cluster, recovered(cluster, lost, 100));
+    wait(cluster, 2.5);
+    cluster.lost.clear();
+    expect(cluster.until(() => isRebuilt(used))).toBe(true);
+    expect(used.ended).toBe(null);
+  });
+});
+
+test("a state sync beside a dead peer does not wait for that peer again", () => {
+  const [cluster, , lagging, other] = served();
+  lagging.stop();
+  cluster.askTimes(150);
+  other.stop();
+  lagging.start();
+  cluster.lost.add(Command.block);
+  expect(cluster.until(() => lagging.replica.superblock.syncing)).toBe(true);
+  expect(lagging.replica.watch.isVetted).toBe(true);
+  cluster.lost.clear();
+  cluster.askTimes(2);
 });
 
 /** Two machines keep displacing each other's connections, until one ends. */

@@ -130,7 +130,6 @@ test.each(["primary", "other follower"])(
 
 test("a syncing replica that is needed while its superblock moves joins only afterwards", () => {
   const [cluster, primary, , syncing] = duringSync();
-  reach(cluster, () => syncing.replica.watch.isVetted);
   const { write } = syncing.io;
   const held: Parameters<typeof write>[] = [];
   syncing.io.write = (...call) => {

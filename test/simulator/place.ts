@@ -129,6 +129,8 @@ export class Place implements Receiver, SocketHost {
   filesLost = 0;
   readonly name: string;
 
+  /** A real server reopens its file within one process after a state sync, so the next start continues this one. */
+  private hasMoved = false;
   private packetBus: PacketBus | null = null;
   private messageBus: MessageBus | null = null;
   private readonly held: Completion[] = [];
@@ -175,10 +177,13 @@ export class Place implements Receiver, SocketHost {
       return;
     }
     const io = new DiskIo(this.disk, this.memory);
+    const continuesStart = this.hasMoved;
+    this.hasMoved = false;
     const superblock = new this.launch.release.Superblock({
       io,
       file: 0,
       release: ownRelease,
+      continuesStart,
       warn: (text) => this.owner.note(this, "log", text),
       onFatal: (text) => this.giveUp(generation, text),
     });
@@ -236,7 +241,9 @@ export class Place implements Receiver, SocketHost {
       gridBlocksMax,
       log: (text) => this.owner.note(this, "log", text),
       onMoved: () => {
-        if (generation === this.generation) this.owner.onMoved(this);
+        if (generation !== this.generation) return;
+        this.hasMoved = true;
+        this.owner.onMoved(this);
       },
       onFatal: (text) => this.giveUp(generation, text),
     });
@@ -294,6 +301,7 @@ export class Place implements Receiver, SocketHost {
     this.generation += 1;
     this.state = PlaceState.down;
     this.pausedUntilUs = 0;
+    this.hasMoved &&= !power;
     this.disk.crash(power);
     this.volume.close();
     this.held.length = 0;
@@ -315,6 +323,7 @@ export class Place implements Receiver, SocketHost {
     assert(this.state === PlaceState.down, "nobody uses the file");
     this.volume.forgetFile();
     this.syncing = false;
+    this.hasMoved = false;
     this.filesLost += 1;
   }
 

@@ -80,8 +80,9 @@ export function openSuperblock(
   io: MemoryFileIo,
   onFatal = failOnFatal,
   OfRelease = Superblock,
+  continuesStart = false,
 ): Superblock {
-  const superblock = new OfRelease({ io, file, release, onFatal });
+  const superblock = new OfRelease({ io, file, release, onFatal, continuesStart });
   let opened = false;
   superblock.open((error) => {
     if (error !== null) throw error;

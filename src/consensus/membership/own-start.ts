@@ -35,6 +35,7 @@ export class OwnStart {
   private acceptedAt = Infinity;
   /** Bit r: replica r has answered one, in any way. */
   private answered = 0;
+  private answeredAt = Infinity;
   /** By replica: the first and the last tick at which it said that another process is in this one's place. */
   private readonly inUseFirst: Float64Array;
   private readonly inUseLast: Float64Array;
@@ -56,8 +57,9 @@ export class OwnStart {
     this.inUseFirst = new Float64Array(replicaCount);
     this.inUseLast = new Float64Array(replicaCount).fill(-Infinity);
     this.peers = ((1 << replicaCount) - 1) & ~(1 << replica);
-    // Peers of an earlier release give no verdict.
+    // Peers of an earlier release give no verdict. A start that is vetted already has reopened its file.
     if (superblock.notes[countAt] === 0) superblock.process.isVetted = true;
+    else if (superblock.process.isVetted) superblock.process.isCounted = true;
   }
 
   get isVetted(): boolean {
@@ -74,7 +76,7 @@ export class OwnStart {
 
   /** Every peer has answered or has had time to, and none says that another process is in this one's place. */
   get isUncontested(): boolean {
-    return this.hasWaitedFor(this.answered, 0);
+    return this.hasWaitedFor(this.answered, this.answeredAt);
   }
 
   private hasWaitedFor(answers: number, since: number): boolean {
@@ -85,13 +87,14 @@ export class OwnStart {
   onAccepted(from: number): void {
     this.accepted |= 1 << from;
     this.acceptedAt = Math.min(this.acceptedAt, this.ticks);
-    this.answered |= 1 << from;
+    this.onAnswered(from);
     this.inUseLast[from] = -Infinity;
     this.vet();
   }
 
-  onDenied(from: number): void {
+  onAnswered(from: number): void {
     this.answered |= 1 << from;
+    this.answeredAt = Math.min(this.answeredAt, this.ticks);
   }
 
   /** Returns true once the other process has outlasted any connection that a dead one can leave behind. */

@@ -235,13 +235,15 @@ export class PeerWatch {
   private rejectFile(ping: Message, from: number): void {
     const { words, bytes } = ping;
     const isOutdated = this.files.isOutdated(from);
-    // Its rebuild may not have begun. It would then take a later time, and displace the file that is in use.
-    const mayRetry = bytes[pingHeader.at.voteless] === 1 && words[frame.word.view] === 0;
-    if (isOutdated && mayRetry && this.holdsOff(ping, from)) return;
+    const isVoteless = bytes[pingHeader.at.voteless] === 1;
     if (isOutdated && this.starts.remembersReplacement(from)) {
-      if (!mayRetry) this.refused.note(from, Refusal.replaced, this.ticks);
+      // An empty replacement may only have a wrong time, which is no cause for alarm.
+      const isEmpty = isVoteless && words[frame.word.view] === 0;
+      if (!isEmpty) this.refused.note(from, Refusal.replaced, this.ticks);
       this.answer(ping, Verdict.replaced);
     }
+    // Its rebuild may not have begun. It would then take a later time, and displace the file that is in use.
+    if (isOutdated && isVoteless && this.holdsOff(ping, from)) return;
     this.answer(ping, Verdict.anotherFile);
   }
 
@@ -396,7 +398,9 @@ export class PeerWatch {
       if (verdict !== Verdict.accepted) this.pingSoon();
       return false;
     }
+    // A standby never decides about a voting replica's file.
     if (from < this.state.replicaCount) this.hearVerdict(words, from);
+    else if (verdict !== Verdict.accepted) return false;
     if (this.state.status === Status.stopped || verdict > Verdict.anotherFile) return false;
     // It counts even from a peer that remembered another file of this replica: its own file may be new by now.
     if (!this.mayJudge(from)) return false;
@@ -429,7 +433,7 @@ export class PeerWatch {
     const { durableNotes } = this.state.superblock;
     switch (pong[pongHeader.word.verdict]) {
       case Verdict.anotherFile:
-        start.onDenied(from);
+        start.onAnswered(from);
         return;
       case Verdict.replaced:
         if (!this.files.mayAdvanceTime) options.refuse(Refusal.replaced);

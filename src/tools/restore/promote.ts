@@ -9,7 +9,9 @@ import { isBlockDevice } from "../../io/files.ts";
 import { FileAtRest, readSuperblock, usable } from "../../server/at-rest/file-at-rest.ts";
 import { drawFileId } from "../../server/draft-file.ts";
 import { DataFileLayout } from "../../wal/data-file.ts";
+import { notesLayout, notesWords, readNotes } from "../../wal/file-notes.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
+import { Refusal, refusalText } from "../../wal/refusal.ts";
 import { retiredText } from "../../wal/retirement.ts";
 import { superblockLayout } from "../../wal/superblock-layout.ts";
 import { copyChanged, rewriteInPlace } from "./new-files.ts";
@@ -22,6 +24,11 @@ export function writePromotion(words: Uint32Array, replica: number, fileId: Uint
   words[word.recovering] = 1;
   words[word.replacement] = 1;
   words[word.lostView] = 0;
+  // The standby's notes stay valid, so the replacement still knows which op is committed.
+  const notes = new Uint32Array(notesWords);
+  readNotes(notes, words, word.notes, word.fileId);
+  notes.set(fileId, notesLayout.word.owner);
+  words.set(notes, word.notes);
   words.set(fileId, word.fileId);
   words.fill(0, word.peerFileIds + 2 * replica, word.peerFileIds + 2 * replica + 2);
 }
@@ -66,10 +73,11 @@ export async function promote(options: PromoteOptions): Promise<SuperblockConten
 
 function checkStandby(
   path: string,
-  { format, retirement }: SuperblockContent,
+  { format, retirement, refusal }: SuperblockContent,
   sizeBytes: number,
 ): void {
   if (retirement !== null) throw new UserError(`'${path}': ${retiredText(retirement)}`);
+  if (refusal !== Refusal.none) throw new UserError(`'${path}': ${refusalText(refusal)}`);
   if (format.replica < format.replicaCount) {
     throw new UserError(
       `'${path}' is the file of replica ${format.replica}, not of a standby; give a standby's file, or leave out --from.`,

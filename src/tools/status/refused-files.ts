@@ -16,7 +16,7 @@ const causeText: Readonly<Record<RefusalCause, string>> = {
   in_use: "a second process was started for the replica",
 };
 
-const remedyIfReady = "the replica is ready, so only stop the service that has the refused file";
+const remedyIfReady = "the replica serves, so only stop the service that has the refused file";
 const remedy =
   "start the replica's latest file if there is one, and otherwise run 'pacioli recover'; " +
   "if a quorum has only copies left, use 'pacioli restore'";
