@@ -122,7 +122,8 @@ export class PeerReport {
       "error",
       `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, but ` +
         `${needed} replicas are needed to elect a primary: requests may have to wait. Start the ` +
-        "others, or check that all have the same --addresses. If this replica has moved, start it with --new-address",
+        "others, or check that all have the same --addresses. If this replica has moved, start it with " +
+        "--new-address; if a copy of its file runs elsewhere, stop this process and retire its file",
       "no_quorum",
     );
   }

@@ -41,8 +41,8 @@ export function refusalText(cause: Refusal): string {
     default:
       return (
         "the cluster's log lacks writes that this data file knows to be committed, so replicas have diverged, as " +
-        "when one starts from a snapshot: keep this file, find those writes with 'pacioli inspect' or in a copy from " +
-        "'pacioli restore', and only then create its replacement with 'pacioli recover'."
+        "when one starts from a snapshot: keep this file, run 'pacioli restore' on it alone to get those writes, " +
+        "and follow 'A file is refused' in docs/operating/replace.md."
       );
   }
 }

@@ -9,6 +9,8 @@ import { FileAtRest } from "../../src/server/at-rest/file-at-rest.ts";
 import { rewriteInPlace } from "../../src/tools/restore/new-files.ts";
 import * as resizing from "../../src/tools/restore/resize.ts";
 import { superblockCopies, superblockCopySpacing } from "../../src/wal/data-file.ts";
+import { notesLayout } from "../../src/wal/file-notes.ts";
+import { Refusal } from "../../src/wal/refusal.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { makeAccount } from "../reference/make.ts";
 import { releasedData, releasedMain } from "../releases/released.ts";
@@ -135,6 +137,37 @@ test("a file that its peers know to be replaced does not count", async () => {
   file.close();
   expect(await resize(files.slice(0, 2), 1)).toMatchObject(
     refusal("replica 1 has had another file"),
+  );
+});
+
+/** Records a refusal, as a replica does before it stops. */
+async function refuse(path: string): Promise<void> {
+  const file = new FileAtRest(path);
+  await rewriteInPlace(path, file, (words) => {
+    words[superblockLayout.word.notes + notesLayout.word.refusal] = Refusal.oldCopy;
+  });
+  file.close();
+}
+
+test("a refused file can be restored, but does not show that nothing is missing", async () => {
+  const { files } = await resize([freshDataFile()], 3);
+  const sources = files.slice(0, 2).map((file) => `--from=${file}`);
+  const restored = () => pacioliHere(["restore", ...sources, newPath(), newPath(), newPath()]);
+  expect((await restored()).stdout).toContain("every op that was acknowledged");
+  await refuse(files[0]!);
+  const { status, stdout } = await restored();
+  expect(status).toBe(0);
+  expect(stdout).toMatch(/it was refused.*acknowledged ops may be missing/s);
+  expect(await resize(files.slice(0, 2), 1)).toMatchObject({ status: 1 });
+});
+
+test("a refused standby is not promoted", async () => {
+  const path = newPath();
+  const options = ["--cluster=7", "--development", "--replica-count=3", "--standby=3"];
+  await pacioliHere(["format", ...options, path]);
+  await refuse(path);
+  expect(await pacioliHere(["recover", `--from=${path}`, "--replica=1", path])).toMatchObject(
+    refusal("older copy"),
   );
 });
 

@@ -4,6 +4,7 @@ import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { type Choice, isFolder, type Reach, withChoice } from "../../tools/restore/choose.ts";
 import { restoreFromFile, type Targets } from "../../tools/restore/new-files.ts";
 import { riskOfFork } from "../../tools/restore/resize.ts";
+import { Refusal } from "../../wal/refusal.ts";
 import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";
@@ -97,6 +98,8 @@ function reachText({ source, opOwn: op, isOverruled }: Reach): string {
   } else if (lost !== null) parts.push(`op ${lost} is damaged`);
   else if (op < source.opKnown) parts.push(`a gap cuts off its ops up to ${source.opKnown}`);
   if (source.kind === "file" && source.mayHideOp) parts.push("damage may hide a later op");
+  if (source.kind === "file" && source.content.refusal !== Refusal.none)
+    parts.push("it was refused, so another file of its replica may have later ops");
   return `'${source.path}': ${parts.join("; ")}`;
 }
 

@@ -53,6 +53,7 @@ import {
 import { historyText } from "../../wal/history.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
 import type { Recovery } from "../../wal/journal-recovery.ts";
+import { Refusal } from "../../wal/refusal.ts";
 import { Decision } from "../../wal/slot-state.ts";
 import { FailingFile } from "./failing-file.ts";
 import type { JournalLog, Prepare } from "./reach.ts";
@@ -130,7 +131,9 @@ export class FileSource implements JournalLog {
       recovery.headUncertain ||
       (log.damaged && log.opKnown <= log.op) ||
       (replicaCount > 1 && looksTornAfter(this.opKnown, recovery));
-    const isWitness = !isBlank && !this.mayHideOp && this.incompleteness === null;
+    // Another file may have acknowledged ops in the name of a refused one.
+    const isRefused = content.refusal !== Refusal.none;
+    const isWitness = !isBlank && !isRefused && !this.mayHideOp && this.incompleteness === null;
     this.voter = replica < replicaCount && isWitness ? replica : null;
     const links = [linkOf(content.checkpointHeader, 0), ...linksOf(journal), ...this.readLinks()];
     // The root is left out, because the files of a resized cluster may have different ones.
