@@ -42,6 +42,8 @@ test("a cluster that restarts with the new release waits for it, and status says
       () => text,
     );
   }
+  // A replica knows its level only once it has replayed its journal.
+  await cluster.untilCaughtUp(1);
   expect(await levelsOn(cluster.ports)).toEqual([7, 7]);
   expect(await backup.stop(), backup.stderr).toBe(0);
   expect(await statusOf(folder)).toMatchObject({ status: 0 });
