@@ -33,6 +33,13 @@ function run(canary: Canary | null): void {
       if (zone === Zone.grid) new DiskDamage(faults).rotBlock(victim, index);
       return zone === Zone.grid;
     });
+    // The new log must not arrive before the checkpoint. So it is lost until the replica reopens.
+    while (victim.parts === null) yield;
+    const { viewChange, watch, questions } = victim.parts.replica;
+    viewChange.onView = () => {};
+    // Peers drop its first question, because they have not vetted it yet.
+    while (!watch.isVetted) yield;
+    questions.askCheckpoint();
   }
   const steps = story();
   const runNext = queue.runNext.bind(queue);
