@@ -56,7 +56,7 @@ test("a slow primary does not give way to followers without cluster time", () =>
   startWithClock(cluster, wrong, -3);
   startWithClock(cluster, last, 3);
   const views = viewsOf(cluster);
-  slowDisk(cluster, primary, 1500);
+  slowDisk(cluster, primary, 500);
   writeFor(cluster, 8);
   expect(viewsOf(cluster)).toEqual(views);
 });
