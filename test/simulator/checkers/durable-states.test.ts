@@ -152,6 +152,7 @@ test("a header follows its prepare, and precedes the acknowledgement", () => {
   const stable = {
     peekStable: (_: number, target: Uint32Array) => target.set(sector),
     isQuiet: (at: number, length: number) => writingAt < at || writingAt >= at + length,
+    isUnreadable: () => false,
   };
   const facts = {
     superblock: () => ({ checkpointOp: 0 }),

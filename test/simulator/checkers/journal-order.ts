@@ -23,6 +23,7 @@ import type { Fail } from "./history.ts";
 export interface OrderedDisk {
   peekStable(sector: number, target: Uint32Array, at: number): void;
   isQuiet(fileAt: number, length: number): boolean;
+  isUnreadable(sector: number): boolean;
 }
 
 const sector = new Uint32Array(sectorSize / 4);
@@ -85,7 +86,10 @@ export class JournalOrder {
   }
 
   private hasHeader(slot: number): boolean {
-    this.disk.peekStable(this.layout.headerSectorAt(slot) / sectorSize, sector, 0);
+    const number = this.layout.headerSectorAt(slot) / sectorSize;
+    // Its bytes are still there, but no replica can read them.
+    if (this.disk.isUnreadable(number)) return false;
+    this.disk.peekStable(number, sector, 0);
     return headerIntact(new Uint8Array(sector.buffer), (slot % headersPerSector) * headerSize);
   }
 }
