@@ -2,7 +2,7 @@
 import { renameSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
-import { startWithMetrics, untilScraped } from "../monitoring/scrape.ts";
+import { scrape, startWithMetrics } from "../monitoring/scrape.ts";
 import { releasedMain } from "../releases/released.ts";
 import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
@@ -15,10 +15,10 @@ const jsonOf = async (...args: string[]) =>
 
 test("status, a metric and inspect name the cause and the way out", async () => {
   const cluster = await ClusterProcesses.format(3);
-  const [metrics] = await freePorts(1);
+  const metrics = await freePorts(2);
   await Promise.all([
-    startWithMetrics(cluster, 0, metrics!),
-    cluster.startReplica(1),
+    startWithMetrics(cluster, 0, metrics[0]!),
+    startWithMetrics(cluster, 1, metrics[1]!),
     cluster.startReplica(2),
   ]);
   const at = `--addresses=${cluster.addresses}`;
@@ -41,8 +41,10 @@ test("status, a metric and inspect name the cause and the way out", async () => 
   renameSync(`${file}.old`, file);
   await cluster.spawn(2).untilEnded();
   const series = 'pacioli_peer_file_refused{peer="2",cause="replaced"}';
-  const samples = await untilScraped(metrics!, (samples) => samples[series] === 1);
-  expect(samples["pacioli_files_refused_total"]).toBe(1);
+  // The first refusal ends the process, so the other peer may never have met it.
+  const scraped = await Promise.all(metrics.map((port) => scrape(port)));
+  const samples = scraped.find((each) => each[series] === 1);
+  expect(samples?.["pacioli_files_refused_total"]).toBe(1);
   expect((await jsonOf("status", at)).refusedFiles).toEqual([
     { replica: 2, cause: "replaced", reason: expect.stringContaining("run 'pacioli recover'") },
   ]);
