@@ -1,5 +1,6 @@
 // Gets other people's programs that tests and benchmarks use, unless they are already there. Debian's and conda-forge's
-// builds go into build/NAME/, which needs no root. Only Chromium is installed. Exits with 0 only if it has them all.
+// builds go into build/NAME/, which needs no root. Only Chromium, iproute2 and nftables are installed.
+// Exits with 0 only if it has them all.
 // Usage: node scripts/download.mjs NAME…
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -58,6 +59,12 @@ const table = {
   // Debian 12's lacks `sslrootcert=system` and `require_auth`.
   psql: { has: contains("bin/psql"), get: conda("postgresql=17"), advice: "it needs micromamba" },
   spin: { has: runs("-V", "spin"), get: debian(["spin"], "usr/bin") },
+  // Only root can use them, so they may as well be installed.
+  "test-hosts": {
+    has: () => ["ip", "tc", "ss", "nft"].every((program) => works("/usr/sbin", program, "-V")),
+    get: () => apt("update") && apt("install", "--no-install-recommends", "iproute2", "nftables"),
+    advice: "run this as root, or install iproute2 and nftables",
+  },
   xfsprogs: { has: runs("-V", "mkfs.xfs"), get: unpackXfs, advice: "put 'mkfs.xfs' on the PATH" },
 };
 

@@ -162,6 +162,11 @@ const probes = {
     "no loop device can be mounted",
     () => runs("unshare", "--mount", "losetup", "--find"),
   ],
+  // It leaves out iproute2 and nftables, which CI installs while its first tests already run.
+  testHosts: [
+    "no network namespace can be made",
+    () => runs("setpriv", "--pdeathsig=KILL", "unshare", "--net", "--mount", "--uts", "true"),
+  ],
   root: [
     "this user is not root",
     (path) =>

@@ -28,6 +28,7 @@ type Feature =
   | "memoryLimit"
   | "signals"
   | "loopDevices"
+  | "testHosts"
   | "root";
 
 declare module "vitest" {
