@@ -14,10 +14,11 @@ const layers = {
   protocol: ["core"],
   native: ["core"],
   wire: ["protocol", "native"],
+  dial: ["wire"],
   service: ["wire"],
 
   io: ["wire"],
-  bus: ["io"],
+  bus: ["io", "dial"],
   wal: ["io"],
   storage: ["wal"],
   ledger: ["protocol"], // It declares the storage interface that it uses.
@@ -25,7 +26,7 @@ const layers = {
   server: ["consensus", "service"],
   backup: ["server"],
 
-  client: ["wire"],
+  client: ["dial"],
   "client-0.16": ["client"],
   books: ["client"],
   embedded: ["backup", "client"],

@@ -5,7 +5,7 @@
 import { isIP } from "node:net";
 import { tlsClientOf } from "../client/tls-socket.ts";
 import { tokenFault, tokenSizeMax } from "../wire/access-messages.ts";
-import { isHostName } from "../wire/addresses.ts";
+import { isHostName, withoutFinalDot } from "../wire/addresses.ts";
 import { type Credentials, peerServerName } from "../wire/credentials.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
@@ -66,7 +66,7 @@ export function readClientSecurity(
     if (token === undefined) return null;
     throw new CommandError(`${token.source}: a token is sent only over TLS; add --tls-ca=FILE.`);
   }
-  if (servername?.toLowerCase() === peerServerName) {
+  if (withoutFinalDot(servername ?? "").toLowerCase() === peerServerName) {
     throw new CommandError(
       `--tls-server-name: '${servername}' is reserved for replicas; give a name from the server's certificate.`,
     );

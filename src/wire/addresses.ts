@@ -66,9 +66,15 @@ const hostLabel = "[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?";
 const hostName = new RegExp(`^${hostLabel}(?:\\.${hostLabel})*$`);
 
 /** Labels with dots between; the last one is no number, as it would be in a mistyped IP address. */
-export function isHostName(text: string): boolean {
+export function isHostName(given: string): boolean {
+  const text = withoutFinalDot(given);
   if (text.length > 253 || !hostName.test(text)) return false;
   return /[A-Za-z_]/.test(text.slice(text.lastIndexOf(".") + 1));
+}
+
+/** A final dot spares a lookup the search domains. Certificates and TLS handshakes have names without it. */
+export function withoutFinalDot(name: string): string {
+  return name.replace(/\.$/, "");
 }
 
 function withPort(host: string, port: string | undefined, text: string): SocketAddress | string {

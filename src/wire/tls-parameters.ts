@@ -5,6 +5,7 @@
 import { constants, type X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import type { SecureContextOptions } from "node:tls";
+import { withoutFinalDot } from "./addresses.ts";
 import { authoritiesOf, type Credentials } from "./credentials.ts";
 
 export const cipherSuites =
@@ -49,5 +50,5 @@ export function secureContextOptions({ ca, cert, key }: Credentials): SecureCont
 export function provesName(certificate: X509Certificate, name: string): boolean {
   if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
   const rules = { subject: "never", partialWildcards: false } as const;
-  return certificate.checkHost(name.replace(/\.$/, ""), rules) !== undefined;
+  return certificate.checkHost(withoutFinalDot(name), rules) !== undefined;
 }

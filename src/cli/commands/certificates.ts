@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { replicasMax, standbysMax } from "../../core/limits.ts";
 import { formatTable } from "../../formats/terminal/output.ts";
 import { visible } from "../../formats/terminal/visible.ts";
-import { isHostName } from "../../wire/addresses.ts";
+import { isHostName, withoutFinalDot } from "../../wire/addresses.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import type { Made } from "../certificates/make-certificates.ts";
 import { defineCommand } from "../command.ts";
@@ -62,14 +62,14 @@ export const certificatesCommand = defineCommand({
 });
 
 function parseHosts(list: string | undefined): { dns: string[]; ips: string[] } {
-  const hosts = list?.split(",").map((host) => host.trim().toLowerCase()) ?? [];
+  const hosts = list?.split(",").map((host) => withoutFinalDot(host.trim().toLowerCase())) ?? [];
   if (hosts.length > hostsMax) {
     throw new CommandError(`--hosts: at most ${hostsMax} names and addresses can be given.`);
   }
   const isAddress = (host: string): boolean => isIP(host) !== 0 && !host.includes("%");
   const dns = hosts.filter((host) => !isAddress(host));
   for (const name of dns) {
-    if (!isHostName(name.replace(/^\*\./, ""))) {
+    if (!isHostName(name.replace(/^\*\./, "")) || name.endsWith(".")) {
       throw new CommandError(
         `--hosts: '${name}' is not a host name or IP address; write it without a port or brackets.`,
       );
