@@ -2,7 +2,7 @@
  * A client's TCP or TLS connection to one replica. It reconnects whenever the connection ends, splits the incoming
  * bytes into messages, and checks that they belong to this cluster. Its owner interprets the messages.
  *
- *   waiting ──time──▶ connecting ──▶ open ──ended, or not understood──▶ waiting
+ *   waiting ──time──▶ dialling ──▶ open ──ended, or not understood──▶ waiting
  *
  * With TLS, the connection is open once the server is verified. Its first message is then `hello`, with the token.
  *
@@ -10,6 +10,7 @@
  */
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
+import { PeerAddress } from "../dial/peer-address.ts";
 import {
   AccessCommand,
   helloTakesRejections,
@@ -19,7 +20,7 @@ import {
   tokenSizeMax,
   writeHello,
 } from "../wire/access-messages.ts";
-import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
+import type { SocketAddress } from "../wire/addresses.ts";
 import {
   checkBody,
   checkFrame,
@@ -31,9 +32,17 @@ import { frame } from "../wire/header.ts";
 import { allocateMemory } from "./fields.ts";
 import type { Link, LinkOwner } from "./link.ts";
 import type { NobodyThere } from "./nobody-there.ts";
-import { type ClientPlatform, type ClientSocket, nodePlatform, type Timer } from "./platform.ts";
+import {
+  type ClientPlatform,
+  type ClientSocket,
+  type ClientSocketOwner,
+  nodePlatform,
+  type SocketError,
+  type Timer,
+} from "./platform.ts";
 import { Attempts, type Refusal, type RefusalCode } from "./refusals.ts";
 import type { Security } from "./security.ts";
+import { SocketDial } from "./socket-dial.ts";
 import { isTlsAlert, printable } from "./tls-errors.ts";
 
 /** Delay before reconnecting: doubles up to the maximum, plus up to 100 % of random jitter. Milliseconds. */
@@ -41,8 +50,6 @@ const retryAfterMs = 25;
 const retryAfterMsMax = 500;
 /** Connect timeout, for a replica that neither accepts nor refuses the connection. Milliseconds. */
 const connectWithinMs = 5000;
-
-type SocketError = Error & { readonly code?: string | undefined };
 
 const renewing = "is being asked for a new session";
 const stranger = "answered, but is not a Pacioli server";
@@ -53,9 +60,15 @@ const memoryMin = 64 * 1024;
 export class Connection implements Link {
   open = false;
   owesAnswer = false;
-  trouble = "";
+  /** All that has arrived, over all connections. */
+  receivedBytes = 0;
   readonly attempts = new Attempts();
-  private socket: ClientSocket | null = null;
+  readonly address: PeerAddress;
+  /** Why the last connection ended, and where its name had led. */
+  private lastCause = "";
+  private lastNote = "";
+  private avoided: { readonly host: string; readonly isTaken: () => boolean } | null = null;
+  private socket: SocketDial<ClientSocket> | null = null;
   private timer: Timer | null = null;
   private retries = 0;
   /** The replica has sent a valid message on this connection. */
@@ -75,29 +88,42 @@ export class Connection implements Link {
 
   constructor(
     readonly index: number,
-    private readonly address: SocketAddress,
+    address: SocketAddress,
     private readonly cluster: Uint32Array,
     private readonly owner: LinkOwner,
     private readonly nobodyThere?: NobodyThere,
     private readonly platform: ClientPlatform = nodePlatform,
     private readonly security?: Security,
-  ) {}
+  ) {
+    this.address = new PeerAddress(address, platform.names);
+  }
 
   get secure(): boolean {
     return this.security !== undefined;
   }
 
   get addressText(): string {
-    return formatAddress(this.address.host, this.address.port);
+    return this.address.text;
+  }
+
+  get trouble(): string {
+    return this.lastCause === "" ? this.cause : `${this.lastCause}${this.lastNote}`;
+  }
+
+  /** The trouble, without the addresses of the name. */
+  get cause(): string {
+    const { address, lastCause } = this;
+    if (lastCause !== "" || address.name.hosts.length > 0) return lastCause;
+    return `the connection to ${address.text} waits: ${address.unresolved}`;
   }
 
   connect(): void {
-    const { host, port } = this.address;
+    const { address, platform } = this;
     this.filled = 0;
     this.size = 0;
     this.dropped = "";
-    this.begunAtMs = this.platform.nowMs();
-    const secure = this.security?.attempt(this.begunAtMs);
+    this.begunAtMs = platform.nowMs();
+    const secure = this.security?.attempt(this.begunAtMs, address.name.text);
     // The application's functions have run, and may have destroyed the client.
     if (this.closed) return;
     if (secure !== undefined && "code" in secure) {
@@ -107,8 +133,12 @@ export class Connection implements Link {
     }
     let failure: SocketError | null = null;
     let connected = false;
-    // A host name is resolved on every attempt, because its address may have changed.
-    const socket = (secure ?? this.platform).connect(host, port, connectWithinMs, {
+    const open = (host: string, owner: ClientSocketOwner): ClientSocket => {
+      this.begunAtMs = platform.nowMs();
+      return (secure ?? platform).connect(host, address.port, connectWithinMs, owner);
+    };
+    const avoids = (host: string): boolean => this.avoided?.host === host && this.avoided.isTaken();
+    const owner: ClientSocketOwner = {
       connected: () => {
         connected = true;
         this.open = true;
@@ -122,9 +152,20 @@ export class Connection implements Link {
         failure ??= error;
       },
       closed: () => this.ended(failure, connected),
-    });
-    this.socket = socket;
-    if (!this.held) socket.unref();
+    };
+    this.socket = new SocketDial(address, platform, open, owner, avoids);
+    if (!this.held) this.socket.unref();
+  }
+
+  /** A lookup keeps the process alive. Slow ones of idle links must not overlap, or it could never end. */
+  private reconnect(): void {
+    const waits = !this.held && !this.address.name.isNumeric && this.platform.names.isAsking;
+    if (waits) this.after(retryAfterMs, () => this.reconnect());
+    else this.connect();
+  }
+
+  avoidAddress(isTaken: () => boolean): void {
+    this.avoided = { host: this.socket?.host ?? "", isTaken };
   }
 
   private sendHello(token: string): void {
@@ -178,20 +219,28 @@ export class Connection implements Link {
     if (this.answered) attempts.ended(code, platform.nowMs() - this.answeredAtMs);
     // An attempt that this side interrupted says nothing about the replica.
     else if (!trouble.endsWith(renewing) || code !== null) attempts.ended(code, -1);
-    this.trouble = trouble;
+    this.lastCause = trouble;
+    this.lastNote = this.addressNote(trouble);
     this.refusal = null;
     this.open = false;
     this.owesAnswer = false;
     this.answered = false;
     this.socket = null;
     if (this.closed) return;
-    this.nobodyThere?.failed(this.index, trouble, failure?.code === "ECONNREFUSED", this.held);
+    this.nobodyThere?.failed(this.index, this.trouble, failure?.code === "ECONNREFUSED", this.held);
     // An answer restarts the backoff, except from a replica that answers and then refuses each time.
     const doublings = Math.min(Math.max(this.retries, attempts.refusedInRow - 1), 10);
     const wait = Math.min(retryAfterMsMax, retryAfterMs * 2 ** doublings);
     this.retries += 1;
-    this.after(wait + platform.random() * wait, () => this.connect());
+    this.after(wait + platform.random() * wait, () => this.reconnect());
     this.owner.lost(this);
+  }
+
+  /** A failure may be that of a stranger, so its text says where the name has led. */
+  private addressNote(trouble: string): string {
+    const host = this.socket?.host ?? "";
+    const isNamed = trouble.includes(host) && this.address.name.failure === "";
+    return this.answered || host === "" || isNamed ? "" : this.address.note([host]);
   }
 
   private after(waitMs: number, callback: () => void): void {
@@ -209,11 +258,13 @@ export class Connection implements Link {
     const lastedMs = this.platform.nowMs() - this.begunAtMs;
     const cause =
       this.refusal ?? (silent ? this.attempts.endedInTls(failure, connected, lastedMs) : null);
-    if (cause !== null) return { code: cause.code, trouble: `${addressText} ${cause.text}` };
+    // An address that no lookup has confirmed may have gone to a stranger, whose refusal must not fail any call.
+    const mayBeStranger = !connected && this.socket?.isConfirmed === false;
+    if (cause !== null)
+      return { code: mayBeStranger ? null : cause.code, trouble: `${addressText} ${cause.text}` };
     if (dropped !== "") return { code: null, trouble: dropped };
     if (failure === null) return { code: null, trouble: `${addressText} ${this.closing()}` };
-    // The error for a name with several addresses has no message.
-    const why = printable(failure.message || `${failure.code}`);
+    const why = printable(failure.message);
     return { code: null, trouble: `the connection to ${addressText} failed: ${why}` };
   }
 
@@ -232,6 +283,7 @@ export class Connection implements Link {
 
   private receive(chunk: Uint8Array): void {
     this.owesAnswer = false;
+    this.receivedBytes += chunk.length;
     const first = !this.answered && this.filled === 0;
     // An alert is shorter than a header, whose checksum could begin with the same bytes.
     if (first && !this.secure && chunk.length < headerSize && isTlsAlert(chunk)) {
@@ -263,11 +315,11 @@ export class Connection implements Link {
       if (bytes[frame.at.command] === AccessCommand.rejection) {
         this.takeRejection();
       } else if (headerRule(bytes, words, 0) === HeaderRule.ok) {
-        if (!this.answered) this.answeredAtMs = this.platform.nowMs();
+        if (!this.answered) this.onFirstAnswer();
         this.retries = 0;
         this.answered = true;
         this.nobodyThere?.answered();
-        this.trouble = "";
+        this.lastCause = "";
         this.owner.arrived(this, memory, size);
       }
       if (this.socket === null || this.socket.destroyed) return false;
@@ -276,6 +328,11 @@ export class Connection implements Link {
       this.size = 0;
     }
     return true;
+  }
+
+  private onFirstAnswer(): void {
+    this.answeredAtMs = this.platform.nowMs();
+    this.address.trust(this.socket!.host);
   }
 
   private takeRejection(): void {

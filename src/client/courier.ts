@@ -64,7 +64,7 @@ export class Courier {
     const { flights } = this;
     const oldest = flights.all.find(({ account }) => account.rejection === null);
     if (oldest === undefined) return;
-    this.peers.tick();
+    this.peers.tick(flights.all.reduce((sum, { request }) => sum + request.bodySize, 0));
     // Round to the nearest tick: timers may fire a little early.
     const isDue = ({ retryAtMs }: Flight): boolean => nowMs + tickMs / 2 >= retryAtMs;
     // The write may have executed, and then only its reply lets a session without a window read again.

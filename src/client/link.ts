@@ -25,6 +25,8 @@ export interface Link {
   hold(held: boolean): void;
   /** Ends the current connection because its data can no longer be trusted. */
   drop(why: string): void;
+  /** Its address leads to another link's replica. While `isTaken`, a new connection there would displace that link. */
+  avoidAddress?(isTaken: () => boolean): void;
   /** Reopens the link for a new client id: a connection belongs to one client id. */
   renew(): void;
   close(): void;

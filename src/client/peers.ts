@@ -4,18 +4,12 @@
  *
  * Invariant: the view only rises, and a new view forgets the primary.
  */
+import { nextSilenceMs, silenceMs } from "../dial/silence.ts";
 import type { Link } from "./link.ts";
 import { ReadRoute } from "./read-route.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
 export const tickMs = 50;
-/**
- * A link that stays silent this long despite constant pings is reconnected: a firewall has dropped its state, or the
- * remote machine has vanished. Milliseconds. The limit doubles up to the maximum while reconnecting does not help,
- * because a large request may take that long on a slow link.
- */
-const silentMs = 10_000;
-const silentMsMax = 80_000;
 /** Milliseconds after the first connection until the session registers without waiting for silent replicas. */
 const beginAfterMs = 100;
 
@@ -47,7 +41,8 @@ export class Peers {
    * reads nothing.
    */
   private readonly silentTicks: number[];
-  private patienceMs = silentMs;
+  /** Per replica: its limit on that silence. */
+  private readonly patienceMs: number[];
 
   /**
    * @param ping - The session rewrites it for each client id.
@@ -61,6 +56,7 @@ export class Peers {
   ) {
     this.links = allLinks.slice(0, allLinks.length - (followerReads?.standbys ?? 0));
     this.silentTicks = allLinks.map(() => 0);
+    this.patienceMs = allLinks.map(() => silenceMs);
     this.replicas = allLinks.map(() => -1);
     if (followerReads === undefined) return;
     const standbys = allLinks.slice(this.links.length);
@@ -118,6 +114,7 @@ export class Peers {
   onOpened(link: Link, nowMs: number): void {
     if (this.openedAtMs === 0) this.openedAtMs = nowMs;
     this.replicas[link.index] = -1;
+    this.silentTicks[link.index] = 0;
     if (link.secure) this.unproven |= 1 << link.index;
     this.askForView(link);
   }
@@ -131,27 +128,36 @@ export class Peers {
     this.silentTicks[index] = 0;
   }
 
-  onPong({ index }: Link, member: number): void {
+  onPong(link: Link, member: number): void {
+    const { index } = link;
     this.unproven &= ~(1 << index);
     this.heard |= 1 << index;
     this.replicas[index] = member;
+    if (member !== index) link.avoidAddress?.(this.whileLinked(member));
+  }
+
+  /** Returns a test of whether the member's own link still has the connection that this one would displace. */
+  private whileLinked(member: number): () => boolean {
+    return () =>
+      this.allLinks[member]?.open === true && [-1, member].includes(this.replicas[member]!);
   }
 
   resetPatience(): void {
-    this.patienceMs = silentMs;
+    this.patienceMs.fill(silenceMs);
   }
 
-  /** Only while a request waits. */
-  tick(): void {
-    for (const link of this.allLinks) this.dropIfSilent(link);
+  /** Only while a request waits. @param backlog - The bytes of the requests in flight. */
+  tick(backlog: number): void {
+    for (const link of this.allLinks) this.dropIfSilent(link, backlog);
   }
 
-  private dropIfSilent(link: Link): void {
+  private dropIfSilent(link: Link, backlog: number): void {
     const ticks = link.open && link.owesAnswer ? this.silentTicks[link.index]! + 1 : 0;
     this.silentTicks[link.index] = ticks;
-    if (ticks * tickMs < this.patienceMs) return;
+    const patienceMs = this.patienceMs[link.index]!;
+    if (ticks * tickMs < patienceMs) return;
     this.silentTicks[link.index] = 0;
-    this.patienceMs = Math.min(2 * this.patienceMs, silentMsMax);
+    this.patienceMs[link.index] = nextSilenceMs(patienceMs, backlog);
     link.drop("no longer answers");
   }
 

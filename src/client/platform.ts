@@ -1,10 +1,11 @@
 /**
- * The system services the client needs: clock, timers, randomness and connections. All code below the public promises
- * gets them from here and uses callbacks, so the simulator can run the same code on simulated time and networks.
+ * The system services the client needs: clock, timers, randomness, names and connections. All code below the public
+ * promises gets them from here and uses callbacks, so the simulator can run the same code on simulated time and networks.
  */
 import { randomFillSync } from "node:crypto";
 import { connect } from "node:net";
-import { keepAliveAfterMs } from "./tls-socket.ts";
+import { type Names, systemNames } from "../dial/names.ts";
+import { connectTimeoutText, keepAliveAfterMs } from "./tls-socket.ts";
 
 /** The part of `NodeJS.Timeout` that the client uses. */
 export interface Timer {
@@ -24,11 +25,13 @@ export interface ClientSocket {
   unref(): unknown;
 }
 
+export type SocketError = Error & { readonly code?: string | undefined };
+
 /** A socket never calls its owner from inside `connect`, `write` or `destroy`. */
 export interface ClientSocketOwner {
   connected(): void;
   received(chunk: Uint8Array): void;
-  failed(error: Error & { readonly code?: string | undefined }): void;
+  failed(error: SocketError): void;
   /** Always called, exactly once, and last. */
   closed(): void;
 }
@@ -44,7 +47,8 @@ export interface ClientPlatform {
   fillRandom(words: Uint32Array): void;
   /** A number from 0 to below 1. */
   random(): number;
-  /** @param withinMs - The connect timeout. */
+  readonly names: Names;
+  /** @param host - An IP address. @param withinMs - The connect timeout. */
   connect(host: string, port: number, withinMs: number, owner: ClientSocketOwner): ClientSocket;
 }
 
@@ -66,6 +70,21 @@ export function readInto(owner: ClientSocketOwner): {
   };
 }
 
+/** The package's declarations must not need the types of Node.js. */
+interface SocketEvents {
+  on(event: "data", listener: (chunk: Uint8Array) => void): unknown;
+  on(event: "error", listener: (error: Error) => void): unknown;
+  on(event: "close", listener: () => void): unknown;
+}
+
+/** Passes on every event of a socket except that it has connected. */
+export function reportTo<Socket extends SocketEvents>(owner: ClientSocketOwner, socket: Socket): Socket {
+  socket.on("data", (chunk) => owner.received(chunk));
+  socket.on("error", (error) => owner.failed(error));
+  socket.on("close", () => owner.closed());
+  return socket;
+}
+
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),
   // Node.js 24 prints a warning about a negative wait.
@@ -75,6 +94,7 @@ export const nodePlatform: ClientPlatform = {
   afterReading: (callback) => void setImmediate(() => setImmediate(callback)),
   fillRandom: (words) => void randomFillSync(words),
   random: () => Math.random(),
+  names: systemNames,
   connect(host, port, withinMs, owner) {
     const socket = connect({
       host,
@@ -84,14 +104,11 @@ export const nodePlatform: ClientPlatform = {
       keepAliveInitialDelay: keepAliveAfterMs,
       onread: readInto(owner),
     });
-    socket.setTimeout(withinMs, () => socket.destroy(new Error("it did not answer")));
+    socket.setTimeout(withinMs, () => socket.destroy(new Error(connectTimeoutText)));
     socket.on("connect", () => {
       socket.setTimeout(0);
       owner.connected();
     });
-    socket.on("data", (chunk) => owner.received(chunk));
-    socket.on("error", (error) => owner.failed(error));
-    socket.on("close", () => owner.closed());
-    return socket;
+    return reportTo(owner, socket);
   },
 };

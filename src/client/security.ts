@@ -4,7 +4,7 @@
  * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
  */
 import { ErrorCodes } from "../core/request-error.ts";
-import { type ClientSocket, type ClientSocketOwner, readInto } from "./platform.ts";
+import { type ClientSocket, type ClientSocketOwner, readInto, reportTo } from "./platform.ts";
 import type { Refusal, RefusalCode } from "./refusals.ts";
 import { printable } from "./tls-errors.ts";
 import {
@@ -14,7 +14,7 @@ import {
   type TlsSettings,
   tlsSettingsOf,
 } from "./tls-options.ts";
-import { openTlsSocket, type TlsClient, tlsClientOf } from "./tls-socket.ts";
+import { openTlsSocket, type TlsClient, tlsClientOf, withHostName } from "./tls-socket.ts";
 
 export interface SecurityOptions {
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
@@ -74,11 +74,11 @@ export class Security {
     }
   }
 
-  /** Never throws. */
-  attempt(nowMs: number): SecureAttempt | Refusal {
+  /** Never throws. @param hostName - As the user gave it. */
+  attempt(nowMs: number, hostName: string): SecureAttempt | Refusal {
     let code: RefusalCode = ErrorCodes.ERR_TLS;
     try {
-      const client = this.clientFor(this.settings());
+      const client = withHostName(this.clientFor(this.settings()), hostName);
       code = ErrorCodes.ERR_UNAUTHENTICATED;
       const token = this.token();
       this.failingSinceMs = null;
@@ -87,10 +87,7 @@ export class Security {
         connect(host, port, withinMs, owner) {
           const onVerified = (): void => owner.connected();
           const socket = openTlsSocket(host, port, client, withinMs, onVerified, readInto(owner));
-          socket.on("data", (chunk) => owner.received(chunk));
-          socket.on("error", (error) => owner.failed(error));
-          socket.on("close", () => owner.closed());
-          return socket;
+          return reportTo(owner, socket);
         },
       };
     } catch (error) {

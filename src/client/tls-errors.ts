@@ -80,7 +80,8 @@ export function explainTlsEnd(error: SocketError | null, verified: boolean): Tls
     return { text, refusal: "possible" };
   }
   if (code === handshakeTimeoutCode) {
-    const text = "did not finish the TLS handshake; perhaps it is busy, or does not use TLS";
+    const text =
+      "did not finish the TLS handshake; perhaps the network drops large packets (check the MTU), or it is busy, or does not use TLS";
     return { text, refusal: "no" };
   }
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {

@@ -6,6 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { isIP, type OnReadOpts } from "node:net";
 import type * as Tls from "node:tls";
+import { withoutFinalDot } from "../wire/addresses.ts";
 import { provesName, secureContextOptions } from "../wire/tls-parameters.ts";
 import { handshakeTimeoutCode } from "./tls-errors.ts";
 import type { TlsSettings } from "./tls-options.ts";
@@ -19,6 +20,8 @@ export interface TlsClient {
 /** Idle time before the system sends TCP keepalive probes. Milliseconds. */
 export const keepAliveAfterMs = 5000;
 
+export const connectTimeoutText = "it did not answer, and the attempt timed out";
+
 /** Not an import, so that a program without TLS does not load the module. Bundlers leave this call alone. */
 function nodeTls(): typeof Tls {
   return process.getBuiltinModule("node:tls");
@@ -30,6 +33,11 @@ export function tlsClientOf(settings: TlsSettings): TlsClient {
   return { context, servername: settings.servername };
 }
 
+/** A server must prove the name that the user gave, whichever of its addresses is dialled. */
+export function withHostName({ context, servername }: TlsClient, hostName: string): TlsClient {
+  return { context, servername: servername ?? hostName };
+}
+
 /** An error in the form that `tls.checkServerIdentity` gives. */
 function checkName(host: string, cert: Tls.PeerCertificate): Error | undefined {
   if (provesName(new X509Certificate(cert.raw), host)) return undefined;
@@ -39,7 +47,7 @@ function checkName(host: string, cert: Tls.PeerCertificate): Error | undefined {
 
 /**
  * Every error destroys the socket, so `close` always follows it.
- * @param withinMs - For resolving the name, connecting and the handshake together.
+ * @param withinMs - For connecting and the handshake together.
  * @param onVerified - The server has proved its name. Nothing may be written before this call. The server judges this
  * side's certificate only afterwards.
  */
@@ -53,7 +61,7 @@ export function openTlsSocket(
 ): Tls.TLSSocket {
   const tls = nodeTls();
   // A certificate lists a link-local address without its interface.
-  const name = (servername ?? host).replace(/%.*/, "");
+  const name = withoutFinalDot(servername ?? host).replace(/%.*/, "");
   const socket = tls.connect({
     host,
     port,
@@ -67,7 +75,7 @@ export function openTlsSocket(
   // The socket's own timeout would restart with every byte of a slow handshake.
   const timer = setTimeout(() => {
     const code = socket.connecting ? undefined : handshakeTimeoutCode;
-    socket.destroy(Object.assign(new Error("it did not answer"), { code }));
+    socket.destroy(Object.assign(new Error(connectTimeoutText), { code }));
   }, withinMs);
   timer.unref();
   // Node.js 20 ignores these two as options of `tls.connect`.

@@ -9,7 +9,7 @@ import {
 } from "node:net";
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
-import { afterAll, afterEach, describe, expect, test } from "vitest";
+import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { tlsClientOf } from "../../src/client/tls-socket.ts";
 import { Connector, type ConnectorOptions } from "../../src/edges/connector/connector.ts";
@@ -17,6 +17,7 @@ import { writeHello } from "../../src/wire/access-messages.ts";
 import { writeEviction } from "../../src/wire/build.ts";
 import type { Credentials } from "../../src/wire/credentials.ts";
 import { Command, frame } from "../../src/wire/header.ts";
+import { statusCommand } from "../../src/wire/status-message.ts";
 import {
   headerSize,
   makePing,
@@ -332,4 +333,40 @@ describe("the command", () => {
     expect([status, stderr]).toEqual([1, expect.stringContaining(`:${taken} (EADDRINUSE)`)]);
     await expect(RawConnection.open(free!)).rejects.toThrow("ECONNREFUSED");
   });
+});
+
+test("a tunnel lasts while its replica answers the connector's own questions, and then ends", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  endings.push(() => vi.useRealTimers());
+  let heard = 0;
+  let answers = true;
+  const { port, lines } = await connectorTo(
+    await standIn((socket) =>
+      socket.on("data", (bytes: Buffer) => {
+        heard += 1;
+        // The ping behind the answer shows the test that both have passed the connector.
+        if (answers && bytes[frame.at.command] === statusCommand)
+          socket.write(Buffer.concat([bytes, ping]));
+      }),
+    ),
+  );
+  const program = await send(port);
+  const call = async (): Promise<void> => {
+    const before = heard;
+    program.send(request(0));
+    await until(() => heard > before, "the request");
+  };
+  for (let round = 0; round < 8; round += 1) {
+    await call();
+    vi.advanceTimersByTime(2000);
+    expect(await program.receive()).toEqual(ping);
+  }
+  answers = false;
+  await call();
+  vi.advanceTimersByTime(10_000);
+  expect(lines).toEqual([
+    expect.stringMatching(/\d answers$/),
+    expect.stringContaining("no longer answers"),
+  ]);
+  expect(await program.receive()).toBeNull();
 });

@@ -211,6 +211,7 @@ export class FakeReplica {
       socket.write(pong);
       return;
     }
+    if (command !== Command.request) return;
     const operation = bytes[requestHeader.at.operation]!;
     const received: Received = {
       operation,

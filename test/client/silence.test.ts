@@ -1,7 +1,7 @@
 // @module-tag quick
 /** Connections that stay open and carry nothing: a firewall has forgotten them, or a machine has lost its power. */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { connect, endAll, pass, requests, start, stopTime, transfer } from "./harness.ts";
+import { connect, endAll, inTime, pass, requests, start, stopTime, transfer } from "./harness.ts";
 
 beforeEach(stopTime);
 afterEach(endAll);
@@ -63,4 +63,32 @@ test("a connection that owes an answer at every tick, but gives them all, is kep
   readOn();
   await pass(11_000);
   expect(replica.connections).toBe(1);
+});
+
+test("links that fall silent together are replaced together", async () => {
+  const replicas = [await start(), await start(), await start()];
+  for (const [index, replica] of replicas.entries()) replica.index = index;
+  const client = connect(replicas);
+  await inTime(client.lookupAccounts([1n]));
+  for (const replica of replicas) {
+    replica.stall();
+    replica.onRequest = () => {};
+  }
+  client.lookupAccounts([1n]).catch(() => {});
+  await pass(12_000);
+  expect(replicas.map(({ connections }) => connections)).toEqual([2, 2, 2]);
+});
+
+test.each([
+  ["stays the same for a small", 1, 3],
+  ["doubles for a large", 200, 2],
+])("the limit on silence %s request", async (_, count, connections) => {
+  const replica = await start();
+  const client = connect([replica]);
+  await inTime(client.lookupAccounts([1n]));
+  replica.pongs = false;
+  replica.onRequest = () => {};
+  client.createTransfers(Array(count).fill(transfer(1n))).catch(() => {});
+  await pass(25_000);
+  expect(replica.connections).toBe(connections);
 });

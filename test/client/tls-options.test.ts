@@ -96,12 +96,9 @@ test("files that a function reads in the middle of their renewal fail no call", 
 test("a function that stays broken fails calls after 15 s", () => {
   const states = [tls];
   const security = new Security(() => states.shift() ?? sealed(), undefined);
-  expect([0, 60_000, 74_999, 75_000].map((nowMs) => security.attempt(nowMs))).toMatchObject([
-    { token: "" },
-    { code: null },
-    { code: null },
-    { code: "ERR_TLS" },
-  ]);
+  expect(
+    [0, 60_000, 74_999, 75_000].map((nowMs) => security.attempt(nowMs, "ledger")),
+  ).toMatchObject([{ token: "" }, { code: null }, { code: null }, { code: "ERR_TLS" }]);
 });
 
 function sealed(): never {

@@ -3,10 +3,12 @@
  * never evicts a client and adds no op to the log.
  *
  * Invariant: every question ends: with its answer, when the connection ends, or after a timeout that ends the connection.
+ * The time in which earlier answers arrive over a slow link does not count towards that timeout.
  */
 import type { BackupLink } from "../../backup/replicas.ts";
 import { Connection } from "../../client/connection.ts";
 import { securityOf } from "../../client/security.ts";
+import { silenceMs, silenceMsMax } from "../../dial/silence.ts";
 import { type Memory, scratchMemory } from "../../wal/headers.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import {
@@ -18,14 +20,14 @@ import {
 import { Command, frame } from "../../wire/header.ts";
 import type { ClientSecurity } from "../client-tls-options.ts";
 
-/** A question without an answer for this long ends the connection. Milliseconds. */
-const silenceMs = 10_000;
+const checkEveryMs = 1000;
 
 export class NetworkLink implements BackupLink {
   private connection: Connection;
   /** By tag. An answer is valid only during the call. */
   private readonly waiting = new Map<number, (answer: Uint8Array | null) => void>();
   private tag = 0;
+  private answeredTag = 0;
 
   constructor(
     private readonly address: SocketAddress,
@@ -44,7 +46,8 @@ export class NetworkLink implements BackupLink {
   }
 
   get isUnreachable(): boolean {
-    return /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ENOTFOUND|EAI_AGAIN)\b/.test(this.trouble);
+    if (this.connection.address.name.hosts.length === 0) return true;
+    return /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|timed out)\b/.test(this.trouble);
   }
 
   ask(question: BackupQuestion, room?: Memory): Promise<Memory | null> {
@@ -55,15 +58,31 @@ export class NetworkLink implements BackupLink {
     const size = writeBackupQuestion(memory, this.cluster, tag, question);
     this.connection.send(memory.bytes.subarray(0, size));
     return new Promise((resolve) => {
-      const timer = setTimeout(
-        () => this.connection.drop("does not answer, or is still opening"),
-        silenceMs,
-      );
+      const timer = this.watch(tag);
       this.waiting.set(tag, (answer) => {
-        clearTimeout(timer);
+        clearInterval(timer);
         resolve(answer === null ? null : copyOf(answer, room));
       });
     });
+  }
+
+  private watch(tag: number): NodeJS.Timeout {
+    const { connection } = this;
+    let { receivedBytes } = connection;
+    let { answeredTag } = this;
+    let waitedMs = 0;
+    let silentMs = 0;
+    return setInterval(() => {
+      // A replica may drop a question. Answers to later ones must not keep that one waiting.
+      const isOvertaken = this.answeredTag !== answeredTag && ((this.answeredTag - tag) | 0) > 0;
+      const advances = connection.receivedBytes > receivedBytes && !isOvertaken;
+      ({ answeredTag } = this);
+      ({ receivedBytes } = connection);
+      waitedMs += checkEveryMs;
+      silentMs = advances ? 0 : silentMs + checkEveryMs;
+      if (silentMs >= silenceMs || waitedMs >= silenceMsMax)
+        connection.drop("does not answer, or is still opening");
+    }, checkEveryMs);
   }
 
   /** Connects again with other credentials. */
@@ -103,6 +122,7 @@ export class NetworkLink implements BackupLink {
     const resolve = this.waiting.get(tag);
     if (bytes[frame.at.command] !== Command.backup || resolve === undefined) return;
     this.waiting.delete(tag);
+    this.answeredTag = tag;
     resolve(bytes.subarray(0, size));
   }
 

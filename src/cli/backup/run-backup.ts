@@ -1,9 +1,11 @@
 /** Runs `pacioli backup`: connects the recorder to the replicas or the data file, the log, the signals and the metrics. */
 
+import { once } from "node:events";
 import { backupDefaults, joinEveryMsFor } from "../../backup/defaults.ts";
 import { clusterWords } from "../../backup/identity.ts";
 import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
 import { folderAt } from "../../backup/system-host.ts";
+import { firstLookups } from "../../dial/first-lookups.ts";
 import { formatJson } from "../../formats/terminal/output.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { visible } from "../../formats/terminal/visible.ts";
@@ -100,6 +102,7 @@ async function record(
     if (settings.metrics !== undefined)
       closeMetrics = await serveMetrics(settings.metrics, recorder, credentials, log);
     if (follow) log("info", `following the cluster into '${folder}'`);
+    else await Promise.race([firstLookups(addresses), once(stopping.signal, "abort")]);
     const complete = await recorder.run();
     progress.clear();
     if (!follow && !complete) {

@@ -43,6 +43,9 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, ({ certificateExpiry: end }) =>
       end ? `earliest certificate expiry ${end}` : "",
     ),
+    ...grouped(replicas, ({ resolved }) =>
+      resolved?.length ? `resolves to ${resolved.join(" and ")}` : "",
+    ),
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
     ...status.refusedFiles.map(({ replica, reason }) => `replica ${replica}: ${reason}`),
@@ -132,9 +135,10 @@ function sessionsNote(replicas: readonly ReplicaStatus[]): string[] {
   ];
 }
 
-function orderNote({ replica, role }: ReplicaStatus, at: number): string {
+function orderNote({ replica, role, resolved }: ReplicaStatus, at: number): string {
   if (replica === null || replica === at || role === "standby") return "";
-  return `is replica ${replica}: --addresses is in the wrong order`;
+  const outdated = resolved === null ? "" : ", or the name is outdated";
+  return `is replica ${replica}: --addresses is in the wrong order${outdated}`;
 }
 
 /** Only for peers that are running: that nobody reaches a stopped one needs no sentence. */

@@ -6,6 +6,9 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { Log, LogCode } from "../../core/log.ts";
 import { UserError } from "../../core/user-error.ts";
+import { systemNames } from "../../dial/names.ts";
+import { PeerAddress } from "../../dial/peer-address.ts";
+import { silenceMs } from "../../dial/silence.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { RepeatFilter } from "./repeat-filter.ts";
 import { type Identity, Tunnel, type TunnelOwner } from "./tunnel.ts";
@@ -76,7 +79,8 @@ export class Connector {
     const address = formatAddress(replica.host, replica.port);
     let works = false;
     return {
-      replica,
+      replica: new PeerAddress(replica, systemNames),
+      patience: { limitMs: silenceMs },
       handshakeTimeoutMs: this.options.handshakeTimeoutMs,
       identity: () => this.identity,
       answered: () => {

@@ -20,28 +20,38 @@ const chunkSizes = fc.array(
   },
 );
 
-test("however a stream is cut, each header is judged once, and no byte of a refused message passes", () => {
+test("however a stream is cut, each header is judged once, and no byte of a refused or omitted message passes", () => {
   fc.assert(
-    fc.property(bodySizes, chunkSizes, fc.nat(12), (sizes, cuts, refused) => {
-      const messages = sizes.map((size, number) => message(number, size));
-      const stream = Buffer.concat(messages);
-      const judged: number[] = [];
-      const scanner = new HeaderScanner(({ bytes }) => {
-        judged.push(bytes[0]!);
-        return bytes[0] !== refused;
-      });
-      const parts: Uint8Array[] = [];
-      for (let at = 0, turn = 0; at < stream.length; turn += 1) {
-        const end = at + cuts[turn % cuts.length]!;
-        const part = scanner.scan(stream.subarray(at, end));
-        if (part === null) break;
-        parts.push(part);
-        at = end;
-      }
-      expect(judged).toEqual([...sizes.keys()].slice(0, refused + 1));
-      const passed = Buffer.concat(parts);
-      const allowed = Buffer.concat(messages.slice(0, refused));
-      expect(passed).toEqual(refused < sizes.length ? allowed.subarray(0, passed.length) : stream);
-    }),
+    fc.property(
+      bodySizes,
+      chunkSizes,
+      fc.nat(12),
+      fc.array(fc.nat(12)),
+      (sizes, cuts, refused, omitted) => {
+        const messages = sizes.map((size, number) => message(number, size));
+        const stream = Buffer.concat(messages);
+        const judged: number[] = [];
+        const scanner = new HeaderScanner(({ bytes }) => {
+          judged.push(bytes[0]!);
+          return bytes[0] !== refused && (!omitted.includes(bytes[0]!) || "omit");
+        });
+        const parts: Uint8Array[] = [];
+        for (let at = 0, turn = 0; at < stream.length; turn += 1) {
+          const end = at + cuts[turn % cuts.length]!;
+          const part = scanner.scan(stream.subarray(at, end));
+          if (part === null) break;
+          parts.push(part);
+          at = end;
+        }
+        expect(judged).toEqual([...sizes.keys()].slice(0, refused + 1));
+        const passed = Buffer.concat(parts);
+        const allowed = Buffer.concat(
+          messages.filter((_, at) => at < refused && !omitted.includes(at)),
+        );
+        expect(passed).toEqual(
+          refused < sizes.length ? allowed.subarray(0, passed.length) : allowed,
+        );
+      },
+    ),
   );
 });

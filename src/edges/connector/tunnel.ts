@@ -7,22 +7,26 @@
  *   nor speak as a replica, even if the connector's certificate names one.
  * - Nothing is sent before the replica's certificate is verified.
  * - A side is not read while the other cannot take more, so a tunnel holds a few chunks at most.
+ * - A tunnel ends when its replica falls silent (link-watch.ts). The program then connects again.
  *
  * Dialling waits for the first header, because `hello` needs its cluster id. It also spares the replicas a handshake
  * for each of the idle connections that official clients open and reopen.
  */
 import type { Socket } from "node:net";
 import { allocateMemory, type Memory } from "../../client/fields.ts";
+import { type ClientSocketOwner, nodePlatform, reportTo } from "../../client/platform.ts";
+import { SocketDial } from "../../client/socket-dial.ts";
 import { explainTlsEnd, printable } from "../../client/tls-errors.ts";
-import { openTlsSocket, type TlsClient } from "../../client/tls-socket.ts";
+import { openTlsSocket, type TlsClient, withHostName } from "../../client/tls-socket.ts";
 import { headerSize, idWords } from "../../core/limits.ts";
+import type { PeerAddress } from "../../dial/peer-address.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { AccessCommand, writeHello } from "../../wire/access-messages.ts";
-import type { SocketAddress } from "../../wire/addresses.ts";
 import { checkFrame, FrameVerdict } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame } from "../../wire/header.ts";
-import { statusCommand } from "../../wire/status-message.ts";
+import { statusCommand, writeStatusQuestion } from "../../wire/status-message.ts";
 import { HeaderScanner } from "./header-scanner.ts";
+import { LinkWatch, type Patience, watchEveryMs } from "./link-watch.ts";
 
 /** How the connector identifies itself, and whom it trusts. */
 export interface Identity {
@@ -31,7 +35,8 @@ export interface Identity {
 }
 
 export interface TunnelOwner {
-  readonly replica: SocketAddress;
+  readonly replica: PeerAddress;
+  readonly patience: Patience;
   /** For connecting and the handshake together. */
   readonly handshakeTimeoutMs: number;
   identity(): Identity;
@@ -48,16 +53,23 @@ export interface TunnelOwner {
 /** How long one side may take to read what the other sent before it closed. Milliseconds. */
 const lingerMs = 5000;
 
+const silentClause = "no longer answers; its machine may be down, or the network drops packets";
+
 export class Tunnel {
+  private dialling: SocketDial<Socket> | null = null;
+  /** Null until it is verified. */
   private remote: Socket | null = null;
   /** From the first header. */
   private cluster: Uint32Array | null = null;
-  private verified = false;
   private answered = false;
   private evicted = false;
   private closing = false;
   private openSockets = 1;
   private linger: NodeJS.Timeout | undefined;
+  private watching: NodeJS.Timeout | undefined;
+  private readonly watch: LinkWatch;
+  /** The program has asked for `status` itself, so all such answers are its own. */
+  private wantsStatus = false;
   private readonly outgoing = new HeaderScanner((header) => this.judgeOutgoing(header));
   private readonly incoming = new HeaderScanner((header) => this.judgeIncoming(header));
 
@@ -65,6 +77,7 @@ export class Tunnel {
     private readonly local: Socket,
     private readonly owner: TunnelOwner,
   ) {
+    this.watch = new LinkWatch(owner.patience);
     local.on("data", (chunk) => this.fromProgram(chunk));
     local.on("drain", () => this.remote?.resume());
     // A program may end at any time. That is not a failure of the connector, and "close" follows.
@@ -77,7 +90,7 @@ export class Tunnel {
   destroy(): void {
     this.closing = true;
     this.local.destroy();
-    this.remote?.destroy();
+    this.dialling?.destroy();
   }
 
   private fromProgram(chunk: Uint8Array): void {
@@ -86,38 +99,75 @@ export class Tunnel {
     if (bytes === null) this.destroy();
     else if (bytes.length === 0) return;
     else if (this.remote === null) this.dial(bytes);
-    else if (!this.remote.write(bytes)) this.local.pause();
+    else if (!this.forward(bytes, this.remote)) this.local.pause();
   }
 
-  private fromReplica(chunk: Uint8Array, remote: Socket): void {
+  /** Returns whether the replica's side can take more. */
+  private forward(bytes: Uint8Array, remote: Socket): boolean {
+    this.watch.onSent(bytes.length);
+    return remote.write(bytes);
+  }
+
+  private fromReplica(chunk: Uint8Array): void {
     if (this.closing) return;
+    this.watch.onHeard();
     const bytes = this.incoming.scan(chunk);
     if (bytes === null) this.destroy();
-    else if (bytes.length > 0 && !this.local.write(bytes)) remote.pause();
+    else if (bytes.length > 0 && !this.local.write(bytes)) this.remote!.pause();
   }
 
   private dial(first: Uint8Array): void {
     const { local, owner } = this;
+    const { replica, handshakeTimeoutMs } = owner;
     const { tls, token } = owner.identity();
-    const { host, port } = owner.replica;
-    local.pause();
-    const remote = openTlsSocket(host, port, tls, owner.handshakeTimeoutMs, () => {
-      this.verified = true;
-      if (token !== undefined) remote.write(helloOf(this.cluster!, token));
-      if (remote.write(first)) local.resume();
-    });
-    this.remote = remote;
-    this.openSockets += 1;
+    const client = withHostName(tls, replica.name.text);
+    const open = (host: string, events: ClientSocketOwner): Socket =>
+      reportTo(
+        events,
+        openTlsSocket(host, replica.port, client, handshakeTimeoutMs, events.connected),
+      );
     let failure: Error | null = null;
-    remote.on("data", (chunk) => this.fromReplica(chunk, remote));
-    remote.on("drain", () => local.resume());
-    remote.on("error", (error) => {
-      failure ??= error;
+    local.pause();
+    this.openSockets += 1;
+    this.dialling = new SocketDial(replica, nodePlatform, open, {
+      connected: () => {
+        const remote = this.dialling!.socket!;
+        this.remote = remote;
+        this.watching = setInterval(() => this.checkLink(remote), watchEveryMs);
+        remote.on("drain", () => local.resume());
+        if (token !== undefined) remote.write(helloOf(this.cluster!, token));
+        if (this.forward(first, remote)) local.resume();
+      },
+      received: (chunk) => this.fromReplica(chunk),
+      failed: (error) => {
+        failure ??= error;
+      },
+      closed: () => {
+        clearInterval(this.watching);
+        if (!this.closing && !this.evicted) this.blame(this.explainEnd(failure));
+        this.socketClosed();
+      },
     });
-    remote.on("close", () => {
-      if (!this.closing && !this.evicted) owner.replicaFailed(this.explainEnd(failure));
-      this.socketClosed();
-    });
+  }
+
+  private checkLink(remote: Socket): void {
+    const { isBetweenMessages } = this.outgoing;
+    const waitsForProgram = remote.isPaused() || !(isBetweenMessages || this.local.isPaused());
+    if (this.closing || waitsForProgram) return;
+    const verdict = this.watch.tick();
+    if (verdict === "dead") {
+      this.blame(silentClause);
+      this.destroy();
+    } else if (verdict === "ask" && isBetweenMessages && !this.wantsStatus) {
+      const question = allocateMemory(headerSize);
+      writeStatusQuestion(question, this.cluster!);
+      remote.write(question.bytes);
+    }
+  }
+
+  private blame(clause: string): void {
+    const { host } = this.dialling!;
+    this.owner.replicaFailed(`${clause}${host === "" ? "" : this.owner.replica.note([host])}`);
   }
 
   private judgeOutgoing({ bytes, words }: Memory): boolean {
@@ -128,16 +178,19 @@ export class Tunnel {
     }
     const command = bytes[frame.at.command];
     if (command === Command.request || command === Command.pingClient) return true;
-    if (command === statusCommand) return true;
+    if (command === statusCommand) {
+      this.wantsStatus = true;
+      return true;
+    }
     this.owner.programFailed("sent a message that is neither a request nor a ping");
     return false;
   }
 
-  private judgeIncoming({ bytes, words }: Memory): boolean {
+  private judgeIncoming({ bytes, words }: Memory): boolean | "omit" {
     const verdict = checkFrame(bytes, words, 0, this.cluster!);
     if (verdict !== FrameVerdict.ok) {
       const other = verdict === FrameVerdict.cluster;
-      this.owner.replicaFailed(other ? "serves another cluster" : "is not a Pacioli server");
+      this.blame(other ? "serves another cluster" : "is not a Pacioli server");
       return false;
     }
     if (bytes[frame.at.command] === Command.eviction) {
@@ -146,28 +199,29 @@ export class Tunnel {
     } else if (!this.answered && bytes[frame.at.command] !== AccessCommand.rejection) {
       this.owner.answered();
     }
+    if (!this.answered) this.owner.replica.trust(this.dialling!.host);
     this.answered = true;
-    return true;
+    return bytes[frame.at.command] === statusCommand && !this.wantsStatus ? "omit" : true;
   }
 
   private explainEnd(error: NodeJS.ErrnoException | null): string {
+    if (error?.code === "ETIMEDOUT") return silentClause;
     if (this.answered) return "closed the connection";
-    const explained = explainTlsEnd(error, this.verified);
-    // The error for a name with several addresses has no message.
-    return explained?.text ?? `cannot be reached: ${printable(error?.message || `${error?.code}`)}`;
+    const explained = explainTlsEnd(error, this.remote !== null);
+    return explained?.text ?? `cannot be reached: ${printable(error?.message ?? "")}`;
   }
 
   /** Delivers what is on its way, such as an eviction, and then closes. */
   private close(): void {
     if (this.closing) return;
     this.closing = true;
-    if (!this.verified) {
+    if (this.remote === null) {
       this.destroy();
       return;
     }
     // Keep reading: a socket that closes with unread bytes is reset, which can discard what it sent last.
     this.local.resume().end();
-    this.remote?.resume().end();
+    this.remote.resume().end();
     this.linger = setTimeout(() => this.destroy(), lingerMs);
   }
 

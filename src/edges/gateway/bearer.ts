@@ -37,6 +37,7 @@ const attemptsMax = 3;
 /** A ledger in this process that has just answered a read. */
 const ownReplica: ReplicaStatus = {
   address: "this process",
+  resolved: null,
   replica: 0,
   role: "primary",
   view: null,

@@ -9,10 +9,11 @@
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../../client/connection.ts";
 import { allocateMemory, type Memory } from "../../client/fields.ts";
-import type { Link, LinkOwner } from "../../client/link.ts";
+import type { LinkOwner } from "../../client/link.ts";
 import { securityOf } from "../../client/security.ts";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { headerSize, replicasMax } from "../../core/limits.ts";
+import { firstLookups } from "../../dial/first-lookups.ts";
 import { ownRelease } from "../../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { writePingClient } from "../../wire/build.ts";
@@ -32,9 +33,14 @@ import {
 /** A replica that has not answered by then counts as not answering. Milliseconds. */
 export const patienceMs = 3000;
 
+const timedOutText =
+  "does not answer: the connection timed out, so it is down or frozen, or the network drops packets, perhaps only large ones";
+
 /** The result of asking one address. */
 export interface ReplicaAnswer {
   readonly address: string;
+  /** If the address has a host name: the IP addresses of that name, first the one that has answered. */
+  resolved?: readonly string[];
   /** The pong, or null if none came. */
   answer: {
     /** The index that the replica reports. */
@@ -58,7 +64,7 @@ export interface ReplicaAnswer {
 }
 
 /**
- * Resolves when all have answered or failed, or after three seconds.
+ * Resolves when all have answered or failed, or three seconds after the lookups of their names.
  * @param addresses - By index.
  * @param handover - Makes the question a request for it.
  */
@@ -84,20 +90,28 @@ export function askCluster(
   const askedAtMs = addresses.map(() => 0);
   const pongs = addresses.map(() => 0);
   return new Promise((resolve) => {
-    let links: readonly Link[] = [];
+    let links: readonly Connection[] = [];
+    let timer: NodeJS.Timeout | undefined;
+    let isOver = false;
     const finish = (): void => {
+      isOver = true;
       clearTimeout(timer);
-      for (const link of links) link.close();
-      for (const reply of answers) {
+      for (const [index, reply] of answers.entries()) {
+        const { address, cause, open } = links[index]!;
+        links[index]!.close();
+        if (!address.name.isNumeric) reply.resolved = address.hosts;
         // A request for a handover is refused after the first pong.
         if (handover !== null && reply.report === undefined && reply.trouble !== "") continue;
         if (reply.answer !== null) reply.trouble = "";
         else if (reply.report !== undefined) reply.trouble = "does not serve clients";
-        else reply.trouble ||= "does not answer, or is still opening";
+        else
+          reply.trouble ||= cause || (open ? "does not answer, or is still opening" : timedOutText);
       }
       resolve(answers);
     };
-    const timer = setTimeout(finish, patienceMs);
+    void firstLookups(addresses).then(() => {
+      if (!isOver) timer = setTimeout(finish, patienceMs);
+    });
     const settle = (): void => {
       if (answers.every((reply, index) => isComplete(reply, pongs[index]!))) finish();
     };
@@ -124,8 +138,8 @@ export function askCluster(
         };
         settle();
       },
-      lost({ index, trouble, attempts }) {
-        answers[index]!.trouble = trouble;
+      lost({ index, attempts }) {
+        answers[index]!.trouble = links[index]!.cause;
         answers[index]!.refused = (attempts?.refusal ?? null) !== null;
         if (attempts?.refusal === "ERR_UNAUTHENTICATED") answers[index]!.unidentified = true;
         settle();

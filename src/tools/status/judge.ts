@@ -17,6 +17,8 @@ import { clusterSize, leaderOf, type ReplicaAnswer } from "./cluster-status.ts";
 import { type RefusedFile, refusedFilesOf } from "./refused-files.ts";
 
 export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" | "trouble"> {
+  /** The IP addresses of its host name, first the one that has answered. Null if it was given by IP address. */
+  readonly resolved: readonly string[] | null;
   /** The index that it reports. */
   readonly replica: number | null;
   readonly role: Role | null;
@@ -102,6 +104,7 @@ function judgeReplica(
   const { address, answer, trouble, report } = reply;
   return {
     address,
+    resolved: reply.resolved ?? null,
     replica: report?.replica ?? answer?.replica ?? null,
     role: report === undefined ? inferredRole(reply, leader) : report.role,
     view: report?.view ?? answer?.view ?? null,
@@ -166,7 +169,9 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** A connection's error without the address, which has its own column. */
-function explainTrouble({ address, trouble }: ReplicaAnswer): string {
+function explainTrouble({ address, resolved, trouble }: ReplicaAnswer): string {
+  if (resolved?.length === 0 && !trouble.startsWith(`${address} `))
+    return trouble.replace(/^.*?: /, "");
   if (!trouble.startsWith(`${address} `)) {
     const code = /\bE[A-Z_]{3,}\b/.exec(trouble);
     return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;

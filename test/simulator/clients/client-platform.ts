@@ -14,6 +14,7 @@ import type {
   Timer,
 } from "../../../src/client/platform.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import { type Names, systemNames } from "../../../src/dial/names.ts";
 import { Completion, type SocketHandle } from "../../../src/io/io.ts";
 import { memoryBuffer } from "../../wal/memory-file-io.ts";
 import type { World } from "../interfaces.ts";
@@ -44,10 +45,11 @@ class SimulatedTimer implements Timer {
 export class SimulatedPlatform implements ClientPlatform {
   /** @param onWrite - Told of every message that is sent. */
   constructor(
-    private readonly world: World,
+    private readonly world: Pick<World, "nowUs" | "after">,
     private readonly io: BusIo,
     private readonly randomness: Prng,
     private readonly onWrite: (message: Uint8Array) => void,
+    readonly names: Names = systemNames,
   ) {}
 
   nowMs(): number {
