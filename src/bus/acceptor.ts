@@ -6,7 +6,7 @@
  *        │  └──none──▶ refused, closed ──▶ accept …
  *        └──failed──▶ a pause ──▶ accept …
  *
- * Invariant: one accept is in flight, or one refused socket is closing, or the acceptor is paused.
+ * Invariant: at each address, one accept is in flight, or one refused socket is closing, or accepting is paused.
  */
 import { assert } from "../core/assert.ts";
 import type { BusCounters } from "../core/counters.ts";
@@ -34,17 +34,20 @@ export interface AcceptorOwner {
   onQuiet(): void;
 }
 
+/** One address at which the bus listens. */
+interface Port {
+  listener: SocketHandle;
+  retryTick: number;
+  readonly accept: Completion;
+  readonly refuse: Completion;
+}
+
 export class Acceptor {
   /** Accepted connections that are in use, and how many of them are open. */
   private used = 0;
   private open = 0;
-  private listener: SocketHandle = -1;
-  private refused: SocketHandle = -1;
-  private retryTick = -1;
+  private readonly ports: Port[] = [];
   private closing = false;
-  private readonly acceptCompletion: Completion;
-  private readonly refuseCompletion: Completion;
-  private readonly listenerCompletion: Completion;
   /** The tick at which each line was last logged. */
   private readonly told = new Map<string, number>();
 
@@ -54,26 +57,30 @@ export class Acceptor {
     private readonly openMax: number,
     private readonly spare: number,
     private readonly log: Log,
-  ) {
-    this.acceptCompletion = new Completion(({ result }) => this.onAccepted(result));
-    this.refuseCompletion = new Completion(() => this.onRefused());
-    this.listenerCompletion = new Completion(() => this.onListenerClosed());
-  }
+  ) {}
 
   /** @returns The port. @throws {Error} with an errno `code` such as EADDRINUSE. */
-  listen(host: string, port: number): number {
-    assert(this.listener === -1, "a bus listens once");
+  listen(host: string, number: number): number {
     assert(!this.closing, "a closed bus does not listen");
-    const listening = this.owner.sockets.listen(host, port);
-    this.listener = listening.listener;
-    this.accept();
+    const listening = this.owner.sockets.listen(host, number);
+    const port: Port = {
+      listener: listening.listener,
+      retryTick: -1,
+      accept: new Completion(({ result }) => this.onAccepted(port, result)),
+      refuse: new Completion(() => (this.closing ? this.owner.onQuiet() : this.accept(port))),
+    };
+    this.ports.push(port);
+    this.accept(port);
     return listening.port;
   }
 
   tick(): void {
-    if (this.retryTick === -1 || this.owner.ticks < this.retryTick) return;
-    this.retryTick = -1;
-    this.accept();
+    for (let at = 0; at < this.ports.length; at += 1) {
+      const port = this.ports[at]!;
+      if (port.retryTick === -1 || this.owner.ticks < port.retryTick) continue;
+      port.retryTick = -1;
+      this.accept(port);
+    }
   }
 
   /** An accepted connection starts to close. It stays in use until `onFree`. */
@@ -98,38 +105,40 @@ export class Acceptor {
 
   /** True when the acceptor has no open socket and no operation in flight. */
   get quiet(): boolean {
-    return this.listener === -1 && this.refused === -1;
+    return this.ports.every(({ listener, refuse }) => listener === -1 && !refuse.busy);
   }
 
   close(): void {
     this.closing = true;
-    if (this.listener !== -1)
-      this.owner.sockets.closeSocket(this.listenerCompletion, this.listener);
+    for (const port of this.ports) {
+      const closed = new Completion(() => this.onListenerClosed(port));
+      this.owner.sockets.closeSocket(closed, port.listener);
+    }
   }
 
-  private accept(): void {
-    assert(this.listener !== -1, "a listening bus accepts");
-    this.owner.sockets.accept(this.acceptCompletion, this.listener);
+  private accept({ accept, listener }: Port): void {
+    assert(listener !== -1, "a listening bus accepts");
+    this.owner.sockets.accept(accept, listener);
   }
 
-  private onAccepted(result: number): void {
+  private onAccepted(port: Port, result: number): void {
     if (result < 0) {
-      if (!this.closing) this.onFailed(result);
+      if (!this.closing) this.onFailed(port, result);
       return;
     }
     if (this.closing || !this.hasRoom()) {
-      this.refuse(result);
+      this.refuse(port, result);
       return;
     }
     this.used += 1;
     this.open += 1;
     this.owner.counters.accepted += 1;
     this.owner.onAccepted(result);
-    this.accept();
+    this.accept(port);
   }
 
   /** The likely cause is a lack of descriptors, so retry after a pause in which some may be freed. */
-  private onFailed(error: number): void {
+  private onFailed(port: Port, error: number): void {
     const { owner } = this;
     owner.counters.acceptErrors += 1;
     const why = errorWithRemedy(error);
@@ -138,7 +147,7 @@ export class Acceptor {
       `accept failed with errno ${-error}, so new connections must wait: ${why}`,
       "accept_failed",
     );
-    this.retryTick = owner.ticks + retryTicks;
+    port.retryTick = owner.ticks + retryTicks;
     owner.endAnother(false); // This frees a descriptor.
   }
 
@@ -151,10 +160,9 @@ export class Acceptor {
   }
 
   /** Closes a socket for which there is no room. The next accept starts when it is closed. */
-  private refuse(socket: SocketHandle): void {
-    assert(this.refused === -1, "one connection is refused at a time");
-    this.refused = socket;
-    this.owner.sockets.closeSocket(this.refuseCompletion, socket);
+  private refuse(port: Port, socket: SocketHandle): void {
+    assert(!port.refuse.busy, "an address refuses one connection at a time");
+    this.owner.sockets.closeSocket(port.refuse, socket);
     if (!this.closing) this.countRefusal();
   }
 
@@ -174,15 +182,9 @@ export class Acceptor {
     );
   }
 
-  private onRefused(): void {
-    this.refused = -1;
-    if (this.closing) this.owner.onQuiet();
-    else this.accept();
-  }
-
-  private onListenerClosed(): void {
-    assert(!this.acceptCompletion.busy, "the accept was reaped before the close");
-    this.listener = -1;
+  private onListenerClosed(port: Port): void {
+    assert(!port.accept.busy, "the accept was reaped before the close");
+    port.listener = -1;
     this.owner.onQuiet();
   }
 

@@ -23,13 +23,14 @@ import { Completion, type IoBuffer, type SocketHandle, type SocketIo } from "../
 import { AccessCommand } from "../wire/access-messages.ts";
 import { checkBody, checkFrame, FrameVerdict } from "../wire/frame-check.ts";
 import { Command, frame } from "../wire/header.ts";
+import { Introduction, introductionHeader } from "../wire/introduction.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { CloseCause } from "./causes.ts";
 import { type Message, type MessagePool, MessageWaiter, smallMessageSize } from "./message-pool.ts";
 import { SendQueue, transferChunkSize } from "./send-queue.ts";
 import type { Identity, Sender } from "./sender.ts";
 
-/** What a client may send first. A replica begins with a ping. */
+/** What a client may send first. A replica begins with an introduction or a ping. */
 const clientCommands: readonly number[] = [
   Command.request,
   Command.pingClient,
@@ -78,6 +79,11 @@ const sizeWord = frame.word.size;
 /** Larger copies use the built-in `set`, which needs a view to be allocated. Bytes. */
 const wordCopyMax = 4096;
 
+/** A replica pings once a second, and answers pings. After this long without a byte, its connection is in doubt. Ticks. */
+export const silentTicks = 200;
+/** A large frame that arrives within this time shows a fast link. Ticks. */
+const fastFrameTicks = 10;
+
 export class Connection implements Sender {
   readonly index: number;
   state: number = ConnectionState.free;
@@ -88,7 +94,7 @@ export class Connection implements Sender {
   identity: Identity | null = null;
   /** A larger frame closes the connection. Set by the gate. Bytes. */
   sizeMax: number = messageSizeMax;
-  /** Index of the replica when `peer` is one. */
+  /** Index of the replica when `peer` is one, or of the replica that was dialled. */
   replica = -1;
   /** Id of the client when `peer` is one, certain or likely. */
   readonly client = new Uint32Array(4);
@@ -98,6 +104,11 @@ export class Connection implements Sender {
   routed = false;
   /** True when this side dialled. */
   dialled = false;
+  /** If so, the IP address, and whether the right replica has spoken. Set by the bus. */
+  host = "";
+  answered = false;
+  /** The peer has dialled another member's address, so its messages are dropped. Set by the bus. */
+  misdirected = false;
   /** True while it holds one of the bus's permits for large receives. Set by the bus. */
   largePermit = false;
   /** Messages received since it was opened. */
@@ -130,6 +141,8 @@ export class Connection implements Sender {
   private largeTick = 0;
   /** When the receive in flight began. */
   private listenTick = 0;
+  /** Whether the last frame of several chunks has arrived within `fastFrameTicks`. */
+  private isFast = false;
   private readonly queue: SendQueue;
   private readonly receiveCompletion: Completion;
   private readonly closeCompletion: Completion;
@@ -165,6 +178,9 @@ export class Connection implements Sender {
     this.stated.replica = -1;
     this.routed = false;
     this.dialled = dialled;
+    this.answered = false;
+    this.misdirected = false;
+    this.isFast = false;
     this.messages = 0;
     this.requests = 0;
     this.heardTick = this.owner.ticks;
@@ -219,6 +235,11 @@ export class Connection implements Sender {
     return busy || this.state !== ConnectionState.open ? 0 : this.owner.ticks - this.heardTick;
   }
 
+  /** Whether a replica at the other end should have been heard by now. Waiting for a free message does not count. */
+  get isSilent(): boolean {
+    return this.receiveCompletion.busy && this.owner.ticks - this.listenTick > silentTicks;
+  }
+
   /** Closes the connection if a transfer makes no progress, or a replica stays silent. */
   checkTimeouts(receiveTicks: number, sendTicks: number): void {
     if (this.state !== ConnectionState.open) return;
@@ -228,7 +249,7 @@ export class Connection implements Sender {
     } else if (now - this.receivingSince(now) > receiveTicks) {
       this.close(CloseCause.receiveTimeout);
     } else if (this.peer === Peer.replica && this.receiveCompletion.busy) {
-      // A replica pings once a second. The kernel may take 15 minutes to notice that the peer is gone.
+      // No probe has taken its place. The kernel may take 15 minutes to notice that the peer is gone.
       if (now - this.listenTick > receiveTicks) this.close(CloseCause.unheard);
     }
   }
@@ -251,13 +272,15 @@ export class Connection implements Sender {
       const missing = this.largeSize - this.largeFilled;
       assert(missing > 0, "an incomplete frame misses something");
       const length = Math.min(missing, transferChunkSize);
+      // Whole chunks take fewer completions, but on a slow link the wait for one would look like silence.
+      const whole = this.isFast || this.peer !== Peer.replica;
       sockets.receive(
         this.receiveCompletion,
         this.socket,
         message.buffer,
         this.largeFilled,
         length,
-        true,
+        whole,
       );
       return;
     }
@@ -341,7 +364,10 @@ export class Connection implements Sender {
   private noteStated(): void {
     const { bytes, words } = this.buffer;
     u128Copy(this.stated.cluster, 0, words, (this.at >>> 2) + frame.word.cluster);
-    const fromClient = clientCommands.includes(bytes[this.at + frame.at.command]!);
+    const command = bytes[this.at + frame.at.command]!;
+    const kind = words[(this.at >>> 2) + introductionHeader.word.kind];
+    const introduces = command === AccessCommand.hello && kind !== Introduction.none;
+    const fromClient = clientCommands.includes(command) && !introduces;
     this.stated.replica = fromClient ? -1 : bytes[this.at + frame.at.replica]!;
   }
 
@@ -385,6 +411,8 @@ export class Connection implements Sender {
 
   private finishLarge(message: Message): void {
     this.large = null;
+    if (this.largeSize > transferChunkSize)
+      this.isFast = this.owner.ticks - this.largeTick <= fastFrameTicks;
     this.owner.endLargeReceive(this);
     if (checkBody(message.bytes, 0, this.largeSize)) {
       this.deliver(message);

@@ -3,17 +3,20 @@
  * the replica, and sends its messages. It guarantees no more than the network does: a message may be lost (full queue,
  * closed connection) or duplicated.
  *
- * A peer is identified by the messages that it sends (peer-directory.ts). Replica i dials every replica j > i and
- * accepts connections from those below. A replica at a new address also dials those below, which cannot find it.
+ * A peer is identified by the messages that it sends (peer-directory.ts). Replica i dials every replica j > i
+ * (replica-link.ts) and accepts connections from those below. A replica at a new address also dials those below, which
+ * cannot find it.
  *
  * A peer can harm only its own connection: a violation of the stream's rules closes it, every resource that it can hold
  * is limited, and unfinished transfers time out. Time is counted in calls to `tick`.
  */
 import { assert } from "../core/assert.ts";
 import { BusCounters } from "../core/counters.ts";
-import { replicasMax, standbysMax } from "../core/limits.ts";
+import { headerSize, replicasMax, standbysMax } from "../core/limits.ts";
 import { clientText, type Log } from "../core/log.ts";
 import { Prng } from "../core/prng.ts";
+import { type Names, systemNames } from "../dial/names.ts";
+import { PeerAddress } from "../dial/peer-address.ts";
 import {
   Completion,
   Errno,
@@ -22,9 +25,15 @@ import {
   type SocketIo,
   type TimerIo,
 } from "../io/io.ts";
-import { formatAddress } from "../wire/addresses.ts";
+import type { SocketAddress } from "../wire/addresses.ts";
 import { HeaderRule, headerRule } from "../wire/frame-check.ts";
 import { Command, frame } from "../wire/header.ts";
+import {
+  Introduction,
+  introductionHeader,
+  introductionKind,
+  writeIntroduction,
+} from "../wire/introduction.ts";
 import { Acceptor, type AcceptorOwner, closingMax } from "./acceptor.ts";
 import { CloseCause, closeText, DropCause } from "./causes.ts";
 import { Connection, type ConnectionOwner, Peer, receiveBufferSize } from "./connection.ts";
@@ -35,7 +44,8 @@ import { type Message, type MessagePool, smallMessageSize } from "./message-pool
 import { PeerDirectory } from "./peer-directory.ts";
 import { isOfReplica, PeerFaults } from "./peer-faults.ts";
 import { RateLimitedLog } from "./rate-limited-log.ts";
-import { type ReplicaAddress, ReplicaDialer } from "./replica-dialer.ts";
+import type { DialFailures } from "./replica-dialer.ts";
+import { dialledPerLink, type LinkOwner, ReplicaLink } from "./replica-link.ts";
 
 /** What the bus needs of a backend. */
 export interface BusIo {
@@ -60,11 +70,10 @@ export interface MessageHandler {
   onReplicaConnected?(replica: number): void;
   /** The connection to this replica has ended. The replica may be down or unreachable. */
   onReplicaLost?(replica: number): void;
-  /**
-   * Dialling a replica failed. The bus retries, and reads the replica's address again when it does.
-   * @param error - A negative errno.
-   */
-  onDialFailed?(replica: number, error: number): void;
+  /** Dialling a replica failed, and the bus will try again. */
+  onDialFailed?(replica: number, failures: DialFailures): void;
+  /** A dialled connection has ended for this `CloseCause` before its replica had answered. */
+  onUnanswered?(connection: Connection, cause: number): void;
 }
 
 export interface MessageBusOptions {
@@ -105,7 +114,7 @@ export const endedSessionTicks = 3000;
 /** Each connection is checked for timeouts at this interval. Ticks. */
 const timeoutStride = 16;
 
-export class MessageBus implements ConnectionOwner, AcceptorOwner {
+export class MessageBus implements ConnectionOwner, AcceptorOwner, LinkOwner {
   readonly sockets: SocketIo;
   readonly pool: MessagePool;
   readonly cluster: Uint32Array;
@@ -119,8 +128,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   private readonly connections: Connection[] = [];
   private readonly freeConnections: Connection[] = [];
   private readonly peers: PeerDirectory;
-  private readonly dialers: ReplicaDialer[] = [];
-  private addresses: readonly ReplicaAddress[] = [];
+  /** By member. Null for those that this one does not dial. */
+  private links: readonly (ReplicaLink | null)[] = [];
   private readonly faults: PeerFaults;
   private readonly acceptor: Acceptor;
   /** Permits for large receives that are taken. */
@@ -151,7 +160,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     const acceptedMax = options.connectionsMax + options.replica;
     const { connectionsSpare = 0 } = options;
     this.acceptor = new Acceptor(this, acceptedMax, connectionsSpare, options.log);
-    const dialledMax = options.replicaCount - 1 - (options.hasNewAddress ? 0 : options.replica);
+    const linkCount = options.replicaCount - 1 - (options.hasNewAddress ? 0 : options.replica);
+    const dialledMax = dialledPerLink * linkCount;
     for (
       let index = 0;
       index < acceptedMax + connectionsSpare + closingMax + dialledMax;
@@ -168,10 +178,15 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       connectionsSpare,
       endAnotherClient: () => this.acceptor.admitClient(),
     });
-    this.faults = new PeerFaults(this.cluster, options.replica, options.replicaCount, (replica) => {
-      const { host, port } = this.addresses[replica]!;
-      return formatAddress(host, port);
-    });
+    this.faults = new PeerFaults(
+      this.cluster,
+      options.replica,
+      options.replicaCount,
+      (connection) => {
+        const { address } = this.linkOf(connection);
+        return `${address.text}${address.note([connection.host])}`;
+      },
+    );
     this.wakeCompletion = new Completion(() => this.onWake());
     this.closeCompletion = new Completion(() => this.finishClose());
     assert(pool.onWake === null, "a pool serves one bus");
@@ -181,7 +196,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 
   /**
-   * Starts accepting connections; port 0 picks a free one. For start-up.
+   * Starts accepting connections; port 0 picks a free one. For start-up, once for each address.
    * @returns The port.
    * @throws {Error} with an errno `code` such as EADDRINUSE.
    */
@@ -193,28 +208,15 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
    * Keeps a connection to every replica that this one dials, from the next ticks on.
    * @param addresses - By replica index.
    */
-  dialReplicas(addresses: readonly ReplicaAddress[]): void {
+  dialReplicas(addresses: readonly SocketAddress[], names: Names = systemNames): void {
     assert(addresses.length === this.options.replicaCount, "every replica has an address");
-    assert(this.dialers.length === 0, "a bus dials once");
-    this.addresses = addresses;
+    assert(this.links.length === 0, "a bus dials once");
     const random = new Prng(this.options.seed);
     const { replica, hasNewAddress } = this.options;
-    for (let index = hasNewAddress ? 0 : replica; index < addresses.length; index += 1) {
-      if (index === replica) continue;
-      const dialer = new ReplicaDialer(
-        this.sockets,
-        random,
-        index,
-        addresses[index]!,
-        (socket) => this.onDialled(index, socket),
-        (error) => {
-          this.counters.dialsFailed += 1;
-          this.handler.onDialFailed?.(index, error);
-        },
-      );
-      dialer.schedule(this.ticks);
-      this.dialers.push(dialer);
-    }
+    this.links = addresses.map((address, index) => {
+      if (index === replica || (index < replica && !hasNewAddress)) return null;
+      return new ReplicaLink(this, index, new PeerAddress(address, names), random);
+    });
   }
 
   /** One tick of 10 ms: reconnects, closes what is stuck, reports suppressed log lines. */
@@ -227,10 +229,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       connection.checkTimeouts(receiveTimeoutTicks, sendTimeoutTicks);
       if (connection.idleTicks >= endedSessionTicks) this.endWithSession(connection);
     }
-    for (let at = 0; at < this.dialers.length; at += 1) {
-      const dialer = this.dialers[at]!;
-      dialer.tick(this.ticks, this.isReplicaConnected(dialer.replica));
-    }
+    for (let at = 0; at < this.links.length; at += 1) this.links[at]?.tick();
     this.acceptor.tick();
   }
 
@@ -324,7 +323,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     assert(!this.closing, "a bus is closed once");
     this.closing = true;
     this.onClosedCallback = onClosed;
-    for (const dialer of this.dialers) dialer.stop();
+    for (const link of this.links) link?.stop();
     for (const connection of this.connections) connection.close(CloseCause.shutdown);
     this.acceptor.close();
     this.timers.timeout(this.closeCompletion, 0);
@@ -363,27 +362,70 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
 
   // Dialling.
 
-  private onDialled(replica: number, socket: SocketHandle): void {
-    const connection = this.openConnection(socket, true);
-    this.counters.dialled += 1;
-    this.peers.becomeReplica(connection, replica);
-    this.gate?.onOpen(connection, socket);
-    if (connection.isOpen) this.handler.onReplicaConnected?.(replica);
+  connectionTo(replica: number): Connection | null {
+    return this.peers.replica(replica);
   }
 
-  private dialerOf(replica: number): ReplicaDialer {
-    const { replica: own, hasNewAddress } = this.options;
-    const amongOthers = replica > own ? replica - 1 : replica;
-    const dialer = this.dialers[hasNewAddress ? amongOthers : amongOthers - own];
-    assert(dialer?.replica === replica, "a dialled replica has a dialer");
-    return dialer;
+  openDialled(socket: SocketHandle, replica: number, host: string, kind: number): Connection {
+    const connection = this.openConnection(socket, true);
+    this.counters.dialled += 1;
+    connection.replica = replica;
+    connection.host = host;
+    this.gate?.onOpen(connection, socket);
+    if (connection.isOpen) this.introduce(connection, kind, replica);
+    return connection;
+  }
+
+  use(connection: Connection): void {
+    this.peers.becomeReplica(connection, connection.replica);
+    this.handler.onReplicaConnected?.(connection.replica);
+  }
+
+  onDialFailed(replica: number, failures: DialFailures): void {
+    this.counters.dialsFailed += 1;
+    this.handler.onDialFailed?.(replica, failures);
+  }
+
+  private linkOf({ replica }: Connection): ReplicaLink {
+    const link = this.links[replica] ?? null;
+    assert(link !== null, "a dialled replica has a link");
+    return link;
+  }
+
+  /** Without a free message it sends nothing, as an earlier release would. */
+  private introduce(connection: Connection, kind: number, to: number): void {
+    const message = this.pool.get(headerSize);
+    if (message === null) return;
+    writeIntroduction(message, this.cluster, kind, this.options.replica, to);
+    this.sendOn(connection, message);
+    this.pool.unref(message);
+  }
+
+  private onIntroduction(connection: Connection, { bytes, words }: Message, kind: number): void {
+    const from = bytes[frame.at.replica]!;
+    if (connection.messages > 1 || connection.dialled !== (kind === Introduction.answer)) {
+      this.counters.drops[DropCause.unexpectedCommand]! += 1;
+    } else if (!connection.dialled) {
+      connection.misdirected = words[introductionHeader.word.to] !== this.options.replica;
+      if (connection.misdirected || kind === Introduction.probe)
+        this.introduce(connection, Introduction.answer, from);
+    } else if (from === connection.replica) {
+      this.onAnswered(connection);
+    } else {
+      connection.stated.replica = from;
+      connection.close(CloseCause.peerContradiction);
+    }
+  }
+
+  private onAnswered(connection: Connection): void {
+    connection.answered = true;
+    this.linkOf(connection).onAnswered(connection);
   }
 
   // Called by connections.
 
-  onBytes(connection: Connection, count: number): void {
+  onBytes(_connection: Connection, count: number): void {
     this.counters.bytesReceived += count;
-    if (connection.dialled) this.dialerOf(connection.replica).onBytes();
   }
 
   takeMessage(connection: Connection, size: number): Message | null {
@@ -421,8 +463,19 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   onFrame(connection: Connection, message: Message): void {
     this.counters.messagesReceived += 1;
     if (this.gate !== null && !this.gate.admits(connection, message)) return;
+    const introduction = introductionKind(message);
+    if (introduction !== Introduction.none) {
+      this.onIntroduction(connection, message, introduction);
+      return;
+    }
     const known = connection.peer === Peer.replica;
+    const isProbe = connection.dialled && !known;
+    if (connection.misdirected || isProbe) {
+      this.counters.drops[DropCause.unexpectedCommand]! += 1;
+      return;
+    }
     if (!this.peers.identify(connection, message)) return;
+    if (connection.dialled && !connection.answered) this.onAnswered(connection);
     if (!known && connection.peer === Peer.replica) {
       this.handler.onReplicaConnected?.(connection.replica);
     }
@@ -454,18 +507,17 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     }
     this.peers.forget(connection);
     this.gate?.onClosing(connection);
-    if (!connection.dialled) this.acceptor.onClosing();
+    if (connection.dialled) this.linkOf(connection).onClosing(connection);
+    else this.acceptor.onClosing();
+    if (connection.dialled && !connection.answered) this.handler.onUnanswered?.(connection, cause);
     const lost = connection.peer === Peer.replica && cause !== CloseCause.replaced;
     if (lost && !this.closing) this.handler.onReplicaLost?.(connection.replica);
   }
 
   onFree(connection: Connection): void {
     this.freeConnections.push(connection);
-    if (connection.dialled) {
-      this.dialerOf(connection.replica).schedule(this.ticks);
-    } else {
-      this.acceptor.onFree();
-    }
+    if (connection.dialled) this.linkOf(connection).onFree();
+    else this.acceptor.onFree();
     if (this.closing) this.finishClose();
   }
 
@@ -504,7 +556,7 @@ function isWorthALine(cause: number, error: number): boolean {
 
 function nameOf(connection: Connection): string {
   const name = `connection ${connection.index}.${connection.generation}`;
-  if (connection.peer === Peer.replica) return `${name} (replica ${connection.replica})`;
+  if (connection.replica !== -1) return `${name} (replica ${connection.replica})`;
   if (connection.peer === Peer.unknown) return name;
   return `${name} (client ${clientText(connection.client, 0)})`;
 }

@@ -41,13 +41,13 @@ export class PeerFaults {
 
   /**
    * @param replicaCount - Replicas and standbys.
-   * @param addressOf - Where a replica is dialled.
+   * @param addressOf - Where a connection was dialled.
    */
   constructor(
     private readonly cluster: Uint32Array,
     private readonly replica: number,
     private readonly replicaCount: number,
-    private readonly addressOf: (replica: number) => string,
+    private readonly addressOf: (connection: Connection) => string,
   ) {
     this.replacements = Array.from({ length: replicaCount }, () => 0);
     this.replacedSince = Array.from({ length: replicaCount }, () => 0);
@@ -76,7 +76,8 @@ export class PeerFaults {
       case CloseCause.peerContradiction:
         return this.otherIndex(connection);
       case CloseCause.replaced:
-        return connection.peer === Peer.replica ? this.replaced(connection.replica, ticks) : null;
+        if (connection.peer !== Peer.replica || connection.isSilent) return null;
+        return this.replaced(connection.replica, ticks);
       case CloseCause.peerClosed:
       case CloseCause.socketError:
         return connection.dialled ? this.ended(connection) : null;
@@ -96,7 +97,7 @@ export class PeerFaults {
       );
     }
     const peer = dialled
-      ? `the replica at ${this.addressOf(connection.replica)}`
+      ? `the replica at ${this.addressOf(connection)}`
       : `an incoming replica with index ${stated.replica}`;
     return (
       `${peer} belongs to cluster ${clusterText(stated.cluster)}, but this replica belongs to ` +
@@ -109,13 +110,11 @@ export class PeerFaults {
     const { dialled, stated } = connection;
     // A peer that first had the expected identity and then claimed another is broken, not misconfigured.
     if (stated.replica === -1 || stated.replica === connection.replica) return null;
-    const where = dialled
-      ? `the peer at ${this.addressOf(connection.replica)} is`
-      : "an incoming peer is";
+    const where = dialled ? `the peer at ${this.addressOf(connection)} is` : "an incoming peer is";
     if (stated.replica === this.replica) {
       return (
         `${where} replica ${stated.replica}, the same as this replica; two processes have data files of the ` +
-        `same index, or their address order differs: ${sameOrder}.`
+        `same index, a name is outdated, or their address order differs: ${sameOrder}.`
       );
     }
     if (stated.replica >= this.replicaCount) {
@@ -127,7 +126,7 @@ export class PeerFaults {
     if (dialled) {
       return (
         `${where} replica ${stated.replica}, but replica ${connection.replica} was expected; ` +
-        `${sameOrder}.`
+        `unless it has just taken over that address, ${sameOrder}.`
       );
     }
     if (stated.replica < this.replica) return null;
@@ -159,8 +158,8 @@ export class PeerFaults {
     this.silentEnds[replica]! += 1;
     if (this.silentEnds[replica]! < silentEndsMax) return null;
     return (
-      `replica ${replica} at ${this.addressOf(replica)} closes every connection without ` +
-      "replying; if it belongs to this cluster, check its log for the reason."
+      `replica ${replica} at ${this.addressOf(connection)} closes every connection without ` +
+      "replying; another cluster or program may have that address, and otherwise its log has the reason."
     );
   }
 }

@@ -2,6 +2,8 @@
 /** When a dialer tries, when it gives an attempt up, and when it tries again. */
 import { describe, expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
+import { systemNames } from "../dial/names.ts";
+import { PeerAddress } from "../dial/peer-address.ts";
 import { type Completion, Errno, type SocketHandle, type SocketIo } from "../io/io.ts";
 import { connectTicksMax, ReplicaDialer } from "./replica-dialer.ts";
 
@@ -52,8 +54,7 @@ describe("the delay before each attempt", () => {
     const made = new ReplicaDialer(
       io,
       new Prng(seed),
-      1,
-      { host: "127.0.0.1", port: 3001 },
+      new PeerAddress({ host: "127.0.0.1", port: 3001 }, systemNames),
       (socket) => connected.push(socket),
       () => {},
     );
@@ -75,7 +76,6 @@ describe("the delay before each attempt", () => {
     for (let seed = 0; seed < 400; seed += 1) {
       const { io, dialer: made } = dialer(seed);
       let tick = 0;
-      made.schedule(0);
       for (let n = 0; n < most.length; n += 1) {
         const at = attempt(io, made, tick);
         const delay = at - tick;
@@ -93,36 +93,31 @@ describe("the delay before each attempt", () => {
     });
   });
 
-  test("is short again once bytes have arrived, not merely for a connection", () => {
+  test("is short again once the replica has answered, not merely for a connection", () => {
     const { io, dialer: made, connected } = dialer(3);
     let tick = 0;
-    made.schedule(0);
     let longest = 0;
     for (let round = 0; round < 40; round += 1) {
       const at = attempt(io, made, tick);
       longest = Math.max(longest, at - tick);
       tick = at;
       io.finish(40 + round);
-      made.schedule(tick); // The connection was lost without a byte.
     }
     expect(connected.length).toBe(40);
     expect(longest).toBeGreaterThan(60);
     for (let round = 0; round < 40; round += 1) {
       tick = attempt(io, made, tick);
       io.finish(1);
-      made.onBytes();
-      made.schedule(tick);
+      made.onAnswered();
       const next = attempt(io, made, tick);
       expect(next - tick).toBeLessThanOrEqual(10);
       tick = next;
       io.finish(1);
-      made.schedule(tick);
     }
   });
 
   test("an attempt without an answer is given up once, and followed by another", () => {
     const { io, dialer: made, connected } = dialer(5);
-    made.schedule(0);
     let tick = attempt(io, made, 0);
     for (let round = 1; round <= 3; round += 1) {
       const from = tick;
@@ -135,22 +130,18 @@ describe("the delay before each attempt", () => {
       tick = attempt(io, made, tick);
     }
     io.finish(44);
-    for (let after = 0; after < 1000; after += 1) made.tick(tick + after);
+    made.rest();
     expect(io.canceled).toBe(3);
     expect(connected).toEqual([44]);
   });
 
   test("a dial that succeeds after the stop is closed", () => {
     const { io, dialer: made, connected } = dialer(4);
-    made.schedule(0);
     attempt(io, made, 0);
-    made.stop();
+    made.rest();
     expect(io.canceled).toBe(1);
     io.finish(77);
     expect(io.closed).toEqual([77]);
     expect(connected).toEqual([]);
-    made.schedule(1);
-    for (let tick = 0; tick < 1000; tick += 1) made.tick(tick);
-    expect(io.connects.length).toBe(0);
   });
 });

@@ -1,22 +1,16 @@
 /**
- * Keeps trying to connect to one replica, and is idle while a connection exists. Every attempt, including the first,
- * follows the delay of docs/protocol/wire.md §1: 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts the
- * attempts since bytes last arrived from that replica.
+ * Dials one replica again and again (dial/dial.ts), for as long as its owner needs a connection. Every dial, including
+ * the first, follows the delay of docs/protocol/wire.md §1: 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts
+ * the dials since that replica last answered.
  *
  * A slow attempt is abandoned for a new one. When the network drops packets, the kernel retransmits at growing
  * intervals, so the longer an outage lasts, the later an old attempt would notice its end.
  */
-import { assert } from "../core/assert.ts";
 import { tickMs } from "../core/limits.ts";
 import type { Prng } from "../core/prng.ts";
-import { Completion, type SocketHandle, type SocketIo } from "../io/io.ts";
-
-/** Where a replica listens. Read before each attempt: it may have moved. */
-export interface ReplicaAddress {
-  /** An IPv4 or IPv6 address; attempts with any other text fail. */
-  readonly host: string;
-  readonly port: number;
-}
+import { Dial } from "../dial/dial.ts";
+import type { PeerAddress } from "../dial/peer-address.ts";
+import { Completion, Errno, type SocketHandle, type SocketIo } from "../io/io.ts";
 
 const delayMsMin = 50;
 const delayMsJitterMax = 950;
@@ -25,92 +19,92 @@ const doublingsMax = 5;
 /** Timeout of one attempt. Ticks: 3 s. */
 export const connectTicksMax = 300;
 
+/** A negative errno for each address that was tried. Empty if the name has no address. */
+export type DialFailures = ReadonlyMap<string, number>;
+
 export class ReplicaDialer {
-  readonly replica: number;
-  private readonly io: SocketIo;
-  private readonly random: Prng;
-  private readonly address: ReplicaAddress;
-  private readonly onConnected: (socket: SocketHandle) => void;
-  private readonly onFailed: (error: number) => void;
-  private readonly connectCompletion: Completion;
-  private readonly closeCompletion: Completion;
-  private attempts = 0;
-  /** Tick of the next attempt; −1 while connecting or connected. */
+  private dial: Dial<number> | null = null;
+  /** The attempts that are neither over nor cancelled, each with the tick of its timeout. */
+  private readonly attempts = new Map<Completion, number>();
+  private dials = 0;
+  /** Tick of the next dial; −1 while none is planned. */
   private dueTick = -1;
-  /** Tick at which the current attempt times out; −1 if there is none, or it was already cancelled. */
-  private giveUpTick = -1;
-  private stopped = false;
   private ticks = 0;
 
   constructor(
-    io: SocketIo,
-    random: Prng,
-    replica: number,
-    address: ReplicaAddress,
-    onConnected: (socket: SocketHandle) => void,
-    onFailed: (error: number) => void,
-  ) {
-    this.io = io;
-    this.random = random;
-    this.replica = replica;
-    this.address = address;
-    this.onConnected = onConnected;
-    this.onFailed = onFailed;
-    this.connectCompletion = new Completion((completion) => this.onDone(completion.result));
-    this.closeCompletion = new Completion(() => {});
-  }
+    private readonly io: SocketIo,
+    private readonly random: Prng,
+    private readonly address: PeerAddress,
+    private readonly onConnected: (socket: SocketHandle, host: string) => void,
+    private readonly onFailed: (failures: DialFailures) => void,
+  ) {}
 
-  /** There is no connection: try after the delay, unless stopped. */
-  schedule(ticks: number): void {
-    assert(this.dueTick === -1, "an attempt is scheduled once");
-    assert(!this.connectCompletion.busy, "one attempt at a time");
-    if (this.stopped) return;
-    const jitter = Math.min(
-      delayMsJitterMax,
-      delayMsMin * 2 ** Math.min(this.attempts, doublingsMax),
-    );
-    const delayMs = delayMsMin + this.random.below(jitter + 1);
-    this.dueTick = ticks + Math.ceil(delayMs / tickMs);
-  }
-
-  /** @param isConnected - If the other side has dialled, the next attempt waits until that connection ends. */
-  tick(ticks: number, isConnected = false): void {
+  /** In every tick in which a connection is needed. */
+  tick(ticks: number): void {
     this.ticks = ticks;
-    if (this.giveUpTick !== -1 && ticks >= this.giveUpTick) this.giveUp();
-    if (this.dueTick === -1 || ticks < this.dueTick || isConnected) return;
+    if (this.dial !== null) {
+      for (const [attempt, timeoutTick] of this.attempts) {
+        if (ticks >= timeoutTick) this.cancel(attempt);
+      }
+      this.dial.tick(tickMs);
+    } else if (this.dueTick === -1) {
+      const jitter = Math.min(
+        delayMsJitterMax,
+        delayMsMin * 2 ** Math.min(this.dials, doublingsMax),
+      );
+      // The need arose during the last tick.
+      this.dueTick = ticks - 1 + Math.ceil((delayMsMin + this.random.below(jitter + 1)) / tickMs);
+    } else if (ticks >= this.dueTick) {
+      this.begin();
+    }
+  }
+
+  /** No connection is needed. A socket that connects all the same is closed. */
+  rest(): void {
+    this.dial?.cancel();
+    this.dial = null;
     this.dueTick = -1;
-    this.attempts += 1;
-    this.giveUpTick = ticks + connectTicksMax;
-    this.io.connect(this.connectCompletion, this.address.host, this.address.port);
   }
 
   /** The replica is alive: resets the backoff, so that the next reconnect is quick. */
-  onBytes(): void {
-    this.attempts = 0;
+  onAnswered(): void {
+    this.dials = 0;
   }
 
-  stop(): void {
-    this.stopped = true;
+  private begin(): void {
     this.dueTick = -1;
-    if (this.giveUpTick !== -1) this.giveUp();
+    this.dials += 1;
+    const dial: Dial<number> = new Dial(this.address, {
+      connect: (host) => this.connect(dial, host),
+      onFailed: (failures) => {
+        this.dial = null;
+        // A timeout is pause enough.
+        if ([...failures.values()].includes(Errno.timedOut)) this.dials = 0;
+        this.onFailed(failures);
+      },
+    });
+    this.dial = dial;
+    dial.start();
   }
 
-  private giveUp(): void {
-    this.giveUpTick = -1;
-    this.io.cancelConnect(this.connectCompletion);
+  private connect(dial: Dial<number>, host: string): () => void {
+    const attempt = new Completion(({ result }) => {
+      this.attempts.delete(attempt);
+      if (result < 0) {
+        dial.failed(host, result === Errno.canceled ? Errno.timedOut : result);
+      } else if (dial.connected(host)) {
+        this.dial = null;
+        this.onConnected(result, host);
+      } else {
+        this.io.closeSocket(new Completion(() => {}), result);
+      }
+    });
+    this.attempts.set(attempt, this.ticks + connectTicksMax);
+    this.io.connect(attempt, host, this.address.port);
+    return () => this.cancel(attempt);
   }
 
-  private onDone(result: number): void {
-    this.giveUpTick = -1;
-    if (this.stopped) {
-      if (result >= 0) this.io.closeSocket(this.closeCompletion, result);
-      return;
-    }
-    if (result >= 0) {
-      this.onConnected(result);
-    } else {
-      this.onFailed(result);
-      this.schedule(this.ticks);
-    }
+  private cancel(attempt: Completion): void {
+    if (this.attempts.delete(attempt)) this.io.cancelConnect(attempt);
   }
 }

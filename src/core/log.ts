@@ -56,6 +56,7 @@ export const logCodes = [
   "log_suppressed",
   "memory_low",
   "metrics_failed",
+  "name_loopback",
   "name_unresolved",
   "no_quorum",
   "open_files_low",

@@ -244,6 +244,7 @@ export const Errno = {
   quotaExceeded: -122,
   canceled: -125,
   connectionReset: -104,
+  timedOut: -110,
   connectionRefused: -111,
   addressInUse: -98,
 } as const;

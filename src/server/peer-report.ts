@@ -6,11 +6,14 @@
  * logged every minute.
  */
 
+import { CloseCause } from "../bus/causes.ts";
+import type { Connection } from "../bus/connection.ts";
+import type { DialFailures } from "../bus/replica-dialer.ts";
 import { errorWithRemedy } from "../bus/shortage-remedy.ts";
 import { quorumsFor } from "../consensus/membership/quorums.ts";
 import type { Log } from "../core/log.ts";
-import { formatAddress } from "../wire/addresses.ts";
-import type { NamedAddress } from "./replica-addresses.ts";
+import type { PeerAddress } from "../dial/peer-address.ts";
+import { Errno } from "../io/io.ts";
 
 /** Shorter outages, as when replicas start together or one restarts, are not logged. Ticks of 10 ms: 5 s. */
 const patienceTicks = 500;
@@ -24,7 +27,8 @@ interface PeerReportOptions {
   /** Voting replicas. */
   readonly replicaCount: number;
   /** Addresses of the replicas, by index. Those of standbys may follow. */
-  readonly addresses: readonly NamedAddress[];
+  readonly addresses: readonly PeerAddress[];
+  /** Whether it has a connection on which it has spoken. */
   readonly isConnected: (replica: number) => boolean;
   /** Whether that replica has answered a ping within 3 s. */
   readonly isHeard: (replica: number) => boolean;
@@ -39,6 +43,9 @@ export class PeerReport {
   /** By replica: for how many ticks it has been connected without being heard. */
   private readonly unheardTicks: number[];
   private tooFewTicks = 0;
+  private advice =
+    "Start the others, or check that all have the same --addresses. If this replica has moved, start it with " +
+    "--new-address; if a copy of its file runs elsewhere, stop this process and retire its file";
 
   constructor(private readonly options: PeerReportOptions) {
     this.missingTicks = Array.from({ length: options.replicaCount }, () => 0);
@@ -46,10 +53,20 @@ export class PeerReport {
     this.reasons = Array.from({ length: options.replicaCount }, () => "");
   }
 
-  /** @param error - A negative errno, or null if the replica's name has no address yet. */
-  onDialFailed(replica: number, error: number | null): void {
-    if (replica >= this.reasons.length) return;
-    this.reasons[replica] = error === null ? "its name does not resolve" : errorWithRemedy(error);
+  onDialFailed(replica: number, failures: DialFailures): void {
+    const texts = [...failures].map(([host, error]) =>
+      failures.size === 1 ? dialText(error) : `at ${host}, ${dialText(error)}`,
+    );
+    if (replica < this.reasons.length) this.reasons[replica] = texts.join("; ");
+  }
+
+  onUnanswered({ replica, stated }: Connection, cause: number): void {
+    if (replica < this.reasons.length) this.reasons[replica] = strangerText(cause, stated.replica);
+  }
+
+  /** Names the known reason why the others cannot connect. */
+  blame(text: string): void {
+    this.advice = text;
   }
 
   /** Every 10 ms. */
@@ -99,11 +116,12 @@ export class PeerReport {
 
   private missingText(peer: number): string {
     const { replica, addresses } = this.options;
-    const { host, port } = addresses[peer]!;
-    const name = `replica ${peer} (${formatAddress(host, port)})`;
+    const address = addresses[peer]!;
+    const name = `replica ${peer} (${address.text})`;
     // The replica with the lower index opens the connection.
     if (peer < replica) return `${name} has not connected to this one`;
-    return `no connection to ${name}: ${this.reasons[peer] || "no answer"}`;
+    const reason = address.name.hosts.length === 0 ? address.unresolved : this.reasons[peer];
+    return `no connection to ${name}: ${reason || "no answer"}${address.note()}`;
   }
 
   private count(connected: number): void {
@@ -121,10 +139,22 @@ export class PeerReport {
     log(
       "error",
       `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, but ` +
-        `${needed} replicas are needed to elect a primary: requests may have to wait. Start the ` +
-        "others, or check that all have the same --addresses. If this replica has moved, start it with " +
-        "--new-address; if a copy of its file runs elsewhere, stop this process and retire its file",
+        `${needed} replicas are needed to elect a primary: requests may have to wait. ${this.advice}`,
       "no_quorum",
     );
   }
+}
+
+function dialText(error: number): string {
+  if (error === Errno.protocol) return "the TLS handshake failed";
+  if (error !== Errno.timedOut) return errorWithRemedy(error);
+  return "the attempt timed out, so its machine is down or the network drops packets, perhaps only large ones";
+}
+
+/** @param stated - The index that the other end has given, or −1. */
+function strangerText(cause: number, stated: number): string {
+  if (cause === CloseCause.cluster) return "another cluster answers at that address";
+  if (cause === CloseCause.headerChecksum) return "another program answers at that address";
+  if (stated !== -1) return `replica ${stated} answers at that address`;
+  return "something accepts connections at that address, but does not answer as that replica";
 }

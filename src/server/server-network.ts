@@ -1,5 +1,5 @@
 /**
- * A replica's place in the network: the message bus, the address that it listens on, and the replicas that it dials.
+ * A replica's place in the network: the message bus, the addresses that it listens on, and the replicas that it dials.
  */
 
 import type { Connection } from "../bus/connection.ts";
@@ -11,18 +11,20 @@ import type { Counters } from "../core/counters.ts";
 import { metricsConnectionsMax } from "../core/limits.ts";
 import type { Log } from "../core/log.ts";
 import { u64ReadNumber } from "../core/u128.ts";
-import { Completion, type Io } from "../io/io.ts";
+import { systemNames } from "../dial/names.ts";
+import { PeerAddress } from "../dial/peer-address.ts";
+import { Completion, type Io, type SocketHandle } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
-import { formatAddress } from "../wire/addresses.ts";
+import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { backupHeader, Topic } from "../wire/backup-message.ts";
 import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
 import type { BackupSource } from "./backup-source/backup-source.ts";
 import { connectionsMaxFor, connectionsSpare } from "./compose.ts";
+import { awaitOwnName, checkForLoopback } from "./own-address.ts";
 import { PeerReport } from "./peer-report.ts";
-import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
 import type { ServerOptions } from "./server-options.ts";
 import type { Protection } from "./server-security.ts";
@@ -33,6 +35,9 @@ const largeReceivesMax = 8;
 const smallReserve = 16;
 const largeReserve = 10;
 
+/** A name may have addresses that this machine lacks, as where IPv6 is switched off. */
+const foreignCodes = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EINVAL"];
+
 interface ServerNetworkOptions {
   readonly server: ServerOptions;
   readonly io: Io;
@@ -40,6 +45,14 @@ interface ServerNetworkOptions {
   /** Whether a stop was requested. */
   readonly isStopping: () => boolean;
   readonly onFatal: (text: string) => void;
+}
+
+/** Where a replica listens. */
+interface Bound {
+  port: number;
+  readonly hosts: string[];
+  /** The other addresses of its name, each with its error. */
+  readonly skipped: string[];
 }
 
 /** What the bus needs from the replica. */
@@ -59,11 +72,11 @@ interface BusOwner {
 
 export class ServerNetwork {
   /** Addresses of the replicas, then of the standbys. */
-  readonly members: readonly NamedAddress[];
+  readonly members: readonly SocketAddress[];
   /** Null until there is a bus. */
   status: StatusPort | null = null;
   private readonly options: ServerNetworkOptions;
-  private readonly addresses: ReplicaAddresses;
+  private readonly addresses: readonly PeerAddress[];
   private bus: MessageBus | null = null;
   /** Null without TLS. */
   private protection: Protection | null = null;
@@ -75,7 +88,7 @@ export class ServerNetwork {
     const { addresses, standbys } = options.server;
     this.options = options;
     this.members = [...addresses, ...standbys];
-    this.addresses = new ReplicaAddresses(this.members);
+    this.addresses = this.members.map((member) => new PeerAddress(member, systemNames));
   }
 
   createBus(format: FormatOptions, owner: BusOwner): MessageBus {
@@ -115,10 +128,8 @@ export class ServerNetwork {
         hasSession: owner.hasSession,
         onReplicaConnected: (peer) => replica().onPeerConnected(peer),
         onReplicaLost: (peer) => replica().onPeerLost(peer),
-        onDialFailed: (peer, error) => {
-          this.addresses.refresh(peer);
-          this.peerReport?.onDialFailed(peer, this.addresses.isResolved(peer) ? error : null);
-        },
+        onDialFailed: (peer, failures) => this.peerReport?.onDialFailed(peer, failures),
+        onUnanswered: (connection, cause) => this.peerReport?.onUnanswered(connection, cause),
       },
       {
         cluster: format.cluster,
@@ -210,110 +221,150 @@ export class ServerNetwork {
       onFree();
       return;
     }
-    this.withHost(replica, (host) => {
-      const tried = this.tryToListen(replica, 1, host, () => io.sockets.listen(host, port));
-      if (tried !== null) io.sockets.closeSocket(new Completion(onFree), tried.listener);
+    this.withName(replica, () => {
+      const listeners: SocketHandle[] = [];
+      const bound = this.bind(replica, 1, (host) => {
+        listeners.push(io.sockets.listen(host, port).listener);
+        return port;
+      });
+      const closeNext = (): void => {
+        const listener = listeners.pop();
+        if (listener === undefined) onFree();
+        else io.sockets.closeSocket(new Completion(closeNext), listener);
+      };
+      if (bound !== null) closeNext();
     });
   }
 
-  /** Resolves this replica's address, listens on it, and dials the other replicas. */
+  /** Resolves this replica's name, listens on its addresses, and dials the other replicas. */
   listen(replica: Replica, onListening: (host: string, port: number) => void): void {
-    this.withHost(replica.replica, (host) => this.listenOn(replica, host, onListening));
+    this.withName(replica.replica, () => this.listenOn(replica, onListening));
   }
 
-  private withHost(replica: number, onHost: (host: string) => void): void {
+  private withName(replica: number, onKnown: () => void): void {
     const { log, isStopping, onFatal } = this.options;
-    const onDone = (host: string | null, code: string): void => {
+    const { name } = this.addresses[replica]!;
+    const warn = (text: string): void => log("warn", text, "name_unresolved");
+    awaitOwnName(name, { log: warn, isOver: isStopping }, () => {
       if (isStopping()) return;
-      if (host !== null) {
-        onHost(host);
+      if (name.hosts.length > 0) {
+        onKnown();
         return;
       }
-      const name = this.members[replica]!.host;
       onFatal(
-        `the name '${name}' of this replica's address cannot be looked up (${code}); check ` +
+        `the name '${name.text}' of this replica's address cannot be looked up (${name.failure}); check ` +
           "that this machine can resolve it, or give its IP address.",
       );
-    };
-    this.addresses.resolve(replica, onDone, {
-      log: (text) => log("warn", text, "name_unresolved"),
-      isOver: isStopping,
     });
   }
 
-  /** Returns null after a failure, which it has already reported. */
-  private tryToListen<T>(
+  /**
+   * Listens on every address of this replica's name that the machine has. Only the first of them is required.
+   * @param listen - Returns the port.
+   * @returns Null after a failure, which it has already reported.
+   */
+  private bind(
+    replica: number,
+    replicaCount: number,
+    listen: (host: string, port: number) => number,
+  ): Bound | null {
+    const { name, port } = this.addresses[replica]!;
+    const bound: Bound = { port, hosts: [], skipped: [] };
+    let failure = "";
+    for (const host of name.hosts) {
+      try {
+        bound.port = listen(host, bound.port);
+        bound.hosts.push(host);
+      } catch (error) {
+        const { code = String(error), plain = false } = error as { code?: string; plain?: boolean };
+        bound.skipped.push(`${formatAddress(host, bound.port)} (${code})`);
+        failure = this.listenFailure(replica, replicaCount, host, code, plain);
+        if (bound.hosts.length === 0 && (plain || !foreignCodes.includes(code))) break;
+      }
+    }
+    if (bound.hosts.length > 0) return bound;
+    this.options.onFatal(failure);
+    return null;
+  }
+
+  private listenFailure(
     replica: number,
     replicaCount: number,
     host: string,
-    listen: () => T,
-  ): T | null {
-    try {
-      return listen();
-    } catch (error) {
-      const code = (error as { code?: string }).code ?? String(error);
-      const remedy = `choose another address${code === "EADDRINUSE" ? " or stop the process that uses it" : ""}`;
-      const plain = this.options.server.security?.plain;
-      if (plain && (error as { plain?: boolean }).plain === true) {
-        const address = formatAddress(plain.host, plain.port);
-        this.options.onFatal(`--plain: cannot listen on ${address} (${code}); ${remedy}.`);
-        return null;
-      }
-      const place =
-        replicaCount === 1
-          ? ""
-          : `, the address of replica ${replica}, which this data file belongs to`;
-      const doubt =
-        replicaCount === 1
-          ? ""
-          : `; if this machine is another replica, it has the wrong data file, or --addresses is in the wrong order`;
-      const address = formatAddress(host, this.members[replica]!.port);
-      this.options.onFatal(`cannot listen on ${address} (${code})${place}; ${remedy}${doubt}.`);
-      return null;
-    }
+    code: string,
+    isPlain: boolean,
+  ): string {
+    const remedy = `choose another address${code === "EADDRINUSE" ? " or stop the process that uses it" : ""}`;
+    const plain = this.options.server.security?.plain;
+    if (plain && isPlain)
+      return `--plain: cannot listen on ${formatAddress(plain.host, plain.port)} (${code}); ${remedy}.`;
+    const { name, port } = this.addresses[replica]!;
+    const what = `cannot listen on ${formatAddress(host, port)} (${code})`;
+    const isOutdated = !name.isNumeric && code === "EADDRNOTAVAIL";
+    const advice = isOutdated
+      ? `point the name '${name.text}' at this machine, or ${remedy}`
+      : remedy;
+    if (replicaCount === 1) return `${what}; ${advice}.`;
+    return (
+      `${what}, the address of replica ${replica}, which this data file belongs to; ${advice}; if this machine ` +
+      "is another replica, it has the wrong data file, or --addresses is in the wrong order."
+    );
   }
 
-  private listenOn(
-    own: Replica,
-    host: string,
-    onListening: (host: string, port: number) => void,
-  ): void {
+  private listenOn(own: Replica, onListening: (host: string, port: number) => void): void {
     const { log } = this.options;
     const { replica, replicaCount, watch } = own;
     const bus = this.bus!;
-    const port = this.tryToListen(replica, replicaCount, host, () =>
-      bus.listen(host, this.members[replica]!.port),
-    );
-    if (port === null) return;
-    if (this.options.server.reopened !== true) this.announce(host, port);
+    const bound = this.bind(replica, replicaCount, (host, port) => bus.listen(host, port));
+    if (bound === null) return;
+    if (this.options.server.reopened !== true) this.announce(bound);
     if (replicaCount > 1) {
       log(
         "info",
         `this is ${own.isStandby ? "standby" : "replica"} ${replica} in a cluster of ${replicaCount}`,
       );
-      bus.dialReplicas(this.addresses.list);
+      bus.dialReplicas(this.members);
       this.peerReport = new PeerReport({
         replica,
         replicaCount,
-        addresses: this.members,
-        isConnected: (peer) => bus.isReplicaConnected(peer),
+        addresses: this.addresses,
+        isConnected: (peer) => {
+          const connection = bus.connectionTo(peer);
+          return connection !== null && (connection.answered || !connection.dialled);
+        },
         // An opening replica may be too busy to listen, and a peer that is ignored has been reported already.
         isHeard: (peer) =>
           own.status === Status.recovering || watch.isForeign(peer) || watch.answersPings(peer),
         log,
       });
     }
-    onListening(host, port);
+    if (this.options.server.reopened !== true) this.checkOwnName(replica, bound.port);
+    onListening(bound.hosts[0]!, bound.port);
   }
 
-  private announce(host: string, port: number): void {
+  private checkOwnName(replica: number, port: number): void {
+    const names = this.addresses.map(({ name }) => name);
+    const peers = names.toSpliced(replica, 1);
+    checkForLoopback(names[replica]!, port, peers, (text) => {
+      this.options.log(peers.length > 0 ? "error" : "warn", text, "name_loopback");
+      this.peerReport?.blame(text);
+    });
+  }
+
+  private announce({ hosts, port, skipped }: Bound): void {
     const { log, server } = this.options;
     const { protection } = this;
+    for (const host of hosts.slice(1))
+      log("info", `also reachable at ${formatAddress(host, port)}`);
+    for (const address of skipped) log("info", `not reachable at ${address}`);
     if (protection === null) {
-      if (isLoopback(host)) return;
+      const open = hosts
+        .filter((host) => !isLoopback(host))
+        .map((host) => formatAddress(host, port));
+      if (open.length === 0) return;
       log(
         "warn",
-        `anyone who reaches ${formatAddress(host, port)} can move money, because TLS is off; ` +
+        `anyone who reaches ${open.join(" or ")} can move money, because TLS is off; ` +
           "add --tls-cert, --tls-key and --tls-ca, or keep the port behind a firewall",
         "access_open",
       );

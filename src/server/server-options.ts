@@ -9,7 +9,7 @@ import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { Log } from "../core/log.ts";
 import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../io/locks/lock-patience.ts";
-import type { NamedAddress } from "./replica-addresses.ts";
+import type { SocketAddress } from "../wire/addresses.ts";
 import type { ServerSecurity } from "./server-security.ts";
 import type { SteadyClock } from "./steady-clock.ts";
 
@@ -19,9 +19,9 @@ export interface ServerOptions {
    * Addresses of all replicas, by index; this replica listens on its own. Port 0 picks a free port, and is allowed only
    * in a cluster of one.
    */
-  readonly addresses: readonly NamedAddress[];
+  readonly addresses: readonly SocketAddress[];
   /** Addresses of all standbys, by index. */
-  readonly standbys: readonly NamedAddress[];
+  readonly standbys: readonly SocketAddress[];
   /** See `MessageBusOptions`. */
   readonly hasNewAddress?: boolean;
   readonly backend: "auto" | "uring" | "portable";

@@ -7,8 +7,10 @@ import { sendQueueReplicaMax } from "../../src/bus/send-queue.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
-import { hex } from "../wire/bytes.ts";
-import { BusHarness, internal, ping } from "./bus-harness.ts";
+import { Introduction, writeIntroduction } from "../../src/wire/introduction.ts";
+import { FakeNames } from "../support/fake-names.ts";
+import { frameOf, hex } from "../wire/bytes.ts";
+import { BusHarness, cluster, internal, ping } from "./bus-harness.ts";
 import { FakeIo } from "./fake-io.ts";
 
 const hosts = [3001, 3002, 3003].map((port) => ({ host: "127.0.0.1", port }));
@@ -42,15 +44,6 @@ function run(harnesses: BusHarness[], ticks: number): void {
   }
 }
 
-/** The dialled side learns who dials from the first message. */
-function introduce(harnesses: BusHarness[]): void {
-  harnesses.forEach((harness, own) => {
-    for (let to = own + 1; to < harnesses.length; to += 1) {
-      if (harness.bus.isReplicaConnected(to)) send(harness, to, own, 0);
-    }
-  });
-}
-
 /** All say something to all: who is not heard for long is taken for gone. */
 function greet(harnesses: BusHarness[]): void {
   harnesses.forEach((harness, own) => {
@@ -61,6 +54,28 @@ function greet(harnesses: BusHarness[]): void {
   run(harnesses, 50);
 }
 
+/** Time passes while each speaks twice a second on every connection that it has, as running replicas do. */
+function live(harnesses: BusHarness[], ticks: number, mute: BusHarness[] = []): void {
+  for (let left = ticks; left > 0; left -= 50) {
+    for (const harness of harnesses) {
+      for (const to of hosts.keys())
+        if (harness.bus.isReplicaConnected(to))
+          send(harness, to, harness.bus["options"].replica, 0);
+    }
+    run([...harnesses, ...mute], 50);
+  }
+}
+
+function connectedReplicas(io: FakeIo): BusHarness[] {
+  const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
+  live(harnesses, 200);
+  return harnesses;
+}
+
+/** What was delivered, without heartbeats. */
+const preparesAt = ({ delivered }: BusHarness): string[] =>
+  delivered.filter((one) => one.length > 512);
+
 describe("a replica at a new address", () => {
   function movedTo(io: FakeIo, port: number, seed = 0): BusHarness {
     const bus = { replica: 2, replicaCount: 3, hasNewAddress: true };
@@ -68,17 +83,6 @@ describe("a replica at a new address", () => {
     harness.answer = false;
     harness.bus.dialReplicas(hosts);
     return harness;
-  }
-
-  /** All speak on every connection that they have. A fourth is another replica 2. */
-  function talk(harnesses: BusHarness[]): void {
-    for (let round = 0; round < 20; round += 1) {
-      harnesses.forEach((harness, at) => {
-        for (const to of hosts.keys())
-          if (harness.bus.isReplicaConnected(to)) send(harness, to, Math.min(at, 2), 0);
-      });
-      run(harnesses, 50);
-    }
   }
 
   test.each([
@@ -89,9 +93,9 @@ describe("a replica at a new address", () => {
       const io = new FakeIo(new Prng(seed));
       const all = [replicaOf(io, 0, seed), replicaOf(io, 1, seed), movedTo(io, port, seed)];
       const dials = () => all.map(({ bus }) => bus.counters.dialled + bus.counters.dialsFailed);
-      talk(all);
+      live(all, 1000);
       const before = dials();
-      talk(all);
+      live(all, 1000);
       greet(all);
       expect(dials()).toEqual(before);
       expect(io.handlesOpen).toBe(3 + 6);
@@ -102,9 +106,9 @@ describe("a replica at a new address", () => {
   test("does not displace a process that still answers at the old one", () => {
     const io = new FakeIo(new Prng(1));
     const all = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    talk(all);
+    live(all, 1000);
     all.push(movedTo(io, 3009));
-    talk(all);
+    live(all, 1000);
     expect(all[0]!.bus.counters.closes[CloseCause.peerContradiction]).toBeGreaterThan(0);
     expect(all[0]!.lines).toEqual([
       expect.stringMatching(
@@ -120,10 +124,7 @@ describe("a replica at a new address", () => {
 describe("three replicas", () => {
   test("find each other, whichever starts first, and talk both ways", () => {
     const io = new FakeIo(new Prng(5));
-    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    run(harnesses, 250);
-    introduce(harnesses);
-    run(harnesses, 50);
+    const harnesses = connectedReplicas(io);
     for (let own = 0; own < 3; own += 1) {
       for (let to = 0; to < 3; to += 1) {
         if (own === to) continue;
@@ -131,8 +132,8 @@ describe("three replicas", () => {
         greet(harnesses);
         harnesses[to]!.delivered.length = 0;
         const sent = [send(harnesses[own]!, to, own, 40_000), send(harnesses[own]!, to, own, 9)];
-        run(harnesses, 300);
-        expect(harnesses[to]!.delivered).toEqual(sent);
+        live(harnesses, 300);
+        expect(preparesAt(harnesses[to]!)).toEqual(sent);
       }
     }
     // One connection per pair.
@@ -144,10 +145,7 @@ describe("three replicas", () => {
   test("a queue holds a limited number of messages for a replica", () => {
     const io = new FakeIo(new Prng(6));
     io.capacity = 1024;
-    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    run(harnesses, 250);
-    introduce(harnesses);
-    run(harnesses, 50);
+    const harnesses = connectedReplicas(io);
     harnesses[1]!.delivered.length = 0;
     const frame = internal(Command.prepare, 0, 10_000);
     const message = harnesses[0]!.pool.get(frame.bytes.length)!;
@@ -159,7 +157,7 @@ describe("three replicas", () => {
     harnesses[0]!.pool.unref(message);
     while (harnesses[1]!.delivered.length < sendQueueReplicaMax) {
       send(harnesses[1]!, 0, 1, 0);
-      run(harnesses, 500);
+      run(harnesses, 100);
     }
     expect(harnesses[1]!.delivered.length).toBe(sendQueueReplicaMax);
     for (const harness of harnesses) harness.close();
@@ -167,10 +165,7 @@ describe("three replicas", () => {
 
   test("one that restarts is dialled again", () => {
     const io = new FakeIo(new Prng(7));
-    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    run(harnesses, 250);
-    introduce(harnesses);
-    run(harnesses, 50);
+    const harnesses = connectedReplicas(io);
     for (let round = 1; round <= 5; round += 1) {
       const restarted = round % 3;
       harnesses[restarted]!.close();
@@ -181,11 +176,9 @@ describe("three replicas", () => {
         expect(other.lost.pop()).toBe(restarted);
         expect(other.lost).toEqual([]);
       }
-      run(others, 300);
+      live(others, 300);
       harnesses[restarted] = replicaOf(io, restarted, round);
-      run(harnesses, 300);
-      introduce(harnesses);
-      run(harnesses, 50);
+      live(harnesses, 350);
       for (const other of others) expect(other.bus.isReplicaConnected(restarted)).toBe(true);
     }
     expect(harnesses[0]!.bus.counters.dialsFailed).toBeGreaterThan(1);
@@ -208,34 +201,79 @@ describe("three replicas", () => {
     expect(io.handlesOpen).toBe(0);
   });
 
-  test("one that falls silent is given up, and dialled again", () => {
+  test("one that answers nothing keeps its connection for ten seconds, and is then dialled again", () => {
     const io = new FakeIo(new Prng(14));
-    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
-    run(harnesses, 250);
-    introduce(harnesses);
-    run(harnesses, 50);
-    const lost = (): number[][] => harnesses.map((harness) => [...harness.lost]);
-    for (let round = 0; round < 30; round += 1) {
-      greet(harnesses);
-      run(harnesses, 500);
-    }
-    expect(lost()).toEqual([[], [], []]);
-    // Replica 1 goes on to take what it is sent.
-    for (let round = 0; round < 3; round += 1) {
-      for (const from of [0, 2]) {
-        for (const to of [0, 1, 2]) {
-          const reached = to !== from && harnesses[from]!.bus.isReplicaConnected(to);
-          if (reached) send(harnesses[from]!, to, from, 0);
-        }
-      }
-      run(harnesses, 300);
-    }
-    expect(lost().map((replicas) => replicas.length)).toEqual([1, 2, 1]);
+    const harnesses = connectedReplicas(io);
+    const [first, busy, last] = harnesses as [BusHarness, BusHarness, BusHarness];
+    live(harnesses, 3000);
+    busy.bus.sendOn = () => true;
+    live([first, last], 900, [busy]);
+    expect(harnesses.map(({ lost }) => lost)).toEqual([[], [], []]);
+    live([first, last], 150, [busy]);
+    expect(harnesses.map(({ lost }) => lost.length)).toEqual([1, 2, 1]);
     const unheard = harnesses.map(({ bus }) => bus.counters.closes[CloseCause.unheard]);
     expect(unheard).toEqual([1, 0, 1]);
-    run(harnesses, 200);
-    expect(harnesses[0]!.bus.isReplicaConnected(1)).toBe(true);
+    live([first, last], 200, [busy]);
+    expect(first.bus.isReplicaConnected(1)).toBe(true);
     for (const harness of harnesses) harness.close();
+    expect(io.handlesOpen).toBe(0);
+  });
+
+  test("a silent connection is replaced as soon as its replica answers on another", () => {
+    const io = new FakeIo(new Prng(15));
+    const harnesses = connectedReplicas(io);
+    const dead = harnesses[1]!.bus.connectionTo(0)!;
+    const { generation } = dead;
+    const sendOn = dead.send.bind(dead);
+    dead.send = (message) => dead.generation === generation || sendOn(message);
+    live(harnesses, 300);
+    expect(harnesses[0]!.lost).toEqual([1]);
+    live(harnesses, 1500);
+    expect(harnesses[0]!.lost).toEqual([1]);
+    expect(io.handlesOpen).toBe(3 + 6);
+    for (const harness of harnesses) harness.close();
+  });
+
+  test("a link that needs many seconds for one chunk of a message is not silent", () => {
+    const io = new FakeIo(new Prng(16));
+    io.capacity = 512;
+    const [lower, upper] = [replicaOf(io, 0), replicaOf(io, 1)];
+    live([lower, upper], 200);
+    const sent = send(upper, 0, 1, 100_000);
+    live([lower, upper], 300);
+    expect(preparesAt(lower)).toEqual([]);
+    live([lower, upper], 900);
+    expect(lower.lost).toEqual([]);
+    expect(preparesAt(lower)).toEqual([sent]);
+    for (const harness of [lower, upper]) harness.close();
+  });
+
+  test("a dial that reaches the wrong replica leaves that replica's connection alone", () => {
+    const io = new FakeIo(new Prng(17));
+    const lower = new BusHarness({ io, port: 3001, bus: { replica: 0, replicaCount: 3 } });
+    lower.bus.dialReplicas([hosts[0]!, hosts[2]!, hosts[2]!]);
+    lower.onReplica = (replica) => send(lower, replica, 0, 0);
+    const upper = replicaOf(io, 2);
+    live([lower, upper], 1000);
+    expect(lower.bus.counters.closes[CloseCause.peerContradiction]).toBeGreaterThan(5);
+    expect(lower.lost).not.toContain(2);
+    expect(upper.lost).toEqual([]);
+    for (const harness of [lower, upper]) harness.close();
+  });
+
+  test("only the first message of a connection counts as its introduction", () => {
+    const harness = new BusHarness({ bus: { replica: 1, replicaCount: 3 } });
+    const peer = harness.dial();
+    for (const to of [2, 1]) {
+      const message = frameOf(256);
+      writeIntroduction(message, cluster, Introduction.probe, 0, to);
+      harness.feed(peer, message.bytes);
+    }
+    harness.feed(peer, internal(Command.commit, 0).bytes);
+    harness.turns(100);
+    expect(peer.read()).toHaveLength(256);
+    expect(harness.delivered).toEqual([]);
+    harness.finish();
   });
 
   test("one that speaks, then is lost, is dialled again at once", () => {
@@ -260,7 +298,7 @@ describe("three replicas", () => {
     other.close();
   });
 
-  test("an impostor on the address of a replica is found out", () => {
+  test("an impostor is found out, even of a release that ignores introductions", () => {
     const io = new FakeIo(new Prng(8));
     const dialling = replicaOf(io, 0);
     // Listens where replica 1 should be, but says that it is replica 2.
@@ -269,6 +307,7 @@ describe("three replicas", () => {
       port: hosts[1]!.port,
       bus: { replica: 2, replicaCount: 3 },
     });
+    impostor.bus["onIntroduction"] = () => {};
     run([dialling, impostor], 50);
     send(dialling, 1, 0, 0);
     run([dialling, impostor], 50);
@@ -279,7 +318,7 @@ describe("three replicas", () => {
     expect(dialling.delivered).toEqual([]);
     expect(dialling.lines).toEqual([
       "error the peer at 127.0.0.1:3002 is replica 2, but replica 1 was expected; " +
-        "give every replica the same --addresses, in index order.",
+        "unless it has just taken over that address, give every replica the same --addresses, in index order.",
     ]);
     dialling.close();
     impostor.close();
@@ -304,21 +343,24 @@ describe("what the handler is told", () => {
     upper.close();
   });
 
-  test("dials that failed; the next one goes where the address says then", () => {
+  test("dials that failed; a name is looked up for each, and also after a connection has ended", () => {
     const io = new FakeIo(new Prng(12));
     const lower = new BusHarness({ io, port: 3001, bus: { replica: 0, replicaCount: 2 } });
-    const address = { host: "127.0.0.1", port: 3009 };
+    const names = new FakeNames();
     const failed: number[] = [];
     lower.onDialFail = (replica) => failed.push(replica);
-    lower.bus.dialReplicas([hosts[0]!, address]);
+    lower.bus.dialReplicas([hosts[0]!, { host: "ledger-1", port: 3002 }], names);
     const upper = new BusHarness({ io, port: 3002, bus: { replica: 1, replicaCount: 2 } });
     run([lower, upper], 200);
-    expect(failed.length).toBeGreaterThan(1);
-    expect(new Set(failed)).toEqual(new Set([1]));
-    expect(lower.bus.isReplicaConnected(1)).toBe(false);
-    address.port = 3002;
-    run([lower, upper], 150);
-    expect(lower.bus.isReplicaConnected(1)).toBe(true);
+    names.answer();
+    for (const host of ["10.0.0.1", "10.0.0.2"]) {
+      lower.bus.connectionTo(1)?.close(CloseCause.requested);
+      run([lower, upper], 40);
+      names.answer(host);
+      run([lower, upper], 5);
+      expect(lower.bus.connectionTo(1)?.host).toBe(host);
+    }
+    expect(failed).toEqual([1]);
     lower.close();
     upper.close();
   });
@@ -417,8 +459,8 @@ describe("mistakes in a cluster's configuration are named", () => {
       if (dialling.bus.isReplicaConnected(1)) send(dialling, 1, 0, 0);
     }
     expect(dialling.lines.filter((line) => line.startsWith("error"))).toEqual([
-      "error replica 1 at 127.0.0.1:3002 closes every connection without replying; if it belongs to this cluster, " +
-        "check its log for the reason.",
+      "error replica 1 at 127.0.0.1:3002 closes every connection without replying; another cluster or program may " +
+        "have that address, and otherwise its log has the reason.",
     ]);
     expect(other.lines.filter((line) => line.startsWith("error"))).toEqual([
       expect.stringMatching(/^error an incoming replica with index 0 belongs to cluster/),

@@ -1,11 +1,17 @@
 // @module-tag quick
 import { expect, test } from "vitest";
+import { CloseCause } from "../../src/bus/causes.ts";
+import type { Connection } from "../../src/bus/connection.ts";
+import { PeerAddress } from "../../src/dial/peer-address.ts";
+import { Errno } from "../../src/io/io.ts";
 import { PeerReport } from "../../src/server/peer-report.ts";
+import { FakeNames } from "../support/fake-names.ts";
 
 const second = 100;
 
 /** A replica of three, or a standby, that sees those connected which the test says. */
-function start(replica: number) {
+function start(replica: number, prefix = "10.0.0.") {
+  const names = new FakeNames();
   const connected = new Set<number>();
   const silent = new Set<number>();
   const lines: string[] = [];
@@ -13,7 +19,9 @@ function start(replica: number) {
   const report = new PeerReport({
     replica,
     replicaCount: 3,
-    addresses: [1, 2, 3, 4].map((last) => ({ host: `10.0.0.${last}`, port: 3001 })),
+    addresses: [1, 2, 3, 4].map(
+      (last) => new PeerAddress({ host: `${prefix}${last}`, port: 3001 }, names),
+    ),
     isConnected: (peer) => connected.has(peer),
     isHeard: (peer) => !silent.has(peer),
     log: (level: string, text: string, code?: string) => {
@@ -25,7 +33,7 @@ function start(replica: number) {
     for (let tick = 0; tick < ticks; tick += 1) report.tick();
     return lines.splice(0);
   };
-  return { connected, silent, report, pass, codes };
+  return { connected, silent, report, pass, codes, names };
 }
 
 const tooFew = expect.stringMatching(
@@ -34,7 +42,7 @@ const tooFew = expect.stringMatching(
 
 test("a replica that reaches nobody says whom, and every minute that requests wait", () => {
   const { connected, report, pass } = start(1);
-  report.onDialFailed(2, -111);
+  report.onDialFailed(2, new Map([["10.0.0.3", -111]]));
   expect(pass(4 * second)).toEqual([]);
   expect(pass(2 * second)).toEqual([
     "warn replica 0 (10.0.0.1:3001) has not connected to this one",
@@ -64,11 +72,31 @@ test("one that restarts is not worth a line, one that stays away is worth one", 
   ]);
 });
 
-test("a name without an address is reported as that, not as the dial's error", () => {
-  const { connected, report, pass } = start(0);
+const timeOut = (report: PeerReport) =>
+  report.onDialFailed(2, new Map([["10.0.0.9", Errno.timedOut]]));
+const meet = (replica: number, cause: number) => (report: PeerReport) =>
+  report.onUnanswered({ replica: 2, stated: { replica } } as Connection, cause);
+
+test.each([
+  [/: no name server has answered for its name yet$/, [], () => {}],
+  [/: its name does not resolve \(EAI_AGAIN\)$/, [[]], () => {}],
+  [/: the attempt timed out.* \(ledger-3 is 10.0.0.9\)$/, [["10.0.0.9"]], timeOut],
+  [
+    /\(ledger-3 was 10.0.0.9, and its lookup now fails with EAI_AGAIN\)$/,
+    [["10.0.0.9"], []],
+    timeOut,
+  ],
+  [/: replica 1 answers at that address/, [["10.0.0.9"]], meet(1, CloseCause.peerContradiction)],
+  [/: another program answers/, [["10.0.0.9"]], meet(-1, CloseCause.headerChecksum)],
+])("an outage is reported with its cause: %s", (text, answers, dial) => {
+  const { connected, report, pass, names } = start(0, "ledger-");
   connected.add(1);
-  report.onDialFailed(2, null);
-  expect(pass(6 * second)).toEqual([expect.stringMatching(/: its name does not resolve$/)]);
+  for (const hosts of answers) {
+    names.of("ledger-3").refresh(() => {});
+    names.answer(...hosts);
+  }
+  dial(report);
+  expect(pass(6 * second)).toEqual([expect.stringMatching(text)]);
 });
 
 test("one that is connected but silent is reported once, and again when it answers", () => {

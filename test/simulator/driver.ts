@@ -61,6 +61,7 @@ export interface DriverOptions {
   readonly resize?: boolean;
   /** Every seed gives replicas several machines. */
   readonly machines?: boolean;
+  readonly names?: boolean;
   /** Kinds of faults that are left out. */
   readonly without: readonly string[];
   /** With one seed: what else is left out. */
@@ -172,6 +173,7 @@ class Driver {
       without,
       cuts,
       ...(this.options.machines ? { machines: true } : {}),
+      ...(this.options.names ? { names: true } : {}),
       ...(replicas === undefined ? {} : { replicas }),
       ...(checksum === undefined ? {} : { checksum }),
     };
@@ -303,6 +305,7 @@ class Driver {
     if (this.options.backup === true) words.push("--backup");
     if (this.options.resize === true) words.push("--resize");
     if (this.options.machines === true) words.push("--machines");
+    if (this.options.names === true) words.push("--names");
     if (this.options.mixed === true) words.push("--mixed");
     if (this.options.books === true) words.push("--books");
     if (this.options.copies === true) words.push("--copies");

@@ -14,7 +14,6 @@
 
 import type { MessageBus } from "../../src/bus/message-bus.ts";
 import type { Message, MessagePool } from "../../src/bus/message-pool.ts";
-import type { ReplicaAddress } from "../../src/bus/replica-dialer.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { ScrubPace } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
@@ -22,6 +21,7 @@ import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { tickMs } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
+import type { Names } from "../../src/dial/names.ts";
 import type { Completion, IoBuffer } from "../../src/io/io.ts";
 import {
   type ChecksumImplementation,
@@ -34,6 +34,7 @@ import { Driver } from "../../src/server/driver.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
+import type { SocketAddress } from "../../src/wire/addresses.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import type { ReplicaClock } from "./clock.ts";
 import { Computing } from "./computing.ts";
@@ -112,6 +113,9 @@ export class Place implements Receiver, SocketHost {
   generation = 0;
   parts: ReplicaParts | null = null;
   driver: Driver | null = null;
+  messageBus: MessageBus | null = null;
+  /** What its process knows of host names. Undefined where there are none. */
+  names: Names | undefined;
   /** A clean stop has stopped the replica, and the process is about to exit. */
   stopping = false;
   /** Of the latest start. */
@@ -130,9 +134,8 @@ export class Place implements Receiver, SocketHost {
   readonly name: string;
 
   /** A real server reopens its file within one process after a state sync, so the next start continues this one. */
-  private hasMoved = false;
+  protected hasMoved = false;
   private packetBus: PacketBus | null = null;
-  private messageBus: MessageBus | null = null;
   private readonly held: Completion[] = [];
   private readonly tickEvent: Tick;
   private readonly turnEvent: Turn;
@@ -360,7 +363,7 @@ export class Place implements Receiver, SocketHost {
   }
 
   /** What a start is given as `--addresses`. */
-  protected get addresses(): readonly ReplicaAddress[] {
+  protected get addresses(): readonly SocketAddress[] {
     return Array.from({ length: this.owner.replicaTotal }, (_, index) => ({
       host: hostOf(index),
       port: portOf(index),
@@ -481,7 +484,7 @@ export class Place implements Receiver, SocketHost {
     const bus = this.messageBus;
     if (bus === null) return;
     bus.listen(hostOf(this.end), portOf(this.end));
-    if (this.owner.replicaTotal > 1) bus.dialReplicas(this.addresses);
+    if (this.owner.replicaTotal > 1) bus.dialReplicas(this.addresses, this.names);
   }
 
   /** The durable id of the latest checkpoint. Valid until the next call. */

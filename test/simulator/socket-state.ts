@@ -1,5 +1,6 @@
 /** The state that a simulated kernel keeps for each socket. See sockets.ts. */
 import type { Completion, IoBuffer, SocketHandle } from "../../src/io/io.ts";
+import { memoryBuffer } from "../wal/memory-file-io.ts";
 import type { Pipe } from "./pipe.ts";
 
 /** The owner of sockets: a replica's process, or a client. */
@@ -10,6 +11,15 @@ export interface SocketHost {
   /** Hands an ended operation back, now or when the process runs again. */
   complete(completion: Completion): void;
   allocate(sizeBytes: number): IoBuffer;
+}
+
+/** A process that is never paused, and never dies. */
+export function lastingHost(end: number): SocketHost {
+  const complete = (completion: Completion): void => {
+    completion.busy = false;
+    completion.onDone(completion);
+  };
+  return { end, generation: 0, allocate: memoryBuffer, complete };
 }
 
 /** From a call to the completion of what could be done at once. Microseconds. */
@@ -41,6 +51,8 @@ export class Side {
   closed = false;
   /** The host lost power, so this end no longer responds. */
   gone = false;
+  /** The network drops every packet of this connection, for good. */
+  forgotten = false;
 
   constructor(
     readonly host: SocketHost,

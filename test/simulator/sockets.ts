@@ -25,8 +25,6 @@ export interface SocketCounters {
   damaged: number;
 }
 
-const timedOut = -110;
-
 /** A segment on a cut link is sent again after this time, doubled each time. Microseconds. */
 const retransmitUs = 200_000;
 /** After this many retransmissions the sender gives up, and the connection fails. */
@@ -40,6 +38,10 @@ const hostPrefix = "10.0.0.";
 
 export function hostOf(end: number): string {
   return `${hostPrefix}${end + 1}`;
+}
+
+export function endOf(host: string): number {
+  return host.startsWith(hostPrefix) ? Number(host.slice(hostPrefix.length)) - 1 : -1;
 }
 
 export function portOf(end: number): number {
@@ -63,6 +65,11 @@ class Later extends SimulatedEvent {
 
 export class Sockets {
   readonly counters: SocketCounters = { connections: 0, refused: 0, resets: 0, damaged: 0 };
+  /** Where packets to an address go at present. Null if they vanish. */
+  route = (host: string, port: number): { readonly end: number; readonly port: number } | null => ({
+    end: endOf(host),
+    port,
+  });
   private readonly listeners: Listener[] = [];
   private readonly sides = new Set<Side>();
   private readonly free: Later[] = [];
@@ -113,13 +120,13 @@ export class Sockets {
     port: number,
     onDone: (result: Side | number) => void,
   ): void {
-    const end = target.startsWith(hostPrefix) ? Number(target.slice(hostPrefix.length)) - 1 : -1;
+    const end = this.route(target, port)?.end ?? host.end;
     if (!(end >= 0 && end < this.network.ends)) {
       this.after(callUs, () => onDone(Errno.invalid));
       return;
     }
     const { generation } = host;
-    this.handshake(host, end, port, 0, (result) => {
+    this.handshake(host, target, port, 0, (result) => {
       if (host.generation === generation) onDone(result);
       else if (result instanceof Side) this.close(result);
     });
@@ -127,23 +134,25 @@ export class Sockets {
 
   private handshake(
     host: SocketHost,
-    end: number,
+    target: string,
     port: number,
     attempt: number,
     onDone: (result: Side | number) => void,
   ): void {
+    const to = this.route(target, port);
+    const end = to?.end ?? host.end;
     const delay = this.network.streamDelayUs(host.end, end) + callUs;
     this.after(delay, () => {
-      if (this.network.isCut(host.end, end) || this.network.isCut(end, host.end)) {
+      if (to === null || this.network.isCut(host.end, end) || this.network.isCut(end, host.end)) {
         const again = (): void => {
-          if (attempt === askAgainMax) onDone(timedOut);
-          else this.handshake(host, end, port, attempt + 1, onDone);
+          if (attempt === askAgainMax) onDone(Errno.timedOut);
+          else this.handshake(host, target, port, attempt + 1, onDone);
         };
         this.after(askAgainUs * (1 << attempt), again);
         return;
       }
       const listener = this.listeners.find(
-        (candidate) => candidate.host.end === end && candidate.port === port,
+        (candidate) => candidate.host.end === end && candidate.port === to.port,
       );
       if (listener === undefined) {
         this.counters.refused += 1;
@@ -239,7 +248,7 @@ export class Sockets {
   private arrive(pipe: Pipe<Side>, position: number, last: boolean, attempt: number): void {
     const { from, to } = pipe;
     if (from.error !== 0 || from.gone) return;
-    const cut = this.network.isCut(from.host.end, to.host.end);
+    const cut = from.forgotten || this.network.isCut(from.host.end, to.host.end);
     if (cut || to.gone) {
       if (!cut && this.listeners.some(({ host }) => host.end === to.host.end)) {
         // The machine runs again, and knows nothing of this connection.
@@ -247,7 +256,7 @@ export class Sockets {
         return;
       }
       if (attempt === retransmitsMax) {
-        this.failSide(from, timedOut);
+        this.failSide(from, Errno.timedOut);
         return;
       }
       const delay = retransmitUs * (1 << attempt);
@@ -330,7 +339,7 @@ export class Sockets {
     const { peer } = side;
     const delay = this.network.streamDelayUs(side.host.end, peer.host.end);
     this.after(delay, () => {
-      if (!this.network.isCut(side.host.end, peer.host.end)) this.reset(peer);
+      if (!side.forgotten && !this.network.isCut(side.host.end, peer.host.end)) this.reset(peer);
     });
   }
 
@@ -354,6 +363,15 @@ export class Sockets {
     const side = open[this.random.below(open.length)]!;
     this.reset(side);
     this.reset(side.peer);
+  }
+
+  /** The present connections of this end fall silent without closing. New ones work. */
+  forget(end: number): void {
+    for (const side of this.sides) {
+      if (side.host.end !== end) continue;
+      side.forgotten = true;
+      side.peer.forgotten = true;
+    }
   }
 
   /** The process on this end has died; with `power`, its machine is silent. */

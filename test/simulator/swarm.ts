@@ -138,6 +138,8 @@ export interface SwarmOverrides {
   readonly resize?: boolean;
   /** The seed gives replicas several machines instead (`machines/`). Default: one seed in five does. */
   readonly machines?: boolean;
+  /** Its machines keep their files, and their names and addresses change (`machines/networks.ts`). */
+  readonly names?: boolean;
   readonly replicas?: number;
   readonly standbys?: number;
   /** Default: a few seeds have the journal of a production file. */

@@ -53,6 +53,7 @@ const options = {
   backup: flag("Simulate backups, their copies and restores instead"),
   resize: flag("Simulate resizes and promotions of standbys instead"),
   machines: flag("Move, rebuild, restore and clone machines in every seed"),
+  names: flag("Change names and addresses, and silence links, in every seed"),
   mixed: flag("Start every cluster with members of the previous release"),
   books: flag("Post journal entries in every seed"),
   copies: flag("Copy records and read the feed in every seed"),
@@ -150,7 +151,9 @@ const notForMachines = [
   ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
 ];
 
-const notForBackups = [...notForMachines, "machines"];
+const notForNames = [...notForMachines, "machines", "without"];
+
+const notForBackups = [...notForMachines, "machines", "names"];
 
 const notForResizes = [...notForBackups, "backup", "canary", "canaries", "without"];
 
@@ -193,14 +196,16 @@ export const simulateCommand = defineCommand({
       ["resize", notForResizes],
       ["backup", notForBackups],
       ["machines", notForMachines],
+      ["names", notForNames],
     ] as const) {
       const unfit = names.find((name) => values[kind] && parsed.given.has(name));
       if (unfit !== undefined) {
         throw new CommandError(`--${unfit} does not apply to --${kind}; leave one of them out.`);
       }
     }
-    if (values.machines && values.replicas === 1) {
-      throw new CommandError("--machines needs a cluster; give --replicas=2 or more.");
+    if ((values.machines || values.names) && values.replicas === 1) {
+      const kind = values.names ? "names" : "machines";
+      throw new CommandError(`--${kind} needs a cluster; give --replicas=2 or more.`);
     }
     if (seed === undefined) {
       for (const name of oneSeedOnly) {
@@ -238,6 +243,7 @@ export const simulateCommand = defineCommand({
         backup,
         resize,
         machines: values.machines,
+        names: values.names,
         mixed: values.mixed,
         books: values.books,
         copies: values.copies,

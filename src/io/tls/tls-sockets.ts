@@ -52,10 +52,10 @@ export class TlsSockets implements SocketIo, ListenerOwner {
     this.handshakes = new Handshakes(shared, contexts);
   }
 
-  /** @throws {Error} with `plain: true` if it concerns the plain address. */
+  /** The first listener also takes the plain address. @throws {Error} with `plain: true` if it concerns that one. */
   listen(host: string, port: number): { readonly listener: SocketHandle; readonly port: number } {
     const { sockets } = this.shared;
-    const { plain } = this.role;
+    const plain = this.listeners.size === 0 ? this.role.plain : null;
     const secure = sockets.listen(host, port);
     let other: typeof secure | null;
     try {
@@ -64,7 +64,7 @@ export class TlsSockets implements SocketIo, ListenerOwner {
       sockets.closeSocket(new Completion(() => {}), secure.listener);
       throw Object.assign(error as Error, { plain: true });
     }
-    this.plainPort = other?.port ?? -1;
+    if (other !== null) this.plainPort = other.port;
     const listener = new Listener(this.shared, this, secure.listener, other?.listener ?? null);
     this.listeners.set(secure.listener, listener);
     return secure;

@@ -36,6 +36,7 @@ import { resealHeader, sealHeader } from "../../wire/build.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import { HeaderRule, headerRule } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import { Introduction, introductionKind } from "../../wire/introduction.ts";
 import { readHandoverRequest, statusCommand } from "../../wire/status-message.ts";
 import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
@@ -208,7 +209,8 @@ export class AccessGate implements Gate {
       this.close(visitor, "it sent a client's message on a replica's connection");
       return false;
     }
-    if (namesSender(command)) return this.mayActAs(visitor, message.bytes[frame.at.replica]!);
+    if (namesSender(command) || introductionKind(message) !== Introduction.none)
+      return this.mayActAs(visitor, message.bytes[frame.at.replica]!);
     // The bus would take the sender of an early request for the client. A replica pings as soon as it connects.
     if (visitor.connection.peer !== Peer.replica) return false;
     if (

@@ -1,12 +1,20 @@
-/** Mistakes that only seeds with several machines for one replica can show (machines/). */
+/** Mistakes that only seeds with several machines for one replica, or with names, can show (machines/). */
+
+import type { Session } from "../../../src/client/session.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import { Introduction } from "../../../src/wire/introduction.ts";
+import type { Machine } from "../machines/machine.ts";
 import type { Canary } from "./canary.ts";
 
 export interface MachineCanary extends Canary {
   install(parts: ReplicaParts): void;
+  /** Called when its bus exists, and before it dials. */
+  installMachine?(machine: Machine): void;
+  installSession?(session: Session): void;
 }
 
 const ofMachines = { replicasMin: 3, overrides: { machines: true } };
+const ofNames = { replicasMin: 3, overrides: { names: true }, install() {} };
 
 export const machineCanaries: readonly MachineCanary[] = [
   {
@@ -40,6 +48,38 @@ export const machineCanaries: readonly MachineCanary[] = [
     what: "a replica adopts a log that lacks an op which it knows to be committed",
     install({ replica }) {
       replica.anchor["stopIf"] = () => true;
+    },
+  },
+  {
+    ...ofNames,
+    name: "name-looked-up-once",
+    what: "a replica keeps the first addresses that it has found for a name",
+    objection: /has not heard/,
+    installMachine({ hosts, names }) {
+      for (const name of hosts.map(({ host }) => names!.of(host))) {
+        const refresh = name.refresh.bind(name);
+        name.refresh = (onDone) => (name.hosts.length > 0 ? onDone() : refresh(onDone));
+      }
+    },
+  },
+  {
+    ...ofNames,
+    name: "dial-not-introduced",
+    what: "a replica does not say which peer it has dialled",
+    objection: /healthy connection/,
+    installMachine({ messageBus: bus }) {
+      const open = bus!.openDialled.bind(bus);
+      bus!.openDialled = (socket, replica, host, kind) =>
+        open(socket, replica, host, kind === Introduction.opening ? Introduction.none : kind);
+    },
+  },
+  {
+    ...ofNames,
+    name: "client-links-displace",
+    what: "a client keeps dialling an address at which another of its links has a connection",
+    objection: /keep displacing/,
+    installSession(session) {
+      for (const link of session["peers"].allLinks) link.avoidAddress = () => {};
     },
   },
 ];

@@ -9,7 +9,7 @@ import { thisRelease } from "../levels/release.ts";
 import { PlaceMemory } from "../memory.ts";
 import { memory, pool } from "../simulation.ts";
 import { FileRecord } from "./file-record.ts";
-import type { Machine } from "./machine.ts";
+import { HostName, type Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
 /** `format` for generation 0, and otherwise `recover`. The file's id has the time, which may be wrong. */
@@ -32,6 +32,13 @@ export async function createFile(
   ];
   await rewrite(machine, (words) => words.set(id, superblockLayout.word.fileId));
   return machine;
+}
+
+/** Formats a file for each replica, and gives each machine a name. */
+export async function createCluster(site: Site): Promise<void> {
+  while (site.hosts.length < site.replicaTotal)
+    site.hosts = [...site.hosts, new HostName(site, await createFile(site, site.hosts.length, 0))];
+  for (const machine of site.members) machine.hosts = site.hosts;
 }
 
 /** A snapshot of a running replica's volume, or a copy of a stopped replica's file, with the same service. */

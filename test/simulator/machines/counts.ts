@@ -14,6 +14,8 @@ const usual = [
   "clones started",
   "files refused",
   "starts of refused files",
+  "networks healed in time",
+  "false alarms",
 ] as const;
 
 /** When the fault model (docs/safety.md) allows a loss. */
@@ -36,6 +38,7 @@ export type RefusalLimit = (typeof refusalLimits)[number];
 const others = [
   "seeds",
   "seeds below level 8",
+  "seeds of names",
   ...refusalLimits.map((limit) => `refusals excused: ${limit}` as const),
   "pings excused: a copy had earned marks of its own",
   "replicas stopped for a committed op",

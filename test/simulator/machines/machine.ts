@@ -1,8 +1,9 @@
 /** A machine has an address of its own, a disk with one data file, and a service that runs it. */
-import type { ReplicaAddress } from "../../../src/bus/replica-dialer.ts";
+
 import { InvariantError } from "../../../src/core/assert.ts";
 import type { Completion } from "../../../src/io/io.ts";
 import { DataFileLayout } from "../../../src/wal/data-file.ts";
+import { defaultPort, type SocketAddress } from "../../../src/wire/addresses.ts";
 import { fileSizeOf, smallMemory } from "../backup/data-files.ts";
 import { fail, second } from "../backup/loop.ts";
 import { ReplicaClock } from "../clock.ts";
@@ -10,21 +11,27 @@ import { SimulatedDisk } from "../disk.ts";
 import { PlaceMemory } from "../memory.ts";
 import { Place, PlaceState } from "../place.ts";
 import { memory, pool } from "../simulation.ts";
-import { hostOf, portOf } from "../sockets.ts";
+import { hostOf } from "../sockets.ts";
 import { logarithmicRange } from "../streams.ts";
 import type { FileRecord } from "./file-record.ts";
 import type { Site } from "./site.ts";
 
 /** An entry of `--addresses`. The operator may point it at another machine, and each dial resolves it again. */
-export class HostName implements ReplicaAddress {
-  constructor(public machine: Machine) {}
+export class HostName implements SocketAddress {
+  readonly host: string;
+  readonly port = defaultPort;
 
-  get host(): string {
-    return hostOf(this.machine.end);
+  constructor(
+    private readonly site: Site,
+    public machine: Machine,
+  ) {
+    this.host = `ledger-${machine.end}`;
+    this.pointAt(machine);
   }
 
-  get port(): number {
-    return portOf(this.machine.end);
+  pointAt(machine: Machine): void {
+    this.machine = machine;
+    this.site.nameService.records.set(this.host, [hostOf(machine.end)]);
   }
 }
 
@@ -37,6 +44,8 @@ export class Machine extends Place {
   /** Why its last process gave up, and how many in a row did. */
   lastWords: string | null = null;
   failures = 0;
+  /** By replica: when a ping or a pong last came from it. */
+  readonly heardUs: number[] = [];
 
   constructor(
     private readonly site: Site,
@@ -87,12 +96,17 @@ export class Machine extends Place {
     return this.address;
   }
 
-  protected override get addresses(): readonly ReplicaAddress[] {
+  protected override get addresses(): readonly SocketAddress[] {
     return this.hosts;
   }
 
   get isDown(): boolean {
     return this.state === PlaceState.down;
+  }
+
+  override start(): void {
+    this.names = this.site.nameService.namesFor(this, this.hasMoved ? this.names : undefined);
+    super.start();
   }
 
   override complete(completion: Completion): void {

@@ -17,6 +17,14 @@ test("a seed passes twice with one digest, and reports its starts and excuses", 
   expect(result!.load).toHaveProperty(["machines: losses excused: a copy below level 8"]);
 });
 
+test("a seed of names keeps the promise after every fault, twice with one digest", async () => {
+  const options = { overrides: { names: true }, canary: undefined, twice: true };
+  const { failure, result, secondDigest } = await runAnySeed(1n, options);
+  expect(failure).toBeNull();
+  expect(secondDigest).toBe(result!.digest);
+  expect(result!.load["machines: networks healed in time"]).toBeGreaterThan(8);
+});
+
 test("one seed in five has machines, unless another kind is asked for", () => {
   const count = (overrides: SwarmOverrides, canary?: string): number =>
     Array.from({ length: 500 }, (_, seed) => BigInt(seed)).filter(

@@ -18,7 +18,7 @@ import { holdLog, StateQuery } from "../state-query.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import { anyOf } from "../workload/mix.ts";
 import { startClients } from "./clients.ts";
-import { copyFile, createFile, retire } from "./commands.ts";
+import { copyFile, createCluster, createFile, retire } from "./commands.ts";
 import { HostName, type Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 import { Weather } from "./weather.ts";
@@ -67,12 +67,8 @@ export class Operator {
       site.levelMax = levelLatest.number - 1;
       site.judge.counts.add("seeds below level 8");
     }
-    while (site.hosts.length < site.replicaTotal)
-      site.hosts = [...site.hosts, new HostName(await createFile(site, site.hosts.length, 0))];
-    for (const machine of site.members) {
-      machine.hosts = site.hosts;
-      site.boot(machine);
-    }
+    await createCluster(site);
+    for (const machine of site.members) site.boot(machine);
     startClients(site);
     await this.settle();
   }
@@ -221,8 +217,8 @@ export class Operator {
     const name = site.hosts[machine.index]!;
     // The others may still be waiting to learn this name.
     const isKnown = site.members.every(({ hosts }) => hosts[machine.index] === name);
-    if (hasNewAddress) site.hosts = site.hosts.with(machine.index, new HostName(machine));
-    else name.machine = machine;
+    if (hasNewAddress) site.hosts = site.hosts.with(machine.index, new HostName(site, machine));
+    else name.pointAt(machine);
     machine.hosts = site.hosts;
     machine.hasNewAddress = hasNewAddress || !isKnown;
     if (machine.hasNewAddress) site.judge.counts.add("starts with a new address");

@@ -7,6 +7,7 @@ import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { assert } from "../../../src/core/assert.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import type { ComposeOptions } from "../../../src/server/compose.ts";
+import { Command, frame } from "../../../src/wire/header.ts";
 import { fail, second } from "../backup/loop.ts";
 import type { World } from "../backup/world.ts";
 import type { MachineCanary } from "../canaries/machines.ts";
@@ -14,11 +15,12 @@ import type { Callbacks, EventQueue } from "../event-queue.ts";
 import { thisRelease } from "../levels/release.ts";
 import { Network } from "../network.ts";
 import type { PlaceOwner } from "../place.ts";
-import { Sockets } from "../sockets.ts";
+import { endOf, portOf, Sockets } from "../sockets.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
 import type { FileRecord } from "./file-record.ts";
 import { Judge } from "./judge.ts";
 import { type HostName, Machine } from "./machine.ts";
+import { NameService } from "./name-service.ts";
 
 /** The ends of the network from here on are clients. */
 export const machinesMax = 48;
@@ -32,6 +34,7 @@ export class Site implements PlaceOwner {
   readonly callbacks: Callbacks;
   readonly network: Network;
   readonly sockets: Sockets;
+  readonly nameService: NameService;
   readonly replicaTotal: number;
   readonly judge: Judge;
   readonly fail = fail;
@@ -48,7 +51,7 @@ export class Site implements PlaceOwner {
 
   constructor(
     readonly world: World,
-    private readonly canary: MachineCanary | undefined,
+    readonly canary: MachineCanary | undefined,
   ) {
     this.queue = world.loop.queue;
     this.callbacks = world.loop.callbacks;
@@ -60,6 +63,9 @@ export class Site implements PlaceOwner {
     const links = { ...faultless, delayMinUs, delayMeanUs: delayMinUs };
     this.network = new Network(this.queue, random, links, [], machinesMax + clientCount);
     this.sockets = new Sockets(this.queue, this.network, random);
+    // A name keeps its port, whichever machine it leads to.
+    this.sockets.route = (host) => ({ end: endOf(host), port: portOf(endOf(host)) });
+    this.nameService = new NameService(this.callbacks, world.random("names"));
     this.judge = new Judge(this);
   }
 
@@ -172,6 +178,7 @@ export class Site implements PlaceOwner {
   onComposed(machine: Machine, parts: ReplicaParts): void {
     this.judge.onComposed(machine, parts);
     this.canary?.install(parts);
+    this.canary?.installMachine?.(machine);
   }
 
   onOpened(machine: Machine): void {
@@ -180,6 +187,8 @@ export class Site implements PlaceOwner {
 
   onDelivered(machine: Machine, message: Message): void {
     this.judge.onDelivered(machine, message);
+    if (message.command === Command.ping || message.command === Command.pong)
+      machine.heardUs[message.bytes[frame.at.replica]!] = this.queue.nowUs;
   }
 
   onMoved(machine: Machine): void {
