@@ -1,6 +1,7 @@
 // Runs one tier of the tests (CONTRIBUTING.md): the quick one, or the one that a first --long, --nightly or --release
 // names. Other arguments go to vitest. Paths before any option select files of any tier: `npm test -- test/cli`.
 // Without such arguments, a nightly or release run goes through its stages, or through those that --stage=NAME names.
+// --jobs=N runs that many stages at once, and --list prints the stages as JSON.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -15,8 +16,8 @@ const tier = ["--long", "--nightly", "--release"].includes(given[0])
   : "quick";
 
 /** Returns whether the program passed. */
-function run(what, args, environment = {}, program = process.execPath) {
-  const result = spawnSync(program, args, {
+function run(what, args, environment = {}) {
+  const result = spawnSync(process.execPath, args, {
     env: { ...process.env, ...environment },
     stdio: ["ignore", "inherit", "inherit"],
   });
@@ -85,61 +86,78 @@ function vitest(filesOf, args) {
   return existsSync(resultsPath) && reportSkipped(resultsPath) && passed;
 }
 
-function script(name, ...args) {
-  return () => run(name, [join("scripts", name), ...args]);
-}
+const script = (name, ...args) => [process.execPath, join("scripts", name), ...args];
+const simulate = (set) => ["bash", ".ci/simulate", set];
+const tests = (stage, ...args) =>
+  script("test.mjs", `--${tier}`, ...args, `--outputFile.json=${join(logs, `${stage}.json`)}`);
+const withoutManual = (command) => ({ command, readsManual: false });
 
-const simulate = (set) => () => run("the simulator", [".ci/simulate", set], {}, "bash");
+const logs = join("build", "stages");
 
-const searches = {
-  matrix: script("matrix.mjs"),
-  systems: script("systems.mjs"),
-  model: script("model.mjs"),
-  "exhaustive-canaries": script("exhaustive.mjs", "--canaries"),
-  "simulator-canaries": simulate("canaries"),
-  "fresh-seeds": simulate("fresh"),
+/** As stages of their own, these files need no repeat when another file fails or the manual changes. */
+const [booksModel, life] = ["test/books/model.test.ts", "test/life/life.test.ts"];
+const shards = [1, 2, 3, 4, 5, 6].map((shard, _, { length }) => {
+  const files = [`--shard=${shard}/${length}`, `--exclude=${booksModel}`, `--exclude=${life}`];
+  return [`tests-${shard}`, { command: tests(`tests-${shard}`, ...files) }];
+});
+
+/** The longest stages come first: one that began last would leave the other processors idle. */
+const release = {
+  coverage: withoutManual(simulate("coverage")),
+  "simulator-canaries": withoutManual(simulate("canaries")),
+  life: withoutManual(tests("life", life)),
+  exhaustive: withoutManual(script("exhaustive.mjs")),
+  ...Object.fromEntries(shards),
+  "books-model": withoutManual(tests("books-model", booksModel)),
+  "fresh-seeds": withoutManual(simulate("fresh")),
+  "power-cuts": withoutManual(script("power-cuts.mjs")),
+  "backup-seeds": withoutManual(simulate("backups")),
+  "wine-clone": { command: script("systems/wine-clone.mjs") },
+  model: withoutManual(script("model.mjs")),
+  "exhaustive-canaries": withoutManual(script("exhaustive.mjs", "--canaries")),
+  "fixed-seeds": withoutManual(simulate("fixed")),
+  checks: { command: ["npm", "run", "check"] },
+  // Its `npm pack` rewrites dist/, which the other stages run.
+  matrix: { command: script("matrix.mjs"), alone: true },
+  // It rewrites prebuilt/, shares Wine with wine-clone, and does not reserve its ports.
+  systems: { command: script("systems.mjs"), alone: true },
+};
+const alsoNightly = [
+  "simulator-canaries",
+  "fresh-seeds",
+  "model",
+  "exhaustive-canaries",
+  "matrix",
+  "systems",
+];
+const nightly = {
+  tests: { command: tests("tests") },
+  ...Object.fromEntries(alsoNightly.map((name) => [name, release[name]])),
 };
 
-/** Each takes half an hour or more on one core. As stages of their own, they need no repeat when another file fails. */
-const longestFiles = { "books-model": "test/books/model.test.ts", life: "test/life/life.test.ts" };
-const withoutLongest = Object.values(longestFiles).map((path) => `--exclude=${path}`);
-
-const shards = Array.from({ length: 6 }, (_, index) => index + 1);
-const stages = {
-  nightly: { tests: () => vitest("", []), ...searches },
-  release: {
-    checks: check,
-    ...Object.fromEntries(
-      shards.map((shard) => [
-        `tests-${shard}`,
-        () => vitest("", [`--shard=${shard}/${shards.length}`, ...withoutLongest]),
-      ]),
-    ),
-    ...Object.fromEntries(
-      Object.entries(longestFiles).map(([name, path]) => [name, () => vitest("", [path])]),
-    ),
-    ...searches,
-    "wine-clone": script("systems/wine-clone.mjs"),
-    exhaustive: script("exhaustive.mjs"),
-    "fixed-seeds": simulate("fixed"),
-    coverage: simulate("coverage"),
-    "backup-seeds": simulate("backups"),
-    "power-cuts": script("power-cuts.mjs"),
-  },
-}[tier];
-
 function main() {
+  const stages = { nightly, release }[tier];
   if (stages === undefined) {
     const selectsFiles = given.length > 0 && !given[0].startsWith("-");
     return (tier === "long" || check()) && vitest(selectsFiles ? "" : tier, given);
   }
-  if (!given.every((word) => word.startsWith("--stage="))) return vitest("", given);
+  if (given.includes("--list")) {
+    console.log(JSON.stringify(stages));
+    return true;
+  }
+  const valuesOf = (option) =>
+    given.filter((word) => word.startsWith(option)).map((word) => word.slice(option.length));
+  const [only, jobs] = [valuesOf("--stage="), valuesOf("--jobs=")];
+  if (only.length + jobs.length < given.length) return vitest("", given);
   // No later tier would run a test that is skipped here.
   process.env.PACIOLI_MAY_LACK ??= "";
   return runStages(stages, {
-    only: given.map((word) => word.slice("--stage=".length)),
+    only,
+    jobs: Number(jobs.at(-1) ?? 1),
+    logs,
     record: tier === "release" ? join("build", "release-stages.json") : undefined,
+    build: () => run("the build", [join("scripts", "build.mjs"), "--quiet"]),
   });
 }
 
-process.exitCode = main() ? 0 : 1;
+process.exitCode = (await main()) ? 0 : 1;

@@ -1,74 +1,188 @@
-/** A release run resumes (scripts/stages.mjs), but never claims a stage that has not passed on this very commit. */
+/**
+ * A release run resumes and runs stages side by side (scripts/stages.mjs), but never claims a stage that has not passed
+ * on the files that it reads. Each test has a small repository, and lines of shell as its stages.
+ */
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
 let folder = "";
+let output = "";
 
 const git = (...args: string[]) =>
   execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@localhost", ...args], {
     cwd: folder,
   });
-const commit = () => git("commit", "--quiet", "--no-gpg-sign", "--allow-empty", "--message=test");
+const read = (path: string) => readFileSync(join(folder, path), "utf8");
+
+function write(path: string, text = ""): void {
+  mkdirSync(dirname(join(folder, path)), { recursive: true });
+  writeFileSync(join(folder, path), text);
+}
+
+function commit(): void {
+  git("add", ".");
+  git("commit", "--quiet", "--no-gpg-sign", "--allow-empty", "--message=test");
+}
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "pacioli-stages-"));
-  writeFileSync(join(folder, ".gitignore"), "build/\n");
+  write(".gitignore", "build/\n");
   git("init", "--quiet");
-  git("add", ".");
   commit();
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Runs the stages a, b and c, of which b returns the given expression. Returns those that ran, and the exit code. */
-function run(b = "true", only: string[] = [], settings = {}): string {
+const shell = (line: string) => ({ command: ["sh", "-c", line] });
+
+/** Runs the stages a, b and c, of which c does not read the manual. Returns those that started, and the exit code. */
+function run(
+  b = "true",
+  { only = [] as string[], jobs = 1, settings = {}, others = {}, build = "true" } = {},
+): string {
+  const stages = {
+    a: shell("true"),
+    b: shell(b),
+    c: { ...shell("true"), readsManual: false },
+    ...others,
+  };
+  const options = JSON.stringify({ only, jobs, logs: "build", record: "build/record" });
   const program = `
     import { writeFileSync } from "node:fs";
     import { runStages } from "${pathToFileURL(resolve("scripts", "stages.mjs"))}";
-    const stages = { a: () => true, b: () => ${b}, c: () => true };
-    process.exitCode = runStages(stages, { only: ${JSON.stringify(only)}, record: "build/record" }) ? 0 : 1;`;
-  const { stdout, status } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
-    cwd: folder,
-    env: { ...process.env, ...settings },
-    encoding: "utf8",
-  });
-  return `${stdout.match(/(?<=^stage ).*/gm)?.join("") ?? "none"} ${status}`;
+    process.exitCode = await runStages(${JSON.stringify(stages)}, { ...${options}, build: () => ${build} }) ? 0 : 1;`;
+  const { stdout, stderr, status, signal } = spawnSync(
+    process.execPath,
+    ["--input-type=module", "-e", program],
+    {
+      cwd: folder,
+      env: { ...process.env, ...settings },
+      encoding: "utf8",
+      timeout: 300_000,
+    },
+  );
+  output = stdout + stderr;
+  return `${stdout.match(/(?<=^stage )\w/gm)?.join("") ?? "none"} ${status ?? signal}`;
 }
 
 test("only the stages that failed or never ended run again", () => {
-  expect(run("process.exit(9)")).toBe("ab 9");
+  expect(run("kill -9 $PPID")).toBe("ab SIGKILL");
   expect(run("false")).toBe("bc 1");
   expect(run()).toBe("b 0");
   expect(run()).toBe("none 0");
+  expect(output).toContain("3 of 3 stages passed");
 });
 
-test("a named stage runs again, and its failure replaces its success", () => {
+test("a named stage runs again, and its failure or interruption replaces its success", () => {
   expect(run()).toBe("abc 0");
-  expect(run("false", ["b"])).toBe("b 1");
+  expect(run("false", { only: ["b"] })).toBe("b 1");
   expect(run()).toBe("b 0");
-  expect(run("true", ["d"])).toBe("none 1");
+  expect(run("kill -9 $PPID", { only: ["b"] })).toBe("b SIGKILL");
+  expect(run()).toBe("b 0");
 });
 
-test("another commit, or other settings, start anew", () => {
-  expect(run()).toBe("abc 0");
+test("an unknown stage, a wrong number of jobs or a failed build starts nothing", () => {
+  expect(run("true", { only: ["d"] })).toBe("none 1");
+  expect(run("true", { jobs: 0 })).toBe("none 1");
+  expect(run("true", { build: "false" })).toBe("none 1");
+});
+
+test("a stage fails if a signal ends it, or if its program is missing", () => {
+  expect(run("kill -9 $$", { others: { a: { command: ["./missing"] } } })).toBe("abc 1");
+  expect(run()).toBe("ab 0");
+});
+
+test("a change to any file outside the manual, or to a setting, voids every result", () => {
+  const paths = ["src/a", "native/a", "test/docs/a.md", "scripts/a", ".ci/a", "package-lock.json"];
+  for (const path of paths) write(path);
   commit();
   expect(run()).toBe("abc 0");
-  expect(run("true", [], { PACIOLI_OUTAGES: "1" })).toBe("abc 0");
+  for (const path of paths) {
+    write(path, "changed");
+    commit();
+    expect(run(), path).toBe("abc 0");
+  }
+  expect(run("true", { settings: { PACIOLI_OUTAGES: "1" } })).toBe("abc 0");
+});
+
+test("a change to the manual voids only its readers, and the report names each result's commit", () => {
+  const head = () => `${git("rev-parse", "HEAD")}`.trim();
+  const first = head();
+  expect(run()).toBe("abc 0");
+  commit();
+  expect(run()).toBe("none 0");
+  write("README.md");
+  write("docs/guide/start.md");
+  commit();
+  expect(run("true", { only: ["a"] })).toBe("a 0");
+  expect(JSON.parse(read("build/record"))).toEqual({
+    a: expect.objectContaining({ commit: head(), node: process.version }),
+    c: expect.objectContaining({ commit: first }),
+  });
+  expect(run()).toBe("b 0");
 });
 
 test("a changed working copy neither uses the record nor adds to it", () => {
   expect(run("false")).toBe("abc 1");
-  writeFileSync(join(folder, "new"), "");
+  write("new");
   expect(run()).toBe("abc 0");
   git("clean", "--force");
   expect(run()).toBe("b 0");
 });
 
-test("a change during a stage ends the run, and that stage does not count", () => {
-  expect(run('writeFileSync("new", "") ?? true')).toBe("ab 1");
+test("a change during the build or a stage ends the run, and that stage does not count", () => {
+  expect(run("true", { build: 'writeFileSync("new", "") ?? true' })).toBe("none 1");
+  git("clean", "--force");
+  expect(run("touch new")).toBe("ab 1");
+  expect(output).toContain("0 of 3 stages passed");
   git("clean", "--force");
   expect(run()).toBe("bc 0");
+});
+
+test("a change to the manual during a run spares the stages that do not read it", () => {
+  expect(run("touch README.md")).toBe("abc 1");
+  commit();
+  expect(run()).toBe("ab 0");
+});
+
+test("two jobs run two stages at once with a log each, and a stage that must be alone waits", () => {
+  const meet = (own: string, other: string) =>
+    `echo from ${own}; touch build/${own}; until [ -e build/${other} ]; do kill -0 $PPID || exit; sleep 0.01; done`;
+  const others = {
+    a: { ...shell("true"), alone: true },
+    c: shell(meet("c", "b")),
+    d: shell("true"),
+  };
+  expect(run(`${meet("b", "c")}; false`, { jobs: 2, others })).toBe("bcda 1");
+  const endedBefore = (name: string) => output.split(`stage ${name}`)[0]!.match(/passed|FAILED/g);
+  expect(endedBefore("d")).not.toBeNull();
+  expect(endedBefore("a")).toHaveLength(3);
+  expect(read("build/c.log")).toBe("from c\n");
+  expect(output.match(/from \w/g)).toEqual(["from b"]);
+  expect(run("true", { others })).toBe("b 0");
+});
+
+test("a release stage that claims not to read the manual imports no file that names a page", () => {
+  const list = execFileSync(process.execPath, ["scripts/test.mjs", "--release", "--list"]);
+  const stages = Object.values<{ command: string[]; readsManual?: false }>(JSON.parse(`${list}`));
+  const files = new Set(
+    stages
+      .flatMap(({ command, readsManual = true }) => (readsManual ? [] : command.slice(1)))
+      .flatMap((word) =>
+        word === ".ci/simulate" ? ["test/simulator/driver.ts", "test/simulator/job.ts"] : word,
+      )
+      .filter((word) => /^\w.*\.(ts|mjs)$/.test(word) && word !== "scripts/test.mjs"),
+  );
+  for (const file of files) {
+    const text = readFileSync(file, "utf8");
+    expect(text.match(/["`][./]*(docs["/]|[A-Z]+\.md).*/)?.[0], file).toBeUndefined();
+    // Scripts name their programs as "test/model/replay.test.ts" or as "power/main".
+    for (const [, name] of text.matchAll(/"([\w.-]+\/[\w./-]+)"/g))
+      for (const path of [join(dirname(file), name!), name!, `test/${name}.ts`])
+        if (/^(src|test|scripts)\/.*\.(ts|mjs)$/.test(path) && existsSync(path)) files.add(path);
+  }
+  expect(files).toContain("test/power/isolation.ts");
 });
