@@ -105,7 +105,7 @@ function refuse(why) {
 
 /**
  * Resolves with whether all chosen stages have passed.
- * @param stages - `{ command, readsManual, alone }` by name, in the order in which they start. Stages with `alone` would
+ * @param stages - `{ command, readsManual, alone }` by name, in starting order. Stages with `alone` would
  *   disturb others, so they run last and one at a time.
  * @param only - Names of the stages to run, even if they have passed before. Without any, all are chosen.
  * @param jobs - How many stages run at once. If several do, each writes to a file in the folder `logs`.

@@ -268,7 +268,7 @@ nightlyTest("1,000 entries", () =>
 test("1,000 entries, read with shrunken budgets", () =>
   run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true, level: 4 }), 1000));
 
-// The model answers each read from its whole history, so this can outlast the usual limit.
+// Beside other stages on a slow machine, this can outlast the usual limit.
 releaseTest(
   "100,000 entries",
   () =>

@@ -80,6 +80,13 @@ export interface BookAccount extends Stored {
   freezes: number;
 }
 
+/** One version of the chart, with the answers that it has given so far. */
+interface StoredChart extends Stored {
+  readonly chart: Chart;
+  readonly rules: Map<string, Rule | undefined>;
+  readonly codes: Map<AccountKey, number>;
+}
+
 /** All that the next entry depends on. */
 interface AccountState extends Pick<BookAccount, "latestDay" | "freezes"> {
   readonly totals: Totals;
@@ -87,7 +94,9 @@ interface AccountState extends Pick<BookAccount, "latestDay" | "freezes"> {
 }
 
 export const isUnder = (name: string, ancestor: string): boolean =>
-  ancestor === "" || `${name}:`.startsWith(`${ancestor}:`);
+  ancestor === "" ||
+  name === ancestor ||
+  (name[ancestor.length] === ":" && name.startsWith(ancestor));
 export const sum = (values: readonly bigint[]): bigint => values.reduce((a, b) => a + b, 0n);
 
 export function knownAt<T extends Stored>(moment: bigint, records: Iterable<T> = []): T[] {
@@ -137,7 +146,7 @@ export function movedBy({ accounts, lines, released }: Resolved): AccountKey[] {
 
 export class Book {
   readonly records: Stored[] = [];
-  readonly charts: (Stored & { chart: Chart; rules: Map<string, Rule | undefined> })[] = [];
+  readonly charts: StoredChart[] = [];
   readonly locks: Stored[] = [];
   readonly settings = new Map<string, (Stored & { settings: Settings })[]>();
   readonly entries = new Map<string, Booked>();
@@ -200,7 +209,13 @@ export class Book {
 
   /** The code of its plain account. */
   code(key: AccountKey): number {
-    return types.indexOf(this.rule(nameOf(key))?.type ?? "asset") + 1;
+    const { codes } = this.charts.at(-1)!;
+    let code = codes.get(key);
+    if (code === undefined) {
+      code = types.indexOf(this.rule(nameOf(key))?.type ?? "asset") + 1;
+      codes.set(key, code);
+    }
+    return code;
   }
 
   growsByDebit(key: AccountKey): boolean {
@@ -258,9 +273,9 @@ export class Book {
   }
 
   figures(key: AccountKey, { debits, credits, debitsHeld, creditsHeld } = this.totals(key)) {
-    const [posted, held, coming] = this.growsByDebit(key)
-      ? [debits - credits, creditsHeld, debitsHeld]
-      : [credits - debits, debitsHeld, creditsHeld];
+    const { posted, held, coming } = this.growsByDebit(key)
+      ? { posted: debits - credits, held: creditsHeld, coming: debitsHeld }
+      : { posted: credits - debits, held: debitsHeld, coming: creditsHeld };
     return { held, coming, available: posted - held, highest: posted + coming };
   }
 

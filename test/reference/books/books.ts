@@ -4,6 +4,9 @@
  * reads.ts judges one instead.
  *
  * This file has the state, and what is stored. rules.ts decides entries, and posts.ts and writes.ts execute requests.
+ *
+ * A stored record lists its own fields before a spread. In Node.js 20, `{ ...record, added }` gives each object a
+ * hidden class of its own, which makes every pass over a large book many times slower.
  */
 import type { ReferenceLedger } from "../ledger.ts";
 import { makeAccount, makeTransfer } from "../make.ts";
@@ -241,13 +244,13 @@ export class ReferenceBooks {
       if (plan.late.includes(key)) this.backdate(book.accounts.get(key)!.lateDays, day);
     }
     const booked: Booked = {
-      ...this.store(book, when, plan.record),
-      ...resolved,
       book,
       totals,
       level: this.level,
       followers: [],
       parts: [],
+      ...this.store(book, when, plan.record),
+      ...resolved,
     };
     for (const [at, key] of moved.entries()) {
       const row = this.postings - moved.length + at;
@@ -302,7 +305,7 @@ export class ReferenceBooks {
         kind: "settings",
         content: [...text(name), ...text("{}")],
       });
-      book.settings.set(name, [{ ...first, settings: {} }]);
+      book.settings.set(name, [{ settings: {}, ...first }]);
     }
     const stored = this.store(book, when, {
       kind: "account",
@@ -311,12 +314,12 @@ export class ReferenceBooks {
     });
     const id = idAt(timestamp);
     book.accounts.set(key, {
-      ...stored,
       id,
       postings: [],
       latestDay: 0,
       lateDays: new Set(),
       freezes: 0,
+      ...stored,
     });
     for (const above of lineageOf(key))
       if (!book.branches.get(above)?.push(key)) book.branches.set(above, [key]);

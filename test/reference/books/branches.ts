@@ -41,7 +41,9 @@ export class Branch {
 
   get version(): bigint {
     const versions = this.accounts.map((key) => this.book.version(key));
-    return versions.sort((a, b) => Number(b - a))[0] ?? 0n;
+    let newest = 0n;
+    for (const version of versions) if (version > newest) newest = version;
+    return newest;
   }
 
   /** The figure that a minimum bounds. */

@@ -400,7 +400,9 @@ export function lineBranchesOf(entry: Entry): (AccountKey | undefined)[] {
 }
 
 export function accountsOf(lines: readonly Line[]): AccountKey[] {
-  return [...new Set(lines.flatMap(({ debit, credit }) => [debit, credit]))];
+  const accounts = new Set<AccountKey>();
+  for (const { debit, credit } of lines) accounts.add(debit).add(credit);
+  return [...accounts];
 }
 
 export function encodeMovements({ accounts, lines }: Movements): number[] {

@@ -150,7 +150,7 @@ export class Write {
       derived,
     });
     if (stored === null) return null;
-    book.charts.push({ ...stored, chart, rules: new Map() });
+    book.charts.push({ chart, rules: new Map(), codes: new Map(), ...stored });
     book.ledgers = ledgers;
     for (const ledger of ledgers) books.claimedLedgers.add(ledger);
     books.byName.set(request.book, book);
@@ -205,7 +205,7 @@ export class Write {
     const stored = this.store(book, { ...record, derived });
     if (stored === null) return null;
     if (changesFreeze) book.freezes += 1;
-    book.settings.set(name, [...earlier, { ...stored, settings }]);
+    book.settings.set(name, [...earlier, { settings, ...stored }]);
     return "ok";
   }
 }
