@@ -9,6 +9,7 @@ import { nextOutput } from "../support/children.ts";
 import { until } from "../support/processes/cluster.ts";
 import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { isNightly, nightlyTest, releaseTest } from "../support/sweeps.ts";
+import { casesWith, needs } from "../support/systems.ts";
 
 afterAll(cleanUp);
 
@@ -81,6 +82,50 @@ nightlyTest("an interrupt ends every process and removes every file", async () =
   expect(processesIn(folder)).toEqual([]);
 });
 
+describe("--hosts", needs("testHosts"), () => {
+  const hosts = ["--hosts", "--minutes=0"];
+
+  test("all programs find two replicas that have swapped addresses, and get past a firewall", () =>
+    expectToPass(...hosts, "--only=swap,firewall"));
+
+  for (const backend of [...casesWith("ring", "uring"), "portable"]) {
+    nightlyTest(`the backend '${backend}' passes every kind of fault`, () =>
+      expectToPass(...hosts, `--backend=${backend}`),
+    );
+  }
+
+  for (const trial of ["load", "sync"]) {
+    nightlyTest(`the trial '${trial}' replaces no healthy connection`, async () => {
+      const { code, output } = await soak("--hosts", "--minutes=0.5", `--healthy=${trial}`).ended;
+      expect(code, output).toBe(0);
+    });
+  }
+
+  nightlyTest("a planted stale read is found", async () => {
+    const { code, output } = await soak("--hosts", "--plant=stale-read", "--only=move-clients")
+      .ended;
+    expect(output).toMatch(/soak: anomaly: stale or wrong read: lookupAccounts/);
+    expect(code).toBe(1);
+  });
+
+  nightlyTest("SIGKILL leaves no process, and so no namespace, and no file", async () => {
+    const { child, folder, ended } = soak("--hosts");
+    const run = /files in (.*)/.exec(await nextOutput(child))![1]!;
+    await until(
+      () => child.exitCode !== null || existsSync(join(run, "gateway-agent.log")),
+      () => "the programs to start",
+    );
+    const left = () => [...processesIn(folder, "environ"), ...readdirSync(folder)];
+    expect(left().length).toBeGreaterThan(20);
+    child.kill("SIGKILL");
+    await ended;
+    await until(
+      () => left().length === 0,
+      () => `the end of ${left()}`,
+    );
+  });
+});
+
 const isolation = ["--net", "--map-root-user", "sh", "-c", "ip link set lo up && : </dev/net/tun"];
 
 if (isNightly) {
@@ -132,10 +177,10 @@ function hasStarted(run: string): boolean {
   return readdirSync(run).some((cluster) => existsSync(join(run, cluster, "connector.log")));
 }
 
-function processesIn(folder: string): string[] {
+function processesIn(folder: string, part = "cmdline"): string[] {
   return readdirSync("/proc").filter((id) => {
     try {
-      return readFileSync(`/proc/${id}/cmdline`, "utf8").includes(folder);
+      return readFileSync(`/proc/${id}/${part}`, "utf8").includes(folder);
     } catch {
       return false; // It is no process, or has just ended.
     }

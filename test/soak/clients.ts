@@ -4,29 +4,29 @@
  */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ClientInitArgs, createClient, RequestError } from "../../src/client/index.ts";
-import { Pace } from "../../src/client/pace.ts";
+import { type ClientInitArgs, RequestError } from "../../src/client/index.ts";
+import type { Prng } from "../../src/core/prng.ts";
 import { lanesMax } from "../../src/wire/window.ts";
 import type { ReferenceLedger } from "../reference/ledger.ts";
 import { makeQueryFilter } from "../reference/make.ts";
-import { ClientProcess } from "../support/processes/client-process.ts";
+import type { Caller } from "./caller.ts";
 import { checkNothingLost } from "./checker.ts";
-import type { Cluster } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
-import { bookNames, defineBook, EntryWorkload, isOfBook, sendToBook } from "./entries.ts";
+import { bookNames, defineInModel, EntryWorkload } from "./entries.ts";
 import {
   type Call,
   isWrite,
   lookupOf,
+  type ReadMethod,
   type Request,
-  type Row,
   readMethods,
   toJson,
   witnessOf,
 } from "./history.ts";
+import type { Watch } from "./watch.ts";
 import { Workload } from "./workload.ts";
 
-interface Profile {
+export interface Profile {
   readonly name: string;
   /** The share of its calls. */
   readonly writes: number;
@@ -34,12 +34,16 @@ interface Profile {
   readonly lanes: number;
   /** It starts more writes or reads at once than its window takes. */
   readonly bursts?: true;
-  /** Null for the official client. */
+  /** It always gets its answer, which an import needs. */
+  readonly imports?: true;
+  /** Its only reads, if it cannot make all. */
+  readonly reads?: readonly ReadMethod[];
+  /** Null unless it is our client. */
   readonly options: Partial<ClientInitArgs> | null;
 }
 
 export const profiles: readonly Profile[] = [
-  { name: "official", writes: 0.6, lanes: 1, options: null },
+  { name: "official", writes: 0.6, lanes: 1, imports: true, options: null },
   { name: "own", writes: 0.5, lanes: 2, options: {} },
   { name: "impatient", writes: 0.7, lanes: 1, options: { timeoutMs: 1000 } },
   { name: "bursts", writes: 0.7, lanes: 1, bursts: true, options: { timeoutMs: 3000 } },
@@ -53,12 +57,15 @@ const auditorProfile: Profile = { name: "auditor", writes: 0.5, lanes: 1, option
 const expectedErrors: readonly string[] = ["ERR_TIMEOUT", "ERR_UNREACHABLE", "ERR_TLS"];
 const pageRows = 2000;
 
-interface Client extends Profile {
-  /** Absent for the official client. */
-  readonly own?: object;
+interface Client extends Profile, Caller {
   next(writes?: boolean): Request;
-  send(request: Request): Promise<readonly Row[]>;
-  close(): void;
+}
+
+interface Cluster {
+  readonly folder: string;
+  readonly watch: Watch;
+  readonly random: Prng;
+  connect(profile: Profile): Caller;
 }
 
 export class Clients {
@@ -71,11 +78,12 @@ export class Clients {
   /** The auditor has read the change feed up to this timestamp. */
   private audited = 0n;
 
-  constructor(private readonly cluster: Cluster) {
-    // Any pace must be safe, and on loopback the real one lets few requests overlap.
-    Object.defineProperty(Pace.prototype, "nextAtMs", { value: 0 });
+  constructor(
+    private readonly cluster: Cluster,
+    loaders = profiles,
+  ) {
     this.workload = new Workload(cluster.random);
-    this.loaders = profiles.map((profile) => this.connect(profile));
+    this.loaders = loaders.map((profile) => this.connect(profile));
     this.auditor = this.connect(auditorProfile);
   }
 
@@ -83,33 +91,13 @@ export class Clients {
     const { cluster, workload } = this;
     const official = profile.options === null;
     const methods = readMethods.filter((method) => !official || method !== "getChangeEvents");
-    const nextRead = deck(cluster.random, [...methods, "lookupAccounts" as const]);
+    const nextRead = deck(cluster.random, profile.reads ?? [...methods, "lookupAccounts" as const]);
     const next = (writes = cluster.random.chance(profile.writes)): Request => {
       if (this.entries !== null && !official && cluster.random.chance(0.25))
         return pick(cluster.random, this.entries)[writes ? "write" : "read"]();
-      return writes ? workload.write(official) : workload.read(nextRead());
+      return writes ? workload.write(profile.imports ?? false) : workload.read(nextRead());
     };
-    if (official) {
-      const child = new ClientProcess(
-        cluster.tls ? cluster.connectorPorts : cluster.network.clientPorts,
-      );
-      const send: Client["send"] = ({ method, argument }) =>
-        child.call(method as never, argument as never);
-      return { ...profile, next, send, close: () => child.close() };
-    }
-    const audits = profile === auditorProfile;
-    const client = createClient({
-      cluster_id: 0n,
-      replica_addresses: audits ? cluster.ports : cluster.network.clientPorts,
-      ...(cluster.tls && { tls: () => cluster.credentials.read(audits ? "auditor" : "own") }),
-      connectTimeoutMs: 600_000,
-      ...profile.options,
-    });
-    const send: Client["send"] = (request) =>
-      isOfBook(request)
-        ? sendToBook(client, request)
-        : client[request.method](request.argument as never);
-    return { ...profile, next, send, own: client, close: () => client.destroy() };
+    return { ...profile, ...cluster.connect(profile), next };
   }
 
   private async call(client: Client, request: Request): Promise<Call> {
@@ -146,6 +134,12 @@ export class Clients {
     }
   }
 
+  /** Resolves when this client has the answer to a new call, which is a write if it makes any. */
+  async untilServed(name: string): Promise<void> {
+    const client = this.loaders.find((each) => each.name === name)!;
+    await this.insist(client, () => client.next(client.writes > 0));
+  }
+
   /** Creates the first records, and gives every client its session. */
   async open(): Promise<void> {
     for (const write of this.workload.opening()) await this.call(this.auditor, write);
@@ -156,7 +150,11 @@ export class Clients {
   async openBook(model: ReferenceLedger): Promise<void> {
     const { cluster } = this;
     for (const book of bookNames)
-      await cluster.watch.within("the book", defineBook(this.auditor.own!, model, book));
+      defineInModel(
+        model,
+        book,
+        await cluster.watch.within("the book", this.auditor.defineBook!(book)),
+      );
     this.entries = bookNames.map((_, index) => new EntryWorkload(cluster.random, index));
   }
 

@@ -3,33 +3,34 @@
  * A faulty link lies between any two replicas, and between the clients and each replica. Only the soak's own questions
  * pass the links by. Without TLS, there is no connector, and nobody reads the credentials.
  */
-import { renameSync } from "node:fs";
 import { join } from "node:path";
+import { Pace } from "../../src/client/pace.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { askCluster } from "../../src/tools/status/cluster-status.ts";
 import type { SocketAddress } from "../../src/wire/addresses.ts";
 import type { HandoverRequest } from "../../src/wire/status-message.ts";
 import { freePorts } from "../support/ports.ts";
+import { ClientProcess } from "../support/processes/client-process.ts";
 import { tlsArguments } from "../support/processes/connector.ts";
 import { ClusterCredentials, type Identity } from "../support/processes/fault-credentials.ts";
 import { FaultyNetwork } from "../support/processes/faulty-network.ts";
 import { slowableDisk } from "../support/processes/sickness.ts";
+import { BackedUpCluster } from "./backed-up-cluster.ts";
+import { type Caller, ownCaller } from "./caller.ts";
+import type { Profile } from "./clients.ts";
 import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";
-import { WatchedCluster } from "./watched-cluster.ts";
 
 export type Service = "backup" | "connector";
 
-const identities: readonly Identity[] = [
+export const identities: readonly Identity[] = [
   { name: "own", write: "all", books: { main: "force", second: "force" } },
   { name: "auditor", admin: "all" },
   { name: "connector", admin: "all", byToken: true },
   { name: "backup", admin: "all" },
 ];
 
-export class Cluster extends WatchedCluster {
-  readonly replicas: Program[] = [];
-  readonly services = new Map<Service, Program>();
+export class Cluster extends BackedUpCluster {
   /** The replicas that still run the last release. */
   readonly released = new Set<number>();
   /** The replicas whose disks can be slowed. There always is one. */
@@ -75,7 +76,7 @@ export class Cluster extends WatchedCluster {
     );
   }
 
-  private run(name: string, args: readonly string[], replica = -1): Program {
+  protected run(name: string, args: readonly string[], replica = -1): Program {
     const command = this.commands[this.released.has(replica) ? "released" : "current"];
     return new Program(this.watch, join(this.folder, `${name}.log`), [...command, ...args]);
   }
@@ -126,34 +127,21 @@ export class Cluster extends WatchedCluster {
     return askCluster(addresses, 0n, security, request);
   }
 
-  private get backupFolder(): string {
-    return join(this.folder, "backup");
-  }
-
-  /** Ends every process, once the backup has all that is committed now. */
-  async stop(): Promise<void> {
-    await this.untilReady();
-    await this.watch.until(`the backup to reach op ${this.commit}`, async () => {
-      const status = this.run("backup-status", ["backup", "status", "--json", this.backupFolder]);
-      if ((await status.untilEnded()) !== 0) return false;
-      return Number(JSON.parse(status.stdout).latest?.op) >= this.commit;
+  connect({ name, options }: Profile): Caller {
+    if (options === null) {
+      const child = new ClientProcess(this.tls ? this.connectorPorts : this.network.clientPorts);
+      return {
+        send: ({ method, argument }) => child.call(method as never, argument as never),
+        close: () => child.close(),
+      };
+    }
+    // Any pace must be safe, and on loopback the real one lets few requests overlap.
+    Object.defineProperty(Pace.prototype, "nextAtMs", { value: 0 });
+    const audits = name === "auditor";
+    return ownCaller({
+      replica_addresses: audits ? this.ports : this.network.clientPorts,
+      ...(this.tls && { tls: () => this.credentials.read(audits ? "auditor" : "own") }),
+      ...options,
     });
-    // A disaster would give the backup no time for a clean stop either.
-    await Promise.all([...this.services.values()].map((service) => service.kill()));
-    await Promise.all(this.replicas.map((replica) => replica.stop()));
-  }
-
-  /** Verifies the backup, and starts the stopped cluster from it alone. */
-  async restore(): Promise<void> {
-    const files = this.indexes.map((replica) => this.fileOf(replica));
-    for (const file of files) renameSync(file, `${file}.before-restore`);
-    await this.run("backup-verify", [
-      "backup",
-      "verify",
-      `--scratch=${this.folder}`,
-      this.backupFolder,
-    ]).succeed();
-    await this.run("restore", ["restore", `--from=${this.backupFolder}`, ...files]).succeed();
-    for (const replica of this.indexes) this.start(replica);
   }
 }

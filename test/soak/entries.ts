@@ -215,21 +215,22 @@ function execute(
   return operation === BookOperation.post ? decodeResults(reply)!.map(rowOf) : [];
 }
 
-/** Creates the book in the cluster and in the model, while no other call runs. */
-export async function defineBook(
-  client: object,
-  model: ReferenceLedger,
-  book: string,
-): Promise<void> {
+/** Creates the book in the cluster, while no other call runs. Returns the times of its two changes. */
+export async function defineBook(client: object, book: string): Promise<bigint[]> {
   const books = await openBooks(client, { book });
-  const change = async (kind: number, ...texts: string[]): Promise<void> => {
-    const item = { kind, content: [0, ...texts.flatMap(text)] };
-    execute(model, book, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
-  };
   await books.define(chart);
-  await change(Kind.chart, JSON.stringify(chart));
+  const defined = await listBooks(senderOf(client)!);
   await books.update(seized, { frozenBelow: true });
-  await change(Kind.settings, seized, JSON.stringify({ frozenBelow: true }));
+  return [defined.latest, (await listBooks(senderOf(client)!)).latest];
+}
+
+export function defineInModel(model: ReferenceLedger, book: string, times: bigint[]): void {
+  const change = (time: bigint, kind: number, ...texts: string[]): void => {
+    const item = { kind, content: [0, ...texts.flatMap(text)] };
+    execute(model, book, BookOperation.change, [item], time);
+  };
+  change(times[0]!, Kind.chart, JSON.stringify(chart));
+  change(times[1]!, Kind.settings, seized, JSON.stringify({ frozenBelow: true }));
 }
 
 export function postToModel(model: ReferenceLedger, { argument }: BookWrite, time: bigint): Row[] {

@@ -1,5 +1,7 @@
-/** `npm run soak`: starts the soak of small clusters (soak.ts), or that of a large one (large/soak.ts). */
+/** `npm run soak`: starts the soak of small clusters (soak.ts), of a large one (large/), or on test hosts (hosts/). */
 import { tmpdir } from "node:os";
+import { HealthyTrial } from "./hosts/healthy.ts";
+import { HostSoak } from "./hosts/soak.ts";
 import { isIsolated, runIsolated } from "./large/network.ts";
 import { checkSpace, LargeSoak } from "./large/soak.ts";
 import { parseOptions, usage } from "./options.ts";
@@ -14,13 +16,16 @@ try {
   process.removeAllListeners("warning");
   if (options === null) {
     console.log(usage);
-  } else if (options.large && !isIsolated) {
+  } else if (options.mode === "large" && !isIsolated) {
     checkSpace(tmpdir(), options);
     process.exitCode = await runIsolated(import.meta.filename);
   } else {
     const run = new Run();
     run.say(`seed ${options.seed}, files in ${run.folder}`);
-    await run.perform(options.large ? new LargeSoak(run, options) : new SmallSoak(run, options));
+    if (options.mode === "small") await run.perform(new SmallSoak(run, options));
+    else if (options.mode === "large") await run.perform(new LargeSoak(run, options));
+    else if (options.healthy) await run.perform(new HealthyTrial(run, options));
+    else await run.perform(new HostSoak(run, options));
   }
 } catch (error) {
   console.error(`soak: ${(error as Error).message}; see 'npm run soak -- --help'.`);

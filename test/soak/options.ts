@@ -2,9 +2,11 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { type FaultKind, faultKinds, tlsKinds } from "./faults.ts";
+import { type HostFaultKind, hostFaultKinds } from "./hosts/faults.ts";
 import { type LargeFaultKind, largeFaultKinds } from "./large/faults.ts";
 
 const bugs = ["stale-read", "early-ack"];
+const backends = ["auto", "uring", "portable"];
 const list = (kinds: readonly string[]): string =>
   kinds.map((kind) => `${" ".repeat(21)}${kind}`).join("\n");
 
@@ -31,6 +33,16 @@ That needs Linux, iproute2, a C++ compiler, and root or user namespaces. It also
   --only=KIND,...  Only these faults:
 ${list(largeFaultKinds)}
 
+With --hosts, every replica and client has a network namespace of its own, with names and TLS.
+That needs Linux, root, iproute2 and nftables. It also takes --seed and --plant.
+
+  --minutes=N      How long. Default: 10. Every fault happens once, even if that is longer.
+  --backend=NAME   Of the replicas: ${backends.join(", ")}. Default: auto.
+  --healthy=TRIAL  No faults: fail if a connection is replaced or the view changes. The trial 'load' is full load.
+                   The trial 'sync' is a state sync at 20 Mbit/s, whose size grows with --minutes.
+  --only=KIND,...  Only these faults:
+${list(hostFaultKinds)}
+
 Files go to $TMPDIR, and stay there only after a failure.`;
 
 interface Options {
@@ -40,7 +52,7 @@ interface Options {
 }
 
 export interface SmallOptions extends Options {
-  readonly large: false;
+  readonly mode: "small";
   readonly faultsMin: number;
   readonly tls: boolean;
   readonly sizes: readonly number[];
@@ -48,11 +60,18 @@ export interface SmallOptions extends Options {
 }
 
 export interface LargeOptions extends Options {
-  readonly large: true;
+  readonly mode: "large";
   readonly entries: number;
   readonly rate: number;
   readonly delaysMs: readonly number[];
   readonly kinds: readonly LargeFaultKind[];
+}
+
+export interface HostOptions extends Options {
+  readonly mode: "hosts";
+  readonly backend: string;
+  readonly healthy: "load" | "sync" | undefined;
+  readonly kinds: readonly HostFaultKind[];
 }
 
 export function number(name: string, given: string | number, min: number, max: number): number {
@@ -67,16 +86,29 @@ export function oneOf<T extends string>(name: string, given: string, all: readon
 }
 
 /** Null for --help. */
-export function parseOptions(args: string[]): SmallOptions | LargeOptions | null {
+export function parseOptions(args: string[]): SmallOptions | LargeOptions | HostOptions | null {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  const ofBoth = { minutes: text, seed: text, only: text, plant: text, large: flag, help: flag };
-  const ofSmall = { faults: text, replicas: text, "no-tls": flag };
-  const ofLarge = { entries: text, rate: text, delays: text };
-  const { values } = parseArgs({ args, options: { ...ofBoth, ...ofSmall, ...ofLarge } });
+  const ofAll = { minutes: text, seed: text, only: text, plant: text, help: flag };
+  const of = {
+    small: { faults: text, replicas: text, "no-tls": flag },
+    large: { large: flag, entries: text, rate: text, delays: text },
+    hosts: { hosts: flag, backend: text, healthy: text },
+  };
+  const { values } = parseArgs({
+    args,
+    options: { ...ofAll, ...of.small, ...of.large, ...of.hosts },
+  });
   if (values.help) return null;
-  const { large, plant } = values;
-  const stray = Object.keys(large ? ofSmall : ofLarge).find((name) => name in values);
-  if (stray) throw new Error(`--${stray} ${large ? "does not go with" : "needs"} --large`);
+  const { large, plant, healthy } = values;
+  const mode = large ? "large" : values.hosts ? "hosts" : "small";
+  for (const [other, options] of Object.entries(of)) {
+    const stray = Object.keys(options).find((name) => name in values);
+    if (other === mode || stray === undefined) continue;
+    throw new Error(
+      `--${stray} ${mode === "small" ? `needs --${other}` : `does not go with --${mode}`}`,
+    );
+  }
+  if (healthy && values.only) throw new Error("--only does not go with --healthy");
 
   const minutes = number("minutes", values.minutes ?? (large ? 60 : 10), 0, 10_080);
   const common = {
@@ -86,10 +118,20 @@ export function parseOptions(args: string[]): SmallOptions | LargeOptions | null
   };
   const only = <Kind extends string>(all: readonly Kind[]): readonly Kind[] =>
     values.only?.split(",").map((kind) => oneOf("only", kind, all)) ?? all;
-  if (large) {
+  if (mode === "hosts") {
     return {
       ...common,
-      large,
+      mode,
+      backend: oneOf("backend", values.backend ?? "auto", backends),
+      healthy:
+        healthy === undefined ? undefined : oneOf("healthy", healthy, ["load", "sync"] as const),
+      kinds: only(hostFaultKinds),
+    };
+  }
+  if (mode === "large") {
+    return {
+      ...common,
+      mode,
       entries: Math.floor(number("entries", values.entries ?? 10_000_000, 1000, 100_000_000)),
       rate: number("rate", values.rate ?? 2000, 100, 100_000),
       delaysMs: (values.delays ?? "2,10,30").split(",").map((ms) => number("delays", ms, 0, 300)),
@@ -99,7 +141,7 @@ export function parseOptions(args: string[]): SmallOptions | LargeOptions | null
   const tls = !values["no-tls"];
   return {
     ...common,
-    large: false,
+    mode,
     tls,
     faultsMin: number("faults", values.faults ?? Math.ceil((minutes * 1000) / 60), 0, 1_000_000),
     sizes: (values.replicas ?? "3,5")

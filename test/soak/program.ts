@@ -30,6 +30,13 @@ export function installCommands(bug: string | undefined): Commands {
   return { current: [...node, ...main], released: [...node, releasedMain(lastRelease)] };
 }
 
+export interface Listeners {
+  /** Takes the output, which is then neither kept nor logged. */
+  readonly onStdout?: (text: string) => void;
+  /** Gives the process a channel for `send`. */
+  readonly onMessage?: (message: never) => void;
+}
+
 export class Program {
   stdout = "";
   private lastWords = "";
@@ -42,6 +49,7 @@ export class Program {
     private readonly watch: Watch,
     logPath: string,
     command: readonly string[],
+    { onStdout, onMessage }: Listeners = {},
   ) {
     watch.assertSound();
     this.name = basename(logPath, ".log");
@@ -51,11 +59,16 @@ export class Program {
     };
     const note = (text: string): void => log(`--- ${new Date().toISOString()} ${text}\n`);
     note(command.join(" "));
-    this.child = spawn(command[0]!, command.slice(1));
+    this.child = spawn(command[0]!, command.slice(1), {
+      stdio: ["pipe", "pipe", "pipe", onMessage ? "ipc" : "ignore"],
+      serialization: "advanced",
+    });
+    this.child.on("message", (message) => onMessage?.(message as never));
     killAtCleanUp(this.child);
     this.child.on("error", (error) => watch.fail(error));
     this.child.stdin!.on("error", () => {}); // "close" follows.
-    this.child.stdout!.on("data", (chunk) => {
+    this.child.stdout!.setEncoding("utf8").on("data", (chunk) => {
+      if (onStdout) return onStdout(chunk);
       this.stdout += chunk;
       log(chunk);
     });
@@ -84,6 +97,10 @@ export class Program {
 
   tell(line: string): void {
     this.child.stdin!.write(`${line}\n`);
+  }
+
+  send(message: object): void {
+    this.child.send(message, () => {}); // After an error, "close" follows.
   }
 
   setClockError(ms: number): void {

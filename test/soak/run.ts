@@ -1,5 +1,5 @@
 /**
- * What both soaks share: a folder, the progress lines, and the way that they end.
+ * What all soaks share: a folder, the progress lines, and the way that they end.
  *
  * Invariants:
  * - No process outlives the run. Files do so only after a failure.

@@ -1,6 +1,5 @@
 /** What a soak has done, and whether that is enough to call it a success. Calls count once they have been checked. */
 import { profiles } from "./clients.ts";
-import type { FaultKind } from "./faults.ts";
 import { type Call, lookupOf, readMethods } from "./history.ts";
 
 class Counts extends Map<string, number> {
@@ -44,7 +43,7 @@ export class Tally {
   }
 
   /** What is still missing. The calls must keep up with the faults: a cluster that hardly serves proves nothing. */
-  shortfalls(kinds: readonly FaultKind[], faultsMin: number): string[] {
+  shortfalls(kinds: readonly string[], faultsMin: number, loaders = profiles): string[] {
     const { faults, methods, clients, other } = this;
     const lack = (what: string, count: number, min: number): string[] =>
       count < min ? [`${what}: ${count} of ${min}`] : [];
@@ -55,7 +54,7 @@ export class Tally {
       ...[...Object.keys(lookupOf), ...readMethods].flatMap((name) =>
         lack(name, methods.of(name), Math.ceil(callsMin / 10)),
       ),
-      ...profiles.flatMap(({ name }) =>
+      ...loaders.flatMap(({ name }) =>
         lack(`calls of '${name}'`, clients.of(name), Math.ceil(callsMin / 4)),
       ),
       ...lack("expired holds", other.of("expired holds"), 1),

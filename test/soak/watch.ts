@@ -42,6 +42,14 @@ export class Watch {
     return this.within(what, poll(), limitMs);
   }
 
+  /** Like `until`, but it keeps looking often, for a wait whose length is measured. */
+  soon(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+    const poll = async (): Promise<void> => {
+      while (!(await holds())) await this.pause(pollMsMin);
+    };
+    return this.within(what, poll());
+  }
+
   pause(ms: number): Promise<void> {
     return this.within("a timer", sleep(ms));
   }

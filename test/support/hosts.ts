@@ -178,13 +178,13 @@ export class TestNetwork {
     return host;
   }
 
-  /** The host's firewall loses its state: its present TCP connections are silent for good, and new ones work. */
-  forgetConnections(host: Host): void {
+  /** The firewalls of these hosts lose their state: the present TCP connections are silent for good, and new ones work. */
+  forgetConnections(...hosts: Host[]): void {
     // A connection is marked with the epoch of its handshake. Both ends drop the older ones.
     this.firewallEpoch += 1;
     const epoch = this.firewallEpoch;
     for (const each of this.hosts) {
-      const rules = (each === host ? [""] : packetsFrom(host)).flatMap((match) =>
+      const rules = (hosts.includes(each) ? [""] : packetsFrom(...hosts)).flatMap((match) =>
         ["state invalid", `mark < ${epoch}`].map((old) => `${match} meta l4proto tcp ct ${old}`),
       );
       const mark = `insert rule inet test forgotten tcp flags & syn == syn ct mark set ${epoch} accept`;

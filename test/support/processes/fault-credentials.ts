@@ -29,6 +29,8 @@ export interface Identity {
   readonly name: string;
   /** The file then lists the client's token instead of its certificate. */
   readonly byToken?: boolean;
+  /** It is the identity of the listener without TLS. */
+  readonly plain?: true;
   readonly read?: "all" | readonly number[];
   readonly write?: "all" | readonly number[];
   readonly admin?: "all";
@@ -91,7 +93,8 @@ export class ClusterCredentials {
       writeCredentials(this.folder, member, await clients.issue({ name: member, usage: "client" }));
       return;
     }
-    const wanted = { name: `ledger-${member}`, ips: ["127.0.0.1"], usage: "server" } as const;
+    const name = `ledger-${member}`;
+    const wanted = { name, dns: [name], ips: ["127.0.0.1"], usage: "server" } as const;
     writeCredentials(this.folder, `${member}`, await clients.issue(wanted));
     writeCredentials(this.folder, `${member}-peer`, await replicas.replica(member));
   }

@@ -46,6 +46,17 @@ export function temporaryFolder(parent: string = tmpdir()): string {
   return folder;
 }
 
+/** Removes the present temporary folders and these others even if this process is killed. It needs a POSIX shell. */
+export function removeIfKilled(...others: string[]): void {
+  // Its input ends with this process. The pause lets the children end, which may still write.
+  const script = 'read _; sleep 1; rm -rf -- "$@"';
+  const remover = spawn("sh", ["-c", script, "sh", ...folders, ...others], {
+    stdio: ["pipe", "ignore", "ignore"],
+    detached: true,
+  });
+  killAtCleanUp(remover);
+}
+
 /** For `afterAll`: ends every server and removes every folder of this test file. */
 export async function cleanUp(): Promise<void> {
   // Otherwise a SIGKILL from elsewhere, which has just failed the test, would pass for the one below.
