@@ -161,7 +161,7 @@ export class Rabbit {
     private readonly options: SpawnOptions,
   ) {}
 
-  static async create(): Promise<Rabbit> {
+  static async create(...moreSettings: string[]): Promise<Rabbit> {
     const [port, epmdPort, distributionPort, tlsPort] = (await freePorts(4)).map(String);
     const folder = temporaryFolder();
     const erlang = join(unpacked(), "usr/lib/erlang");
@@ -187,6 +187,7 @@ export class Rabbit {
       "ssl_options.fail_if_no_peer_cert = true",
       `load_definitions = ${join(folder, "definitions.json")}`,
       "distribution.listener.interface = 127.0.0.1",
+      ...moreSettings,
     ];
     writeFileSync(join(folder, "rabbitmq.conf"), `${settings.join("\n")}\n`);
     const env = {

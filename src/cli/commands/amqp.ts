@@ -111,6 +111,7 @@ export const amqpCommand = defineCommand({
         routingKey,
         cluster,
         timestampLast,
+        timeoutSeconds: values["amqp-timeout-seconds"],
       }),
       timeoutMs: 1000 * values["amqp-timeout-seconds"],
       idleMs: values["idle-interval-ms"],

@@ -19,6 +19,7 @@ import { eventJson } from "./event-json.ts";
 import { eventText } from "./event-types.ts";
 import { type EventSink, only } from "./events.ts";
 import { Setback } from "./runner.ts";
+import { SinkAddresses } from "./sink-addresses.ts";
 
 export interface BatchLimits {
   readonly events: number;
@@ -81,6 +82,7 @@ export function webhookSink(
   log: Log,
 ): EventSink {
   const { Agent, request } = url.protocol === "https:" ? https : http;
+  const addresses = new SinkAddresses();
   let batchEvents = batch?.events ?? 1;
   let unaccepted: Message | undefined;
 
@@ -102,6 +104,7 @@ export function webhookSink(
     return new Promise((resolve, reject) => {
       const headers = headersOf(id, body, keys);
       const sent = request(url, { method: "POST", agent, headers }, (answer) => {
+        if (answer.statusCode! < 300) addresses.prefer(answer.socket.remoteAddress);
         let size = 0;
         answer.on("data", (chunk: Buffer) => {
           size += chunk.length;
@@ -124,7 +127,7 @@ export function webhookSink(
     async open(signal) {
       store.save();
       // The timeout drops an idle connection before most receivers do.
-      const agent = new Agent({ keepAlive: true, timeout: 4000 });
+      const agent = new Agent({ ...addresses.forSession(), keepAlive: true, timeout: 4000 });
       signal.addEventListener("abort", () => agent.destroy());
       return {
         get cursor() {

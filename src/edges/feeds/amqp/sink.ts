@@ -2,12 +2,14 @@
  * Publishes to an AMQP 0-9-1 broker with the queues of TigerBeetle's job: an exclusive one as a lock, and a durable one
  * for the progress. Progress is published only after the broker has confirmed a whole batch and returned none of it.
  */
+import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
 import { UserError } from "../../../core/user-error.ts";
 import { formatAddress, type SocketAddress } from "../../../wire/addresses.ts";
 import type { Credentials } from "../../../wire/credentials.ts";
 import type { Session, Sink } from "../runner.ts";
+import { SinkAddresses } from "../sink-addresses.ts";
 import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
 import { framesOf } from "./frames.ts";
 import { progressProperties, readProgress, refuseFuture } from "./progress.ts";
@@ -24,6 +26,8 @@ export interface AmqpOptions {
   readonly cluster: bigint;
   /** Replaces the stored progress. */
   readonly timestampLast: bigint | undefined;
+  /** The longest wait for the broker. */
+  readonly timeoutSeconds: number;
 }
 
 /** With the undeclared members that our own frames need. The command bundles the version that was tested. */
@@ -32,6 +36,8 @@ interface OpenChannel extends ConfirmChannel {
   pushConfirmCallback(onConfirm: (error: unknown) => void): void;
 }
 
+/** The field has 16 bits. */
+const heartbeatSecondsMax = 65_535;
 const resourceLocked = 405;
 const preconditionFailed = 406;
 /** Messages per write, so that the broker works while the rest is encoded. */
@@ -69,6 +75,8 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
     const { broker, tls, vhost, user, password, exchange, cluster, timestampLast } = this.options;
     const socketOptions = {
       ...tls,
+      // A failure ends the process, so only chance keeps the next one from the same bad address.
+      ...new SinkAddresses(randomInt).forSession(),
       signal,
       noDelay: true,
       clientProperties: { connection_name: "pacioli amqp" },
@@ -81,6 +89,8 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
         vhost: encodeURIComponent(vhost),
         username: user,
         password,
+        // Both sides give up after two silent periods. Until the broker does, a dead connection keeps the lock.
+        heartbeat: Math.min(Math.ceil(this.options.timeoutSeconds / 2), heartbeatSecondsMax),
       },
       socketOptions,
     ).catch((error: Error) => {

@@ -6,7 +6,7 @@
  * - A server that does not meet a demand gets neither the password nor a query.
  * - A password that was refused with TLS is not repeated without.
  */
-import { Socket } from "node:net";
+import { Socket, type TcpSocketConnectOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ConnectionOptions, TLSSocket } from "node:tls";
 import pg from "pg";
@@ -37,14 +37,20 @@ export async function connect(
   url: PostgresUrl,
   around: Surroundings,
   signal: AbortSignal,
+  dial: Partial<TcpSocketConnectOpts> = {},
 ): Promise<pg.Client> {
   const tlsMode = tlsModeOf(url);
   const { mode } = tlsMode;
   let sentPasswordByTls = false;
   const open = (withTls: boolean) =>
-    attempt(url, withTls && tlsOptionsOf(url.settings, mode, around), signal, () => {
-      sentPasswordByTls = withTls;
-    });
+    attempt(
+      url,
+      withTls && tlsOptionsOf(url.settings, mode, around),
+      socketFor(url, signal, dial),
+      () => {
+        sentPasswordByTls = withTls;
+      },
+    );
   try {
     return await open(mode !== "disable" && mode !== "allow");
   } catch (first) {
@@ -57,6 +63,18 @@ export async function connect(
       throw otherWayMayWork(second) && reasonOf(first) !== noTls ? first : second;
     });
   }
+}
+
+/** node-postgres calls `connect` itself, and has no way to pass options to it. */
+function socketFor(
+  { host, port }: PostgresUrl,
+  signal: AbortSignal,
+  dial: Partial<TcpSocketConnectOpts>,
+): Socket {
+  const socket = new Socket({ signal });
+  const open = socket.connect.bind(socket);
+  if (!host.startsWith("/")) socket.connect = () => open({ ...dial, host, port });
+  return socket;
 }
 
 function otherWayMayWork(error: unknown): boolean {
@@ -86,10 +104,9 @@ function explain({ message }: TlsFailure, { mode, raisedBy }: TlsMode): UnmetDem
 async function attempt(
   url: PostgresUrl,
   tls: ConnectionOptions | false,
-  signal: AbortSignal,
+  socket: Socket,
   onBarePassword: () => void,
 ): Promise<pg.Client> {
-  const socket = new Socket({ signal });
   const client = new pg.Client({ ...configOf(url, tls), stream: () => socket });
   const { connection } = client;
   // A lost connection also fails the next query.

@@ -9,6 +9,7 @@ import { UserError } from "../../../core/user-error.ts";
 import { formatAddress } from "../../../wire/addresses.ts";
 import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
+import { SinkAddresses } from "../sink-addresses.ts";
 import { optionalViews } from "./book-views.ts";
 import { connect, UnmetDemand } from "./connect.ts";
 import { chunksOf } from "./rows.ts";
@@ -38,12 +39,13 @@ export function postgresSink(
 ): EventSink {
   const url = parseUrl(to, around.environment);
   const name = `PostgreSQL at ${formatAddress(url.host, url.port)}`;
+  const addresses = new SinkAddresses();
   let hasWorked = false;
   return {
     name,
     async open(signal) {
       try {
-        const client = await connect(url, around, signal);
+        const client = await connect(url, around, signal, addresses.forSession());
         const session = new PostgresSession(client, pg.escapeIdentifier(schema), timeoutMs);
         await session.start();
         hasWorked = true;
