@@ -7,6 +7,7 @@ import { processLimit } from "../native/process-limits.ts";
 import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
+import { waitForAddress } from "../service/listening.ts";
 import { beginLog, type LogOptions, type LogPosition } from "../service/log-lines.ts";
 import { endBy, watchForStop } from "../service/stop-signals.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
@@ -99,6 +100,7 @@ async function runWatched(
       `--metrics=${formatAddress(host, port)} is also the address of a replica; give the metrics their own port, such as 9301.`,
     );
   }
+  await waitForAddress(host, outlets.log);
   const { ServerMetrics } = await import("../server/metrics/server-metrics.ts");
   const metrics = new ServerMetrics(options.path, options.tls?.figures);
   const listener = await listenForMetrics({ address, log: outlets.log, ...metrics.endpoints });

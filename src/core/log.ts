@@ -13,6 +13,7 @@ export const logCodes = [
   "access_denied",
   "access_open",
   "addon_missing",
+  "address_missing",
   "backup_copy_failed",
   "backup_damaged",
   "backup_gap",

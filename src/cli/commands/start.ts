@@ -1,4 +1,5 @@
 /** `pacioli start`: runs the replica of one data file in the foreground. */
+import { hostToListenOn } from "../../service/listening.ts";
 import { defineCommand } from "../command.ts";
 import { metricsOption } from "../metrics-option.ts";
 import { addresses, flag } from "../options.ts";
@@ -49,7 +50,12 @@ export const startCommand = defineCommand({
     return serve(
       {
         path: userPath(file!),
-        addresses: values.addresses,
+        addresses: await Promise.all(
+          values.addresses.map(async ({ host, port }) => ({
+            host: await hostToListenOn(host),
+            port,
+          })),
+        ),
         standbys: values.standbys,
         hasNewAddress: values["new-address"],
         ...commonSettings(values),

@@ -17,6 +17,7 @@ import type { Registry } from "prom-client";
 import { metricsConnectionsMax } from "../../core/limits.ts";
 import type { Log } from "../../core/log.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import { hostToListenOn } from "../listening.ts";
 
 /** Request line and headers together. Bytes. */
 export const headerBytesMax = 8 * 1024;
@@ -62,8 +63,8 @@ export class MetricsListener {
   static async start(options: ListenerOptions): Promise<MetricsListener> {
     const listener = new MetricsListener(options);
     const { server } = listener;
-    const { host, port } = options.address;
-    await once(server.listen(port, host), "listening");
+    const host = await hostToListenOn(options.address.host);
+    await once(server.listen(options.address.port, host), "listening");
     server.on("error", (error) => listener.logFailure(error));
     options.log("info", `metrics at http://${formatAddress(host, listener.port)}/metrics`);
     return listener;
