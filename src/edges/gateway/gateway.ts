@@ -11,6 +11,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 
 import { assert } from "../../core/assert.ts";
 import type { Log, LogCode } from "../../core/log.ts";
 import { RequestError } from "../../core/request-error.ts";
+import { hostToListenOn } from "../../service/listening.ts";
 import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { Credentials } from "../../wire/credentials.ts";
@@ -30,6 +31,7 @@ import {
   sendProblem,
 } from "./http-server.ts";
 import { limits } from "./limits.ts";
+import { LinkWatch } from "./link-watch.ts";
 import { openApiOf } from "./openapi.ts";
 import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
 import type { Route } from "./route.ts";
@@ -55,6 +57,8 @@ export interface GatewayOptions extends ClusterOptions {
   readonly requestMs?: number;
   /** For tests. Default: `limits.connections`. */
   readonly connectionsMax?: number;
+  /** For tests. Default: `limits.linkLookMs`. */
+  readonly linkLookMs?: number;
 }
 
 /** The answers of one operation. */
@@ -81,6 +85,7 @@ export class Gateway {
   readonly tallies = new Map<string, Tally>();
   readonly keptTick = tickToKeep();
   private arrivals: Promise<void> | null = null;
+  private looking: NodeJS.Timeout | undefined;
   private openApi: Buffer | undefined;
   private readonly app: FastifyInstance;
   private readonly scheme: string;
@@ -90,7 +95,8 @@ export class Gateway {
 
   /** @throws The system's error if the address cannot be used. */
   static async start(options: GatewayOptions): Promise<Gateway> {
-    const { host, port } = options.listen;
+    const { port } = options.listen;
+    const host = await hostToListenOn(options.listen.host);
     const isLocal = isLoopback(formatAddress(host, port));
     assert(isLocal || options.tls !== undefined, "only loopback goes without tokens");
     const gateway = new Gateway(options);
@@ -105,6 +111,9 @@ export class Gateway {
     );
     const bound = gateway.app.server.address() as AddressInfo;
     gateway.url = `${gateway.scheme}://${formatAddress(host, bound.port)}`;
+    const watch = new LinkWatch();
+    const { linkLookMs = limits.linkLookMs } = options;
+    gateway.looking = setInterval(() => watch.look(gateway.busySockets()), linkLookMs);
     return gateway;
   }
 
@@ -115,9 +124,11 @@ export class Gateway {
     const app = createHttpServer(options.https, options.requestMs ?? limits.requestMs);
     this.app = app;
     this.connections = new Connections(options.connectionsMax ?? limits.connections, () =>
-      this.admission.visits.map(({ response }) => response.req.socket),
+      this.busySockets(),
     );
-    app.server.on("connection", (socket: Socket) => this.connections.add(socket));
+    app.server.on("connection", (socket: Socket) =>
+      this.connections.add(socket.setKeepAlive(true, limits.probeAfterMs)),
+    );
     app.decorateRequest("visit", null);
     app.setErrorHandler((error, _request, reply) => this.fail(error, reply));
     // Not a handler, because Fastify would first read a body that nothing has admitted.
@@ -150,7 +161,12 @@ export class Gateway {
     }, 20);
     await this.app.close();
     clearInterval(timer);
+    clearInterval(this.looking);
     this.admission.close();
+  }
+
+  private busySockets(): Socket[] {
+    return this.admission.visits.map(({ response }) => response.req.socket);
   }
 
   private add(route: Route): void {

@@ -18,6 +18,10 @@ export const limits = {
   requestMs: 10_000,
   /** Without a byte in either direction. Longer than the 60 s after which load balancers close theirs. */
   idleMs: 75_000,
+  /** Keepalive probes then find a vanished caller that waits for a long report. They take ten seconds. */
+  probeAfterMs: 60_000,
+  /** Between two looks at what the readers of answers have acknowledged. */
+  linkLookMs: 5000,
   /** A caller that falls `readLagMs` behind this pace loses its room to a request that needs it. */
   readBytesPerSecond: 256 * kib,
   readLagMs: 2000,
