@@ -17,4 +17,4 @@ USER node
 VOLUME /data
 EXPOSE 3001
 ENTRYPOINT ["node", "/app/node_modules/pacioli/scripts/pacioli.mjs"]
-CMD ["start", "--addresses=0.0.0.0:3001", "/data/0.pacioli"]
+CMD ["start", "--addresses=[::]:3001", "/data/0.pacioli"]

@@ -68,7 +68,7 @@ services:
       - gateway
       - --cluster=${CLUSTER:?}
       - --addresses=${ADDRESSES:?}
-      - --listen=0.0.0.0:8443
+      - --listen=[::]:8443
       - --metrics=${GATEWAY_METRICS:-127.0.0.1:9302}
       - --tls-ca=/tls/ca.pem
       - --tls-cert=/tls/gateway.pem

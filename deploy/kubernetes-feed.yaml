@@ -49,7 +49,7 @@ spec:
             - feed
             - --cluster=$(CLUSTER)
             - --addresses=$(ADDRESSES)
-            - --metrics=0.0.0.0:9301
+            - --metrics=[::]:9301
             - --tls-ca=/tls/ca.pem
             - --tls-cert=/tls/feed.pem
             - --tls-key=/tls/feed.key

@@ -10,6 +10,18 @@ spec:
   ports:
     - { name: https, port: 443, targetPort: https }
 ---
+# Prometheus must scrape each pod, so this name has all their addresses: see prometheus.yml. It is a Service of its own,
+# so that publishing the one above does not publish the metrics.
+apiVersion: v1
+kind: Service
+metadata: { name: pacioli-gateway-metrics, namespace: pacioli }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: pacioli-gateway }
+  ports:
+    - { name: metrics, port: 9301, targetPort: metrics }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: pacioli-gateway, namespace: pacioli }
@@ -36,8 +48,8 @@ spec:
             - gateway
             - --cluster=$(CLUSTER)
             - --addresses=$(ADDRESSES)
-            - --listen=0.0.0.0:8443
-            - --metrics=0.0.0.0:9301
+            - --listen=[::]:8443
+            - --metrics=[::]:9301
             - --tls-ca=/tls/ca.pem
             - --tls-cert=/tls/gateway.pem
             - --tls-key=/tls/gateway.key

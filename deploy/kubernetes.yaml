@@ -85,7 +85,7 @@ spec:
           args:
             - start
             - --addresses=$(ADDRESSES)
-            - --metrics=0.0.0.0:9301
+            - --metrics=[::]:9301
             - --tls-ca=/tls/ca.pem
             - --tls-cert=/tls/replica-$(REPLICA).pem
             - --tls-key=/tls/replica-$(REPLICA).key
@@ -193,7 +193,7 @@ spec:
             - --addresses=$(ADDRESSES)
             - --follow
             - --keep=30d
-            - --metrics=0.0.0.0:9301
+            - --metrics=[::]:9301
             - --tls-ca=/tls/ca.pem
             - --tls-cert=/tls/backup.pem
             - --tls-key=/tls/backup.key

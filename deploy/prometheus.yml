@@ -29,6 +29,11 @@ scrape_configs:
     static_configs:
       - targets: ["10.0.0.1:9302"]
         labels: { cluster: main }
+    # On Kubernetes, use this instead of static_configs:
+    # dns_sd_configs:
+    #   - names: [_metrics._tcp.pacioli-gateway-metrics.pacioli.svc.cluster.local]
+    # relabel_configs:
+    #   - { target_label: cluster, replacement: main }
 
   # For each `pacioli feed` or `pacioli amqp`:
   # - job_name: pacioli-feed

@@ -1,9 +1,10 @@
 // @module-tag quick
 /** The deployment files agree with the commands' options and with each other. */
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parseAccessFile } from "../../src/server/access/access-file.ts";
+import { lateAddressMs } from "../../src/service/listening.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 
 const read = (name: string): string => readFileSync(`deploy/${name}`, "utf8");
@@ -55,4 +56,28 @@ test("Kubernetes replaces replicas only through their disruption budget", () => 
 test("generated secrets reach neither git nor an image", () => {
   expect(readFileSync(".gitignore", "utf8")).toContain("\n*.key\n*.token\n");
   expect(readFileSync(".dockerignore", "utf8")).toContain("\n**/*.key\n**/*.token\n");
+});
+
+test("no deployment listens on IPv4 alone", () => {
+  expect(readdirSync("deploy").filter((name) => read(name).includes("0.0.0.0"))).toEqual([]);
+  expect(read("nginx.conf")).toMatch(/^ +listen \[::\]:443 ssl;/m);
+});
+
+test("systemd gives up on a replica that fails by itself, but on no unit that waits for the network", () => {
+  for (const name of ["backup", "feed", "gateway"])
+    expect(read(`pacioli-${name}.service`)).toContain("\nStartLimitIntervalSec=0\n");
+  const setting = (pattern: RegExp) => Number(pattern.exec(read("pacioli.service"))![1]);
+  const givesUp = (failsAfterMs: number): boolean =>
+    setting(/^StartLimitBurst=(\d+)$/m) * (failsAfterMs / 1000 + setting(/^RestartSec=(\d+)$/m)) <=
+    60 * setting(/^StartLimitIntervalSec=(\d+)min$/m);
+  const lateNameMs = 20_000;
+  expect([0, 15_000, lateNameMs, lateAddressMs].map(givesUp)).toEqual([true, true, false, false]);
+});
+
+test("Prometheus can reach each gateway's pod, even one that is not ready", () => {
+  const service = read("kubernetes-gateway.yaml")
+    .split("---\n")
+    .find((text) => text.includes("name: metrics, port: 9301"));
+  expect(service).toMatch(/clusterIP: None\n +publishNotReadyAddresses: true/);
+  expect(read("prometheus.yml")).toContain(`_metrics._tcp.${/name: ([\w-]+)/.exec(service!)![1]}.`);
 });

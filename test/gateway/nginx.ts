@@ -63,6 +63,7 @@ export async function startNginx(gatewayPort: number, edit = (config: string) =>
   for (const [shipped, local] of Object.entries({
     "127.0.0.1:8080": `127.0.0.1:${gatewayPort}`,
     "listen 443": `listen 127.0.0.1:${plain}; listen 127.0.0.1:${secure}`,
+    "listen [::]:443 ssl;": "",
     "/etc/pacioli": folder,
   })) {
     if (!recipe.includes(shipped)) throw new Error(`nginx.conf no longer has ${shipped}`);

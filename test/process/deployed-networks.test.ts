@@ -1,0 +1,87 @@
+/** The addresses in deploy/ work on every kind of network, also on one that comes late. */
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, describe, expect, test } from "vitest";
+import { formatAddress } from "../../src/wire/addresses.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { TestNetwork } from "../support/hosts.ts";
+import { cleanUp, freshDataFile, mainScript } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
+import { needs } from "../support/systems.ts";
+
+afterEach(cleanUp);
+
+const option = (file: string, name: string): string =>
+  new RegExp(`--${name}=[^\\s"]+`).exec(readFileSync(`deploy/${file}`, "utf8"))![0];
+
+describe("on a test host", needs("testHosts"), () => {
+  test.each([
+    ["only IPv6", "fd00::1"],
+    ["IPv6 switched off", "10.0.0.1"],
+    ["a kernel without IPv6", "10.0.0.1"],
+  ])("a replica, its metrics and a gateway answer with %s", async (kind, address) => {
+    const network = await TestNetwork.open();
+    const host = await network.host("pod", address);
+    const env = ["env"];
+    if (kind === "IPv6 switched off") host.sh("echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6");
+    if (kind === "a kernel without IPv6") {
+      host.sh(`cc -shared -fPIC -o refuse.so '${join(import.meta.dirname, "refuse-ipv6.c")}'`);
+      env.push("LD_PRELOAD=./refuse.so");
+    }
+    const authority = await makeAuthority();
+    const issued = await authority.issue({ name: "gateway" });
+    const { ca } = writeCredentials(network.folder, "gateway", { ca: authority.ca, ...issued });
+    const start = (...args: string[]) =>
+      host.start(...env, process.execPath, mainScript, ...args).untilLog(/listening on/);
+    const replica = [option("Dockerfile", "addresses"), option("kubernetes.yaml", "metrics")];
+    await Promise.all([
+      start("start", ...replica, "--development", freshDataFile()),
+      start("gateway", option("compose.yaml", "listen"), "--behind-proxy", `--tls-ca=${ca}`),
+    ]);
+    const probe = host.node(`
+      for (const at of ["${formatAddress(address, 9301)}", "${formatAddress(address, 8443)}"])
+        process.stdout.write(await (await fetch("http://" + at + "/livez")).text());`);
+    const status = host.pacioli("status", `--addresses=${formatAddress(address, 3001)}`);
+    await Promise.all([probe.ended, status.untilLog(/primary/)]);
+    expect(probe.log).toBe("ok\nok\n");
+  });
+
+  async function startEarly(options: string) {
+    const network = await TestNetwork.open();
+    const host = await network.host("machine", "10.0.0.9");
+    const server = host.pacioli("start", ...options.split(" "), "--development", freshDataFile());
+    await server.untilLog(/is not an address of this machine/);
+    return { network, host, server };
+  }
+
+  test.each([
+    ["--addresses=10.0.0.1 --metrics=10.0.0.1", "10.0.0.1"],
+    ["--addresses=ledger --metrics=ledger", "fd00::1"],
+  ])("a replica with %s waits for its network", async (options, address) => {
+    const { network, host, server } = await startEarly(options);
+    network.setNames({ ledger: address });
+    host.sh(`ip address add ${address} dev eth0`);
+    await server.untilLog(/listening on/);
+  });
+
+  nightlyTest("a replica whose address never comes exits with the cause", async () => {
+    const { server } = await startEarly("--addresses=10.0.0.1 --metrics=10.0.0.1");
+    expect(await server.ended).toBe(1);
+    expect(server.log).toContain("cannot listen on 10.0.0.1:9301 (EADDRNOTAVAIL)");
+  });
+});
+
+test.each([
+  ["[ $pauses -ge 3 ]", "pacioli-0\npacioli-1\npacioli-2\n"],
+  ["false", "gave up at pacioli-0\n"],
+])("the manual's restart loop for Kubernetes ends if an eviction needs %s", (allowed, output) => {
+  const [loop] = /^for pod in .*?^done/ms.exec(
+    readFileSync("docs/operating/kubernetes.md", "utf8"),
+  )!;
+  const script = `pauses=0
+    sleep() { pauses=$((pauses + 1)); [ $pauses -lt 1000 ] || exit 1; }
+    kubectl() { read body; ${allowed} && echo $pod; }
+    ${loop}`;
+  expect(execFileSync("sh", ["-c", script], { encoding: "utf8" })).toBe(output);
+});
