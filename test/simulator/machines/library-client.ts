@@ -5,6 +5,7 @@ import { Session } from "../../../src/client/session.ts";
 import type { SessionOwner } from "../../../src/client/session-owner.ts";
 import { headerSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import type { Names } from "../../../src/dial/names.ts";
 import { fail, second } from "../backup/loop.ts";
 import { SimulatedPlatform } from "../clients/client-platform.ts";
 import { lastingHost } from "../socket-state.ts";
@@ -13,6 +14,7 @@ import type { Site } from "./site.ts";
 
 export class LibraryClient implements SessionOwner {
   readonly session: Session;
+  readonly names: Names;
   answeredUs = 0;
   private bodySizeMax = 0;
 
@@ -25,6 +27,7 @@ export class LibraryClient implements SessionOwner {
     const { world, sockets, nameService, hosts } = site;
     const host = lastingHost(end);
     const names = nameService.namesFor(host);
+    this.names = names;
     const platform = new SimulatedPlatform(world.loop, sockets.open(host), random, () => {}, names);
     this.session = new Session(
       (owner, cluster) =>

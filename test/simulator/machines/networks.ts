@@ -47,15 +47,13 @@ export class Networks {
     await this.begin();
     for (let round = 0; round < rounds; round += 1) {
       const faults = [this.move, this.swap, this.partition, this.forget, this.sickenNames];
-      const chosen = Array.from({ length: random.range(1, 3) }, () => anyOf(random, faults));
-      for (const fault of chosen) {
-        fault.call(this);
+      for (let left = random.range(1, 3); left > 0; left -= 1) {
+        anyOf(random, faults).call(this);
         await this.sleep(logarithmicRange(random, second / 10, 2 * second));
       }
       if (random.chance(0.5)) this.bootAll();
       await this.sleep(logarithmicRange(random, second / 10, 40 * second));
-      // Where no address has changed, the last answers must do.
-      if (chosen.includes(this.move) || chosen.includes(this.swap)) site.nameService.cure();
+      if (!this.lastAnswersAreRight) site.nameService.cure();
       await this.heal();
       site.nameService.cure();
       if (random.chance(0.4)) await this.falseAlarm();
@@ -250,6 +248,18 @@ export class Networks {
 
   private bootAll(): void {
     for (const machine of this.site.members) if (!machine.enabled) this.site.boot(machine);
+  }
+
+  /** Whether every process has heard the present address of each replica that it dials, and so needs no name server. */
+  private get lastAnswersAreRight(): boolean {
+    const { hosts, members } = this.site;
+    return hosts.every(
+      ({ host, machine }, index) =>
+        machine.enabled &&
+        [...members.slice(0, index), ...this.clients].every(({ names }) =>
+          names!.of(host).hosts.includes(this.addresses[index]!),
+        ),
+    );
   }
 
   private get ends(): number[] {
