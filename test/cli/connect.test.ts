@@ -354,7 +354,10 @@ test("a tunnel lasts while its replica answers the connector's own questions, an
   const call = async (): Promise<void> => {
     const before = heard;
     program.send(request(0));
-    await until(() => heard > before, "the request");
+    await until(
+      () => heard > before,
+      () => "the request",
+    );
   };
   for (let round = 0; round < 8; round += 1) {
     await call();
