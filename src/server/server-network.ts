@@ -15,6 +15,7 @@ import { systemNames } from "../dial/names.ts";
 import { PeerAddress } from "../dial/peer-address.ts";
 import { Completion, type Io, type SocketHandle } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
+import { lateAddressMs } from "../service/listening.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { backupHeader, Topic } from "../wire/backup-message.ts";
@@ -37,6 +38,7 @@ const largeReserve = 10;
 
 /** A name may have addresses that this machine lacks, as where IPv6 is switched off. */
 const foreignCodes = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EINVAL"];
+const bindRetryMs = 250;
 
 interface ServerNetworkOptions {
   readonly server: ServerOptions;
@@ -80,6 +82,8 @@ export class ServerNetwork {
   private bus: MessageBus | null = null;
   /** Null without TLS. */
   private protection: Protection | null = null;
+  /** When this machine was first found to lack the replica's address. */
+  private missingSinceMs: number | null = null;
   private peerReport: PeerReport | null = null;
   /** The op before the one that a backup last asked for. The bus has a fixed set of connections. */
   private readonly copied = new Map<Connection, { generation: number; op: number }>();
@@ -223,7 +227,8 @@ export class ServerNetwork {
     }
     this.withName(replica, () => {
       const listeners: SocketHandle[] = [];
-      const bound = this.bind(replica, 1, (host) => {
+      const retry = (): void => this.tryAddress(replica, onFree);
+      const bound = this.bind(replica, 1, retry, (host) => {
         listeners.push(io.sockets.listen(host, port).listener);
         return port;
       });
@@ -261,16 +266,18 @@ export class ServerNetwork {
   /**
    * Listens on every address of this replica's name that the machine has. Only the first of them is required.
    * @param listen - Returns the port.
-   * @returns Null after a failure, which it has already reported.
+   * @returns Null after a failure, which it has already reported, or after which it will call `retry`.
    */
   private bind(
     replica: number,
     replicaCount: number,
+    retry: () => void,
     listen: (host: string, port: number) => number,
   ): Bound | null {
     const { name, port } = this.addresses[replica]!;
     const bound: Bound = { port, hosts: [], skipped: [] };
     let failure = "";
+    let mayCome = false;
     for (const host of name.hosts) {
       try {
         bound.port = listen(host, bound.port);
@@ -279,12 +286,27 @@ export class ServerNetwork {
         const { code = String(error), plain = false } = error as { code?: string; plain?: boolean };
         bound.skipped.push(`${formatAddress(host, bound.port)} (${code})`);
         failure = this.listenFailure(replica, replicaCount, host, code, plain);
-        if (bound.hosts.length === 0 && (plain || !foreignCodes.includes(code))) break;
+        const isLasting = plain || !foreignCodes.includes(code);
+        mayCome = !isLasting && (mayCome || code === "EADDRNOTAVAIL");
+        if (bound.hosts.length === 0 && isLasting) break;
       }
     }
     if (bound.hosts.length > 0) return bound;
-    this.options.onFatal(failure);
+    const { isStopping, onFatal } = this.options;
+    if (mayCome && this.waitsForAddress(failure))
+      setTimeout(() => name.refresh(() => isStopping() || retry()), bindRetryMs);
+    else onFatal(failure);
     return null;
+  }
+
+  /** After a power cut, a machine may be up before the network that gives it its address. */
+  private waitsForAddress(failure: string): boolean {
+    if (this.missingSinceMs === null) {
+      this.missingSinceMs = performance.now();
+      const text = `retrying for ${lateAddressMs / 1000} seconds: ${failure}`;
+      this.options.log("warn", text, "address_missing");
+    }
+    return performance.now() - this.missingSinceMs < lateAddressMs;
   }
 
   private listenFailure(
@@ -315,7 +337,8 @@ export class ServerNetwork {
     const { log } = this.options;
     const { replica, replicaCount, watch } = own;
     const bus = this.bus!;
-    const bound = this.bind(replica, replicaCount, (host, port) => bus.listen(host, port));
+    const retry = (): void => this.listenOn(own, onListening);
+    const bound = this.bind(replica, replicaCount, retry, (host, port) => bus.listen(host, port));
     if (bound === null) return;
     if (this.options.server.reopened !== true) this.announce(bound);
     if (replicaCount > 1) {

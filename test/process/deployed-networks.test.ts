@@ -51,12 +51,13 @@ describe("on a test host", needs("testHosts"), () => {
     const network = await TestNetwork.open();
     const host = await network.host("machine", "10.0.0.9");
     const server = host.pacioli("start", ...options.split(" "), "--development", freshDataFile());
-    await server.untilLog(/is not an address of this machine/);
+    await server.untilLog(/retrying for 30 seconds/);
     return { network, host, server };
   }
 
   test.each([
     ["--addresses=10.0.0.1 --metrics=10.0.0.1", "10.0.0.1"],
+    ["--addresses=10.0.0.1", "10.0.0.1"],
     ["--addresses=ledger --metrics=ledger", "fd00::1"],
   ])("a replica with %s waits for its network", async (options, address) => {
     const { network, host, server } = await startEarly(options);
