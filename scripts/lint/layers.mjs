@@ -17,8 +17,8 @@ const layers = {
   dial: ["wire"],
   service: ["wire"],
 
-  io: ["wire"],
-  bus: ["io", "dial"],
+  io: ["dial"],
+  bus: ["io"],
   wal: ["io"],
   storage: ["wal"],
   ledger: ["protocol"], // It declares the storage interface that it uses.

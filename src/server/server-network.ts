@@ -39,6 +39,8 @@ const largeReserve = 10;
 /** A name may have addresses that this machine lacks, as where IPv6 is switched off. */
 const foreignCodes = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EINVAL"];
 const bindRetryMs = 250;
+/** Between two tries of the other addresses, once the replica listens on one. Ticks of 10 ms. */
+const bindLateTicks = 100;
 
 interface ServerNetworkOptions {
   readonly server: ServerOptions;
@@ -53,8 +55,8 @@ interface ServerNetworkOptions {
 interface Bound {
   port: number;
   readonly hosts: string[];
-  /** The other addresses of its name, each with its error. */
-  readonly skipped: string[];
+  /** The other addresses of its name, each with its error code. */
+  readonly skipped: Map<string, string>;
 }
 
 /** What the bus needs from the replica. */
@@ -84,6 +86,7 @@ export class ServerNetwork {
   private protection: Protection | null = null;
   /** When this machine was first found to lack the replica's address. */
   private missingSinceMs: number | null = null;
+  private bound: Bound | null = null;
   private peerReport: PeerReport | null = null;
   /** The op before the one that a backup last asked for. The bus has a fixed set of connections. */
   private readonly copied = new Map<Connection, { generation: number; op: number }>();
@@ -275,7 +278,7 @@ export class ServerNetwork {
     listen: (host: string, port: number) => number,
   ): Bound | null {
     const { name, port } = this.addresses[replica]!;
-    const bound: Bound = { port, hosts: [], skipped: [] };
+    const bound: Bound = { port, hosts: [], skipped: new Map() };
     let failure = "";
     let mayCome = false;
     for (const host of name.hosts) {
@@ -284,7 +287,7 @@ export class ServerNetwork {
         bound.hosts.push(host);
       } catch (error) {
         const { code = String(error), plain = false } = error as { code?: string; plain?: boolean };
-        bound.skipped.push(`${formatAddress(host, bound.port)} (${code})`);
+        bound.skipped.set(host, code);
         failure = this.listenFailure(replica, replicaCount, host, code, plain);
         const isLasting = plain || !foreignCodes.includes(code);
         mayCome = !isLasting && (mayCome || code === "EADDRNOTAVAIL");
@@ -340,6 +343,7 @@ export class ServerNetwork {
     const retry = (): void => this.listenOn(own, onListening);
     const bound = this.bind(replica, replicaCount, retry, (host, port) => bus.listen(host, port));
     if (bound === null) return;
+    this.bound = bound;
     if (this.options.server.reopened !== true) this.announce(bound);
     if (replicaCount > 1) {
       log(
@@ -379,9 +383,10 @@ export class ServerNetwork {
     const { protection } = this;
     for (const host of hosts.slice(1))
       log("info", `also reachable at ${formatAddress(host, port)}`);
-    for (const address of skipped) log("info", `not reachable at ${address}`);
+    for (const [host, code] of skipped)
+      log("info", `not reachable at ${formatAddress(host, port)} (${code})`);
     if (protection === null) {
-      const open = hosts
+      const open = [...hosts, ...skipped.keys()]
         .filter((host) => !isLoopback(host))
         .map((host) => formatAddress(host, port));
       if (open.length === 0) return;
@@ -400,8 +405,24 @@ export class ServerNetwork {
     log("info", `clients can connect without TLS at ${address}`);
   }
 
+  /** A machine may get its address of one family long before that of the other. */
+  private bindLate({ hosts, port, skipped }: Bound): void {
+    for (const [host, code] of skipped) {
+      if (code !== "EADDRNOTAVAIL") continue;
+      try {
+        this.bus!.listen(host, port);
+      } catch {
+        continue;
+      }
+      skipped.delete(host);
+      hosts.push(host);
+      this.options.log("info", `also reachable at ${formatAddress(host, port)}`);
+    }
+  }
+
   tick(): void {
     this.bus?.tick();
+    if (this.bound !== null && this.bus!.ticks % bindLateTicks === 0) this.bindLate(this.bound);
     this.protection?.tick();
     this.peerReport?.tick();
     this.status?.tick();
@@ -409,6 +430,7 @@ export class ServerNetwork {
 
   /** Closes all connections. Calls `onClosed` synchronously if there is no bus. */
   close(onClosed: () => void): void {
+    this.bound = null;
     this.protection?.end();
     if (this.bus === null) onClosed();
     else this.bus.close(onClosed);

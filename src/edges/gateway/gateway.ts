@@ -11,6 +11,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 
 import { assert } from "../../core/assert.ts";
 import type { Log, LogCode } from "../../core/log.ts";
 import { RequestError } from "../../core/request-error.ts";
+import { VanishWatch } from "../../dial/vanish-watch.ts";
 import { hostToListenOn } from "../../service/listening.ts";
 import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
@@ -31,7 +32,6 @@ import {
   sendProblem,
 } from "./http-server.ts";
 import { limits } from "./limits.ts";
-import { LinkWatch } from "./link-watch.ts";
 import { openApiOf } from "./openapi.ts";
 import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
 import type { Route } from "./route.ts";
@@ -111,7 +111,7 @@ export class Gateway {
     );
     const bound = gateway.app.server.address() as AddressInfo;
     gateway.url = `${gateway.scheme}://${formatAddress(host, bound.port)}`;
-    const watch = new LinkWatch();
+    const watch = new VanishWatch(limits.silentLooksMax);
     const { linkLookMs = limits.linkLookMs } = options;
     gateway.looking = setInterval(() => watch.look(gateway.busySockets()), linkLookMs);
     return gateway;

@@ -22,6 +22,8 @@ export const limits = {
   probeAfterMs: 60_000,
   /** Between two looks at what the readers of answers have acknowledged. */
   linkLookMs: 5000,
+  /** That is 55 s. A heartbeat and the first look come before, so all fits `idleMs`. */
+  silentLooksMax: 11,
   /** A caller that falls `readLagMs` behind this pace loses its room to a request that needs it. */
   readBytesPerSecond: 256 * kib,
   readLagMs: 2000,

@@ -14,6 +14,7 @@ import type { Completion, IoStats } from "../io.ts";
 import type { Completions } from "./completions.ts";
 import { type Connection, connectionOptions } from "./connection.ts";
 import { errnoOf } from "./errno.ts";
+import { QuietPeers } from "./quiet-peers.ts";
 
 /** Connections that wait for an accept. */
 const arrivedMax = 512;
@@ -56,6 +57,7 @@ export class Listener {
   private readonly accepts = new RingQueue<Completion>(acceptsMax);
   private readonly arrived = new RingQueue<Connection>(arrivedMax);
   private readonly server: net.Server;
+  private readonly quietPeers: QuietPeers;
   private closed = false;
 
   /** @throws {Error} with `code`: EADDRINUSE, EACCES, EADDRNOTAVAIL… */
@@ -76,6 +78,7 @@ export class Listener {
       throw listenError("EADDRINUSE", host, port);
     }
     this.port = address.port;
+    this.quietPeers = new QuietPeers();
     this.stats.systemCalls += 3;
   }
 
@@ -88,6 +91,7 @@ export class Listener {
   /** Ends waiting accepts with `errno` and closes the connections that were not accepted. */
   close(errno: number): void {
     this.closed = true;
+    this.quietPeers.stop();
     for (let left = this.accepts.length; left > 0; left -= 1) {
       this.completions.end(this.accepts.shift() as Completion, errno);
     }
@@ -107,6 +111,7 @@ export class Listener {
       return;
     }
     const connection = this.arrivals.adopt(socket);
+    this.quietPeers.add(socket);
     const accept = this.accepts.shift();
     if (accept !== undefined) this.arrivals.accepted(accept, connection);
     else this.arrived.push(connection);

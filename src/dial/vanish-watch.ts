@@ -2,7 +2,7 @@
  * Tells a vanished reader from a slow one, by what its machine acknowledges.
  *
  * The idle timer of Node.js can do neither, because it sees only the writes that the kernel accepts. Linux accepts the
- * heartbeats for a vanished reader for a quarter of an hour, and sends no keepalive probes meanwhile. For a slow reader
+ * bytes for a vanished reader for a quarter of an hour, and sends no keepalive probes meanwhile. For a slow reader
  * it accepts nothing until a third of its buffer has left. Node.js has no `TCP_USER_TIMEOUT`, so this reads the
  * kernel's table of connections. On a system without that table, the system's own limit on retransmissions applies.
  *
@@ -16,9 +16,6 @@ import { readFile } from "node:fs/promises";
 import { type Socket, SocketAddress } from "node:net";
 import { endianness } from "node:os";
 
-/** With `limits.linkLookMs`, that is 55 s. A heartbeat and the first look come before, so all fits `limits.idleMs`. */
-export const silentLooksMax = 11;
-
 interface Row {
   readonly unacknowledgedBytes: number;
   /** Retransmissions and probes since the peer's last answer. */
@@ -31,23 +28,34 @@ interface Link extends Row {
   readonly firstTries: number;
 }
 
-export class LinkWatch {
+export class VanishWatch {
   private readonly links = new WeakMap<Socket, Link>();
   private isLooking = false;
 
-  /** @param sockets - Accepted by one listener. */
-  async look(sockets: readonly Socket[]): Promise<void> {
+  /** @param silentLooksMax - A connection is closed after so many looks without an answer. */
+  constructor(private readonly silentLooksMax: number) {}
+
+  /** @param sockets - Accepted by one listener. @returns Those whose bytes have all arrived. */
+  async look(sockets: readonly Socket[]): Promise<Socket[]> {
     const open = [...new Set(sockets)].filter((each) => !each.destroyed && each.remoteAddress);
-    if (open.length === 0 || this.isLooking) return;
+    if (open.length === 0 || this.isLooking) return [];
     this.isLooking = true;
     const rows = await readRows(open[0]!);
     this.isLooking = false;
+    const settled: Socket[] = [];
     for (const socket of open) {
       const ends = `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
       // The table does not name the interface of a link-local address.
       const row = rows.get(ends.replace(/%\S+/g, ""));
       if (row !== undefined) this.judge(socket, row);
+      if (row?.unacknowledgedBytes === 0) settled.push(socket);
     }
+    return settled;
+  }
+
+  /** Its peer has been heard. */
+  forget(socket: Socket): void {
+    this.links.delete(socket);
   }
 
   judge(socket: Socket, row: Row): void {
@@ -59,7 +67,7 @@ export class LinkWatch {
     const firstTries = isSilent ? last.firstTries : row.tries;
     this.links.set(socket, { ...row, silentLooks, firstTries });
     // Probes can be two minutes apart, and the loss of one proves nothing.
-    if (silentLooks >= silentLooksMax && row.tries > firstTries) socket.destroy();
+    if (silentLooks >= this.silentLooksMax && row.tries > firstTries) socket.destroy();
   }
 }
 
