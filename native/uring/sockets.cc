@@ -39,6 +39,8 @@ void set_buffers(int fd) {
 
 int listen_on(int fd, const uint8_t* address, uint32_t address_bytes, int backlog) {
   if (const int error = set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1)) return error;
+  // As in Node.js, [::] includes IPv4 whatever the system's default. IPv4 sockets refuse this.
+  static_cast<void>(set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0));
   set_buffers(fd);  // Before listen: connections inherit the window scale.
   if (bind(fd, reinterpret_cast<const sockaddr*>(address), address_bytes) != 0) return -errno;
   return listen(fd, backlog) == 0 ? 0 : -errno;

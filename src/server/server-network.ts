@@ -15,7 +15,6 @@ import { systemNames } from "../dial/names.ts";
 import { PeerAddress } from "../dial/peer-address.ts";
 import { Completion, type Io, type SocketHandle } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
-import { lateAddressMs } from "../service/listening.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { backupHeader, Topic } from "../wire/backup-message.ts";
@@ -23,8 +22,9 @@ import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
 import type { BackupSource } from "./backup-source/backup-source.ts";
+import { Binder } from "./binder.ts";
 import { connectionsMaxFor, connectionsSpare } from "./compose.ts";
-import { awaitOwnName, checkForLoopback } from "./own-address.ts";
+import { checkForLoopback } from "./own-address.ts";
 import { PeerReport } from "./peer-report.ts";
 import { filesMisfit } from "./room.ts";
 import type { ServerOptions } from "./server-options.ts";
@@ -36,9 +36,6 @@ const largeReceivesMax = 8;
 const smallReserve = 16;
 const largeReserve = 10;
 
-/** A name may have addresses that this machine lacks, as where IPv6 is switched off. */
-const foreignCodes = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EINVAL"];
-const bindRetryMs = 250;
 /** Between two tries of the other addresses, once the replica listens on one. Ticks of 10 ms. */
 const bindLateTicks = 100;
 
@@ -49,14 +46,6 @@ interface ServerNetworkOptions {
   /** Whether a stop was requested. */
   readonly isStopping: () => boolean;
   readonly onFatal: (text: string) => void;
-}
-
-/** Where a replica listens. */
-interface Bound {
-  port: number;
-  readonly hosts: string[];
-  /** The other addresses of its name, each with its error code. */
-  readonly skipped: Map<string, string>;
 }
 
 /** What the bus needs from the replica. */
@@ -84,9 +73,7 @@ export class ServerNetwork {
   private bus: MessageBus | null = null;
   /** Null without TLS. */
   private protection: Protection | null = null;
-  /** When this machine was first found to lack the replica's address. */
-  private missingSinceMs: number | null = null;
-  private bound: Bound | null = null;
+  private bound: Binder | null = null;
   private peerReport: PeerReport | null = null;
   /** The op before the one that a backup last asked for. The bus has a fixed set of connections. */
   private readonly copied = new Map<Connection, { generation: number; op: number }>();
@@ -228,121 +215,41 @@ export class ServerNetwork {
       onFree();
       return;
     }
-    this.withName(replica, () => {
-      const listeners: SocketHandle[] = [];
-      const retry = (): void => this.tryAddress(replica, onFree);
-      const bound = this.bind(replica, 1, retry, (host) => {
-        listeners.push(io.sockets.listen(host, port).listener);
-        return port;
-      });
-      const closeNext = (): void => {
-        const listener = listeners.pop();
-        if (listener === undefined) onFree();
-        else io.sockets.closeSocket(new Completion(closeNext), listener);
-      };
-      if (bound !== null) closeNext();
-    });
+    const listeners: SocketHandle[] = [];
+    const closeNext = (): void => {
+      const listener = listeners.pop();
+      if (listener === undefined) onFree();
+      else io.sockets.closeSocket(new Completion(closeNext), listener);
+    };
+    this.binderFor(replica, (host) => {
+      listeners.push(io.sockets.listen(host, port).listener);
+      return port;
+    }).bind(closeNext);
   }
 
   /** Resolves this replica's name, listens on its addresses, and dials the other replicas. */
   listen(replica: Replica, onListening: (host: string, port: number) => void): void {
-    this.withName(replica.replica, () => this.listenOn(replica, onListening));
-  }
-
-  private withName(replica: number, onKnown: () => void): void {
-    const { log, isStopping, onFatal } = this.options;
-    const { name } = this.addresses[replica]!;
-    const warn = (text: string): void => log("warn", text, "name_unresolved");
-    awaitOwnName(name, { log: warn, isOver: isStopping }, () => {
-      if (isStopping()) return;
-      if (name.hosts.length > 0) {
-        onKnown();
-        return;
-      }
-      onFatal(
-        `the name '${name.text}' of this replica's address cannot be looked up (${name.failure}); check ` +
-          "that this machine can resolve it, or give its IP address.",
-      );
+    const binder = this.binderFor(replica.replica, (host, port) => this.bus!.listen(host, port));
+    binder.bind(() => {
+      this.onBound(replica, binder);
+      onListening(binder.hosts[0]!, binder.port);
     });
   }
 
-  /**
-   * Listens on every address of this replica's name that the machine has. Only the first of them is required.
-   * @param listen - Returns the port.
-   * @returns Null after a failure, which it has already reported, or after which it will call `retry`.
-   */
-  private bind(
-    replica: number,
-    replicaCount: number,
-    retry: () => void,
-    listen: (host: string, port: number) => number,
-  ): Bound | null {
-    const { name, port } = this.addresses[replica]!;
-    const bound: Bound = { port, hosts: [], skipped: new Map() };
-    let failure = "";
-    let mayCome = false;
-    for (const host of name.hosts) {
-      try {
-        bound.port = listen(host, bound.port);
-        bound.hosts.push(host);
-      } catch (error) {
-        const { code = String(error), plain = false } = error as { code?: string; plain?: boolean };
-        bound.skipped.set(host, code);
-        failure = this.listenFailure(replica, replicaCount, host, code, plain);
-        const isLasting = plain || !foreignCodes.includes(code);
-        mayCome = !isLasting && (mayCome || code === "EADDRNOTAVAIL");
-        if (bound.hosts.length === 0 && isLasting) break;
-      }
-    }
-    if (bound.hosts.length > 0) return bound;
-    const { isStopping, onFatal } = this.options;
-    if (mayCome && this.waitsForAddress(failure))
-      setTimeout(() => name.refresh(() => isStopping() || retry()), bindRetryMs);
-    else onFatal(failure);
-    return null;
+  private binderFor(replica: number, listen: (host: string, port: number) => number): Binder {
+    return new Binder({
+      ...this.options,
+      address: this.addresses[replica]!,
+      replica: this.members.length > 1 ? replica : null,
+      plain: this.options.server.security?.plain ?? null,
+      listen,
+    });
   }
 
-  /** After a power cut, a machine may be up before the network that gives it its address. */
-  private waitsForAddress(failure: string): boolean {
-    if (this.missingSinceMs === null) {
-      this.missingSinceMs = performance.now();
-      const text = `retrying for ${lateAddressMs / 1000} seconds: ${failure}`;
-      this.options.log("warn", text, "address_missing");
-    }
-    return performance.now() - this.missingSinceMs < lateAddressMs;
-  }
-
-  private listenFailure(
-    replica: number,
-    replicaCount: number,
-    host: string,
-    code: string,
-    isPlain: boolean,
-  ): string {
-    const remedy = `choose another address${code === "EADDRINUSE" ? " or stop the process that uses it" : ""}`;
-    const plain = this.options.server.security?.plain;
-    if (plain && isPlain)
-      return `--plain: cannot listen on ${formatAddress(plain.host, plain.port)} (${code}); ${remedy}.`;
-    const { name, port } = this.addresses[replica]!;
-    const what = `cannot listen on ${formatAddress(host, port)} (${code})`;
-    const isOutdated = !name.isNumeric && code === "EADDRNOTAVAIL";
-    const advice = isOutdated
-      ? `point the name '${name.text}' at this machine, or ${remedy}`
-      : remedy;
-    if (replicaCount === 1) return `${what}; ${advice}.`;
-    return (
-      `${what}, the address of replica ${replica}, which this data file belongs to; ${advice}; if this machine ` +
-      "is another replica, it has the wrong data file, or --addresses is in the wrong order."
-    );
-  }
-
-  private listenOn(own: Replica, onListening: (host: string, port: number) => void): void {
+  private onBound(own: Replica, bound: Binder): void {
     const { log } = this.options;
     const { replica, replicaCount, watch } = own;
     const bus = this.bus!;
-    const retry = (): void => this.listenOn(own, onListening);
-    const bound = this.bind(replica, replicaCount, retry, (host, port) => bus.listen(host, port));
-    if (bound === null) return;
     this.bound = bound;
     if (this.options.server.reopened !== true) this.announce(bound);
     if (replicaCount > 1) {
@@ -366,7 +273,6 @@ export class ServerNetwork {
       });
     }
     if (this.options.server.reopened !== true) this.checkOwnName(replica, bound.port);
-    onListening(bound.hosts[0]!, bound.port);
   }
 
   private checkOwnName(replica: number, port: number): void {
@@ -378,7 +284,7 @@ export class ServerNetwork {
     });
   }
 
-  private announce({ hosts, port, skipped }: Bound): void {
+  private announce({ hosts, port, skipped }: Binder): void {
     const { log, server } = this.options;
     const { protection } = this;
     for (const host of hosts.slice(1))
@@ -405,24 +311,9 @@ export class ServerNetwork {
     log("info", `clients can connect without TLS at ${address}`);
   }
 
-  /** A machine may get its address of one family long before that of the other. */
-  private bindLate({ hosts, port, skipped }: Bound): void {
-    for (const [host, code] of skipped) {
-      if (code !== "EADDRNOTAVAIL") continue;
-      try {
-        this.bus!.listen(host, port);
-      } catch {
-        continue;
-      }
-      skipped.delete(host);
-      hosts.push(host);
-      this.options.log("info", `also reachable at ${formatAddress(host, port)}`);
-    }
-  }
-
   tick(): void {
     this.bus?.tick();
-    if (this.bound !== null && this.bus!.ticks % bindLateTicks === 0) this.bindLate(this.bound);
+    if (this.bound !== null && this.bus!.ticks % bindLateTicks === 0) this.bound.bindLate();
     this.protection?.tick();
     this.peerReport?.tick();
     this.status?.tick();
