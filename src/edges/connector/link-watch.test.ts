@@ -5,7 +5,9 @@ import { LinkWatch, type Patience } from "./link-watch.ts";
 
 function sending(patience: Patience, size: number): LinkWatch {
   const watch = new LinkWatch(patience);
-  watch.onSent(size);
+  watch.onRequest(size);
+  watch.onSent();
+  watch.onHeard(); // The pong of a new connection.
   return watch;
 }
 
@@ -17,6 +19,7 @@ function secondsToDeath(watch: LinkWatch): number {
 test("a link that owes an answer is asked, and one that owes none is left alone", () => {
   const watch = sending({ limitMs: silenceMs }, 256);
   expect([watch.tick(), watch.tick()]).toEqual(["wait", "ask"]);
+  watch.onDelivered();
   watch.onHeard();
   expect(secondsToDeath(watch)).toBe(Infinity);
 });
@@ -27,6 +30,6 @@ test("only large requests get more time after a failure, until one is answered q
   expect([large(), large()].map(secondsToDeath)).toEqual([10, 10]);
   expect([1, 2, 3, 4].map(() => secondsToDeath(large()))).toEqual([20, 40, 80, 80]);
   expect(secondsToDeath(sending(patience, smallBacklogMax))).toBe(10);
-  large().onHeard();
+  large().onDelivered();
   expect(secondsToDeath(large())).toBe(10);
 });

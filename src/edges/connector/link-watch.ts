@@ -15,31 +15,44 @@ export interface Patience {
 }
 
 export class LinkWatch {
-  /** The program's bytes since the replica was last heard. */
+  /** Null while the replica owes no answer. */
+  private silentMs: number | null = null;
+  /** The bytes of the requests that may still be on their way, and the silences since the first. */
   private backlog = 0;
-  private silentMs = 0;
-  /** The route's limit when the silence began, so that tunnels which fail together double it only once. */
+  private backlogMs = 0;
+  /** The route's limit when the backlog began, so that tunnels which fail together double it only once. */
   private limitMs = silenceMs;
 
   constructor(private readonly patience: Patience) {}
 
-  onSent(size: number): void {
+  onSent(): void {
+    this.silentMs ??= 0;
+  }
+
+  onHeard(): void {
+    // A pong may answer a ping from before the request.
+    this.silentMs = this.backlog > 0 ? 0 : null;
+  }
+
+  onRequest(size: number): void {
     if (this.backlog === 0) this.limitMs = this.patience.limitMs;
     this.backlog += size;
   }
 
-  onHeard(): void {
-    const wasFast = this.backlog > smallBacklogMax && this.silentMs < silenceMs / 2;
+  /** A reply has come, or the answer to a question behind the requests. */
+  onDelivered(): void {
+    const wasFast = this.backlog > smallBacklogMax && this.backlogMs < silenceMs / 2;
     if (wasFast) this.patience.limitMs = silenceMs;
     this.backlog = 0;
-    this.silentMs = 0;
+    this.backlogMs = 0;
   }
 
   /** Every `watchEveryMs`, unless the tunnel waits for its program. */
   tick(): "wait" | "ask" | "dead" {
-    if (this.backlog === 0) return "wait";
+    if (this.silentMs === null) return "wait";
     const { patience, backlog } = this;
     this.silentMs += watchEveryMs;
+    if (backlog > 0) this.backlogMs += watchEveryMs;
     // The first tick may come right after the message.
     if (this.silentMs === watchEveryMs) return "wait";
     const limitMs = backlog > smallBacklogMax ? this.limitMs : silenceMs;

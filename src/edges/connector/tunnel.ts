@@ -104,14 +104,14 @@ export class Tunnel {
 
   /** Returns whether the replica's side can take more. */
   private forward(bytes: Uint8Array, remote: Socket): boolean {
-    this.watch.onSent(bytes.length);
+    this.watch.onSent();
     return remote.write(bytes);
   }
 
   private fromReplica(chunk: Uint8Array): void {
     if (this.closing) return;
-    this.watch.onHeard();
     const bytes = this.incoming.scan(chunk);
+    this.watch.onHeard();
     if (bytes === null) this.destroy();
     else if (bytes.length > 0 && !this.local.write(bytes)) this.remote!.pause();
   }
@@ -177,6 +177,7 @@ export class Tunnel {
       return false;
     }
     const command = bytes[frame.at.command];
+    if (command === Command.request) this.watch.onRequest(words[frame.word.size]!);
     if (command === Command.request || command === Command.pingClient) return true;
     if (command === statusCommand) {
       this.wantsStatus = true;
@@ -193,15 +194,17 @@ export class Tunnel {
       this.blame(other ? "serves another cluster" : "is not a Pacioli server");
       return false;
     }
-    if (bytes[frame.at.command] === Command.eviction) {
+    const command = bytes[frame.at.command];
+    if (command === Command.reply || command === statusCommand) this.watch.onDelivered();
+    if (command === Command.eviction) {
       this.evicted = true;
       this.owner.replicaFailed(evictionClause(bytes[evictionHeader.at.reason]!));
-    } else if (!this.answered && bytes[frame.at.command] !== AccessCommand.rejection) {
+    } else if (!this.answered && command !== AccessCommand.rejection) {
       this.owner.answered();
     }
     if (!this.answered) this.owner.replica.trust(this.dialling!.host);
     this.answered = true;
-    return bytes[frame.at.command] === statusCommand && !this.wantsStatus ? "omit" : true;
+    return command === statusCommand && !this.wantsStatus ? "omit" : true;
   }
 
   private explainEnd(error: NodeJS.ErrnoException | null): string {
