@@ -166,7 +166,7 @@ export class PeerDirectory {
     if (connection.peer === Peer.replica && replica === connection.replica) return true;
     // A higher replica connects only from a new address. That never displaces one that answers at its known address.
     const known = this.replica(replica);
-    const isAtKnownAddress = replica > own && known?.answered === true && !known.isSilent;
+    const isAtKnownAddress = replica > own && known?.answered === true;
     if (connection.peer === Peer.replica || connection.peer === Peer.client || isAtKnownAddress) {
       connection.close(CloseCause.peerContradiction);
       return false;

@@ -11,6 +11,7 @@ import {
 import { AccessCommand, tokenSizeMax } from "../../src/wire/access-messages.ts";
 import { beginHeader, sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
+import { Introduction, writeIntroduction } from "../../src/wire/introduction.ts";
 import { statusCommand } from "../../src/wire/status-message.ts";
 import { cluster, internal, ping, request } from "../bus/bus-harness.ts";
 import { frameOf } from "../wire/bytes.ts";
@@ -46,6 +47,17 @@ test.each([
   const gated = new Gated({ replica: 2, replicaCount: 3 });
   const socket = gated.dial(await replica(...dns), internal(Command.ping, as).bytes);
   expect([socket.ended, gated.delivered]).toEqual([!accepted, accepted ? 1 : 0]);
+});
+
+test("a probe is answered only if the certificate names its sender", async () => {
+  const gated = new Gated({ replica: 2, replicaCount: 3 });
+  const probe = frameOf(256);
+  writeIntroduction(probe, cluster, Introduction.probe, 0, 2);
+  expect(gated.dial(await replica("pacioli-replica-0"), probe.bytes).read()).toHaveLength(256);
+  for (const sender of [await replica("pacioli-replica-1"), app]) {
+    const socket = gated.dial(sender, probe.bytes);
+    expect([socket.ended, socket.read().length]).toEqual([true, 0]);
+  }
 });
 
 test("the common name does not name a replica", async () => {

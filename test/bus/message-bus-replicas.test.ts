@@ -109,6 +109,9 @@ describe("a replica at a new address", () => {
     live(all, 1000);
     all.push(movedTo(io, 3009));
     live(all, 1000);
+    // Nor does it while that process is too busy to answer.
+    all[2]!.bus.sendOn = () => true;
+    live(all, 700);
     expect(all[0]!.bus.counters.closes[CloseCause.peerContradiction]).toBeGreaterThan(0);
     expect(all[0]!.lines).toEqual([
       expect.stringMatching(
@@ -231,6 +234,20 @@ describe("three replicas", () => {
     live(harnesses, 1500);
     expect(harnesses[0]!.lost).toEqual([1]);
     expect(io.handlesOpen).toBe(3 + 6);
+    for (const harness of harnesses) harness.close();
+  });
+
+  test("one that answers the probe a moment before its first connection keeps that connection", () => {
+    const io = new FakeIo(new Prng(18));
+    const harnesses = [replicaOf(io, 0), replicaOf(io, 1)];
+    live(harnesses, 200);
+    const { counters } = harnesses[0]!.bus;
+    for (const heard = counters.messagesReceived; counters.messagesReceived === heard; )
+      run(harnesses, 1);
+    run(harnesses, 5);
+    live(harnesses, 200);
+    expect(harnesses[0]!.lost).toEqual([]);
+    expect(io.handlesOpen).toBe(2 + 2);
     for (const harness of harnesses) harness.close();
   });
 
