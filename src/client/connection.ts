@@ -10,6 +10,7 @@
  */
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
+import type { DialChoices } from "../dial/dial.ts";
 import { PeerAddress } from "../dial/peer-address.ts";
 import {
   AccessCommand,
@@ -67,7 +68,8 @@ export class Connection implements Link {
   /** Why the last connection ended, and where its name had led. */
   private lastCause = "";
   private lastNote = "";
-  private avoided: { readonly host: string; readonly isTaken: () => boolean } | null = null;
+  private avoided: { readonly host: string; readonly isTaken: (host: string) => boolean } | null =
+    null;
   private socket: SocketDial<ClientSocket> | null = null;
   private timer: Timer | null = null;
   private retries = 0;
@@ -137,7 +139,8 @@ export class Connection implements Link {
       this.begunAtMs = platform.nowMs();
       return (secure ?? platform).connect(host, address.port, connectWithinMs, owner);
     };
-    const avoids = (host: string): boolean => this.avoided?.host === host && this.avoided.isTaken();
+    const avoids = (host: string): boolean =>
+      this.avoided?.host === host && this.avoided.isTaken(host);
     const owner: ClientSocketOwner = {
       connected: () => {
         connected = true;
@@ -153,8 +156,17 @@ export class Connection implements Link {
       },
       closed: () => this.ended(failure, connected),
     };
-    this.socket = new SocketDial(address, platform, open, owner, avoids);
+    this.socket = new SocketDial(address, platform, open, owner, { avoids, standIn: this.standIn });
     if (!this.held) this.socket.unref();
+  }
+
+  /**
+   * An old address may lead to another ledger with the same cluster id. That would reject a session of this one, but
+   * would grant a new one. So a new session waits for its lookup, and does without only if TLS proves the name.
+   */
+  private get standIn(): NonNullable<DialChoices["standIn"]> {
+    if (this.owner.established !== false) return "slow and failed";
+    return this.secure ? "failed" : "none";
   }
 
   /** A lookup keeps the process alive. Slow ones of idle links must not overlap, or it could never end. */
@@ -164,7 +176,11 @@ export class Connection implements Link {
     else this.connect();
   }
 
-  avoidAddress(isTaken: () => boolean): void {
+  hasAddress(host: string): boolean {
+    return this.address.name.hosts.includes(host);
+  }
+
+  avoidAddress(isTaken: (host: string) => boolean): void {
     this.avoided = { host: this.socket?.host ?? "", isTaken };
   }
 

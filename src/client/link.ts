@@ -26,7 +26,9 @@ export interface Link {
   /** Ends the current connection because its data can no longer be trusted. */
   drop(why: string): void;
   /** Its address leads to another link's replica. While `isTaken`, a new connection there would displace that link. */
-  avoidAddress?(isTaken: () => boolean): void;
+  avoidAddress?(isTaken: (host: string) => boolean): void;
+  /** Whether its name stands for this IP address. */
+  hasAddress?(host: string): boolean;
   /** Reopens the link for a new client id: a connection belongs to one client id. */
   renew(): void;
   close(): void;
@@ -44,6 +46,8 @@ export interface Rejection {
 
 /** A link never calls its owner from inside `connect` or `send`. */
 export interface LinkOwner {
+  /** Whether it has its session. Absent if it needs none. */
+  readonly established?: boolean;
   opened(link: Link): void;
   /** A valid message of this cluster is at the start of `memory` until this returns. */
   arrived(link: Link, memory: Memory, size: number): void;

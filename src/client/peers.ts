@@ -137,9 +137,12 @@ export class Peers {
   }
 
   /** Returns a test of whether the member's own link still has the connection that this one would displace. */
-  private whileLinked(member: number): () => boolean {
-    return () =>
-      this.allLinks[member]?.open === true && [-1, member].includes(this.replicas[member]!);
+  private whileLinked(member: number): (host: string) => boolean {
+    const own = this.allLinks[member];
+    return (host) =>
+      own?.open === true &&
+      own.hasAddress?.(host) === true &&
+      [-1, member].includes(this.replicas[member]!);
   }
 
   resetPatience(): void {

@@ -2,7 +2,7 @@
  * A `Dial` over the sockets of a client's platform. To its owner it is one socket, which connects to whichever address
  * of a name answers first.
  */
-import { Dial } from "../dial/dial.ts";
+import { Dial, type DialChoices } from "../dial/dial.ts";
 import type { PeerAddress } from "../dial/peer-address.ts";
 import type {
   ClientPlatform,
@@ -41,16 +41,15 @@ export class SocketDial<Socket extends ClientSocket> implements ClientSocket {
     private readonly platform: ClientPlatform,
     private readonly open: (host: string, owner: ClientSocketOwner) => Socket,
     private readonly owner: ClientSocketOwner,
-    avoids: (host: string) => boolean = () => false,
+    choices: DialChoices = {},
   ) {
-    const { isNumeric } = address.name;
     this.dial = new Dial(address, {
       connect: (host) => this.connect(host),
-      avoids: (host) => !isNumeric && avoids(host),
+      ...choices,
       onFailed: (failures) => this.onFailed(failures),
     });
     this.dial.start();
-    if (!isNumeric) this.keepTicking();
+    if (!address.name.isNumeric) this.keepTicking();
   }
 
   get isConfirmed(): boolean {
@@ -133,7 +132,7 @@ export class SocketDial<Socket extends ClientSocket> implements ClientSocket {
     const rank = (error: SocketError | null): number => networkCodes.indexOf(error?.code);
     const [first] = [...failures].sort(([, a], [, b]) => rank(a) - rank(b));
     const taken = `another replica has its address${this.address.note()}`;
-    const [host, error] = first ?? ["", new Error(name.hosts.length === 0 ? unresolved : taken)];
+    const [host, error] = first ?? ["", new Error(name.failure === "" ? taken : unresolved)];
     this.host = host;
     if (error !== null) this.owner.failed(error);
     this.owner.closed();

@@ -11,7 +11,7 @@
  *
  * Invariants:
  * - An address has at most one attempt at a time.
- * - A slow lookup never fails a dial, and delays it by `lookupWaitMs` at most if the name has had addresses before.
+ * - A slow lookup never fails a dial. It delays one by `lookupWaitMs` at most, if earlier addresses may stand in.
  * - Time passes only in `tick`, so a stall of this process is not blamed on the network.
  */
 import type { PeerAddress } from "./peer-address.ts";
@@ -24,14 +24,20 @@ export const staggerMs = 250;
 export const suspectStaggerMs = 1000;
 export const lookupEveryMs = 1000;
 
-export interface DialOwner<Failure> {
+/** What an owner may add to the rules. */
+export interface DialChoices {
+  /** The lookups that the name's last addresses may stand in for. Default: both kinds. */
+  readonly standIn?: "slow and failed" | "failed" | "none";
+  /** Whether this address is known to be that of another peer. Only those of a name are judged. */
+  readonly avoids?: (host: string) => boolean;
+}
+
+export interface DialOwner<Failure> extends DialChoices {
   /**
    * Begins an attempt, which must end by itself in time. The owner reports that with `connected` or `failed`, but not
    * from inside this call. Returns a function that cancels the attempt.
    */
   connect(host: string): () => void;
-  /** Whether this address is known to be that of another peer. */
-  avoids?(host: string): boolean;
   /** @param failures - By address. Empty if there was no address to try. */
   onFailed(failures: ReadonlyMap<string, Failure>): void;
 }
@@ -99,11 +105,21 @@ export class Dial<Failure> {
     this.advance();
   };
 
+  /** The addresses to try, or null while the dial waits for its lookup. */
+  private candidates(): string[] | null {
+    const { hosts, name } = this.address;
+    const { standIn = "slow and failed", avoids } = this.owner;
+    const skipsLookup =
+      standIn === "slow and failed" && this.ageMs >= lookupWaitMs && hosts.length > 0;
+    if (!this.hasLookedUp && !skipsLookup) return null;
+    if (standIn === "none" && !this.isConfirmed) return [];
+    return hosts.filter((host) => name.isNumeric || avoids?.(host) !== true);
+  }
+
   private advance(): void {
     const { address, owner, cancels, failures } = this;
-    const mayUseOld = this.ageMs >= lookupWaitMs && address.name.hosts.length > 0;
-    if (this.isOver || !(this.hasLookedUp || mayUseOld)) return;
-    const hosts = address.hosts.filter((host) => owner.avoids?.(host) !== true);
+    const hosts = this.isOver ? null : this.candidates();
+    if (hosts === null) return;
     if (hosts.every((host) => failures.has(host))) {
       this.cancel();
       owner.onFailed(failures);

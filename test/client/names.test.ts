@@ -2,6 +2,7 @@
 /** A client that knows its replicas by name, while name servers are slow, fail, or lead to others. */
 import dns from "node:dns";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { systemNames } from "../../src/dial/names.ts";
 import { askCluster } from "../../src/tools/status/cluster-status.ts";
 import { judge } from "../../src/tools/status/judge.ts";
 import { makeAuthority } from "../support/certificates.ts";
@@ -63,14 +64,33 @@ test("a call and status both name a failed lookup", async () => {
   expect(replicas).toMatchObject([{ resolved: [], health: "unreachable", reason }]);
 });
 
-test("the last address serves old and new clients while lookups fail", async () => {
+test("the last address serves a session while lookups fail, but no new one without TLS", async () => {
   const replica = await start(0, null);
   const client = clientOf(replica);
   await inTime(client.createTransfers([transfer(1n)]));
   servers.hosts = [];
   replica.received.at(-1)!.hangUp();
-  for (const one of [client, clientOf(replica)])
-    expect(await inTime(one.createTransfers([transfer(2n)]))).toHaveLength(1);
+  expect(await inTime(client.createTransfers([transfer(2n)]))).toHaveLength(1);
+  const call = clientOf(replica, { connectTimeoutMs: 3000 }).createTransfers([transfer(3n)]);
+  await expect(inTime(call)).rejects.toThrow("its name does not resolve");
+});
+
+test("a new session waits for a slow lookup, because the name may lead elsewhere by now", async () => {
+  const replica = await start(0, null);
+  await inTime(clientOf(replica).lookupAccounts([1n]));
+  Object.assign(servers, { hosts: ["::1"], delayMs: 5000 });
+  const call = clientOf(replica, { connectTimeoutMs: 8000 }).lookupAccounts([1n]);
+  await expect(inTime(call)).rejects.toMatchObject({ code: "ERR_UNREACHABLE" });
+  expect(replica.connections).toBe(1);
+});
+
+test("the slow lookups of an idle client leave gaps in which its process can end", async () => {
+  Object.assign(servers, { hosts: [], delayMs: 5000 });
+  connect([{ port: `a.${name}` }]);
+  await pass(2500);
+  connect([{ port: `b.${name}` }]);
+  await pass(4000);
+  expect(unanswered.size).toBe(1);
 });
 
 test("a certificate must prove the name, which may have a final dot, and not its address", async () => {
@@ -86,9 +106,10 @@ test("a certificate must prove the name, which may have a final dot, and not its
   // At an address that no lookup confirms, the same server is only a stranger.
   servers.hosts = [];
   await expect(call()).rejects.toMatchObject({ code: "ERR_UNREACHABLE" });
+  expect(await inTime(clientOf(right, { tls: { ca } }).lookupAccounts([1n]))).toEqual([]);
 });
 
-test("a link stays away from the replica of another link", async () => {
+test("a link stays away from the replica of another link, for as long as both names have its address", async () => {
   const replica = await start(0, null);
   const addresses = [name, `outdated.${name}`].map((host) => ({ port: `${host}:${replica.port}` }));
   const client = connect(addresses, { tls: undefined });
@@ -97,4 +118,7 @@ test("a link stays away from the replica of another link", async () => {
   [...replica["sockets"]].at(-1)!.destroy();
   await pass(3000);
   expect(replica.connections).toBe(2);
+  systemNames.of(name).hosts = ["::1"];
+  await pass(3000);
+  expect(replica.connections).toBe(3);
 });
