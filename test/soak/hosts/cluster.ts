@@ -56,6 +56,8 @@ export class HostCluster extends BackedUpCluster {
   readonly feed = new Feed();
   private readonly hosts = new Map<string, Host>();
   private readonly agents = new Map<string, Agent>();
+  /** Dead connections between replicas, which their metrics may still count as good. */
+  private forgotten: readonly string[] = [];
 
   private constructor(
     { folder, watch }: Run,
@@ -142,6 +144,14 @@ export class HostCluster extends BackedUpCluster {
     await this.host(name).vanish();
     await this.killAgent(name);
     await (this.replicas[replicaNames.indexOf(name)] ?? this.services.get(name))?.kill();
+  }
+
+  forgetConnections(names: readonly string[]): void {
+    this.note(`  the connections of ${names} are forgotten`);
+    this.forgotten = this.connections().filter(
+      (each) => each.startsWith("ledger") && names.some((name) => each.includes(name)),
+    );
+    this.network.forgetConnections(...names.map((name) => this.host(name)));
   }
 
   /** Runs on the host of that name, or else on the auditor's. */
@@ -269,6 +279,9 @@ export class HostCluster extends BackedUpCluster {
 
   /** Whether every replica is connected to every other, and has had an answer from it within three seconds. */
   async areConnected(): Promise<boolean> {
+    if (this.forgotten.length > 0)
+      this.forgotten = this.connections().filter((each) => this.forgotten.includes(each));
+    if (this.forgotten.length > 0) return false;
     const all = await Promise.all(replicaNames.map((name) => this.metricsOf(name)));
     return all.every((metrics, replica) =>
       this.indexes.every(

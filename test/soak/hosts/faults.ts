@@ -81,9 +81,7 @@ export const hostFaults = {
   deaf: cut((_, to, victim) => to === victim),
   mute: cut((from, _, victim) => from === victim),
   async firewall(cluster) {
-    const names = cluster.random.chance(0.5) ? [victimOf(cluster)] : replicaNames;
-    cluster.note(`  the connections of ${names} are forgotten`);
-    cluster.network.forgetConnections(...names.map((name) => cluster.host(name)));
+    cluster.forgetConnections(cluster.random.chance(0.5) ? [victimOf(cluster)] : replicaNames);
   },
   move: move((cluster) => [victimOf(cluster)]),
   swap: move((cluster) => twoOf(cluster, replicaNames)),

@@ -17,8 +17,8 @@ import { type HostFaultKind, hostFaults } from "./faults.ts";
 import { Feed } from "./feed.ts";
 import { Pauses, seconds, subjects } from "./pauses.ts";
 
-/** Until a fault is this old, a replica may report a peer as reachable because of an earlier answer. */
-const faultMsMin = 4000;
+/** Longer than a replica reports a peer as reachable after its last answer. */
+const faultMsMin = 5000;
 /** Long enough for every limit on silence, and for retries to slow down. */
 const faultMsMax = 40_000;
 /** How long the name server may stay down after `no-names`. A program that waits for it shows in the table. */
@@ -93,8 +93,7 @@ export class HostSoak implements Soak {
     await hostFaults[kind](cluster, () => watch.pause(lastMs));
     cluster.note("healed");
     // A firewall never stops a new connection, so its whole pause counts.
-    const measured =
-      kind === "firewall" ? this.measure(beganMs, faultMsMin) : this.measure(performance.now(), 0);
+    const measured = this.measure(kind === "firewall" ? beganMs : performance.now());
     if (kind === "no-names") {
       await Promise.race([measured, watch.pause(noNamesMs)]);
       cluster.nameServer.drop();
@@ -112,13 +111,12 @@ export class HostSoak implements Soak {
     await this.check(false);
   }
 
-  /** Milliseconds until each subject works. @param unsureMs - For so long, replicas may only seem connected. */
-  private measure(healedMs: number, unsureMs: number): Promise<number[]> {
+  /** Milliseconds until each subject works. */
+  private measure(healedMs: number): Promise<number[]> {
     this.paused = new Set(subjects);
     const pauseOf = async (name: string): Promise<number> => {
-      const endMs = await (name === "replicas"
-        ? this.untilConnected(performance.now() + unsureMs)
-        : this.untilServed(name));
+      await this.untilServed(name);
+      const endMs = performance.now();
       this.paused.delete(name);
       this.cluster.note(`  ${name} paused for ${seconds(endMs - healedMs)} s`);
       return endMs - healedMs;
@@ -126,22 +124,14 @@ export class HostSoak implements Soak {
     return Promise.all(subjects.map(pauseOf));
   }
 
-  /** Returns the time since which the replicas have been connected. */
-  private async untilConnected(notBeforeMs: number): Promise<number> {
-    let sinceMs: number | null = null;
-    await this.run.watch.soon("the replicas to connect", async () => {
-      sinceMs = (await this.cluster.areConnected()) ? (sinceMs ?? performance.now()) : null;
-      return sinceMs !== null && performance.now() >= notBeforeMs;
-    });
-    return sinceMs!;
-  }
-
-  /** Returns the time. The feed and the backup need the writes of the load. */
-  private async untilServed(name: string): Promise<number> {
+  /** The feed and the backup need the writes of the load. */
+  private async untilServed(name: string): Promise<void> {
     const { cluster } = this;
     const { watch } = cluster;
     const nowMs = Date.now();
-    if (name === "feed") {
+    if (name === "replicas") {
+      await watch.soon("the replicas to connect", () => cluster.areConnected());
+    } else if (name === "feed") {
       await watch.soon("the feed", () => cluster.feed.latestMs > nowMs);
     } else if (name === "backup") {
       await watch.soon("the backup", async () => {
@@ -151,7 +141,6 @@ export class HostSoak implements Soak {
     } else {
       await watch.within(`an answer for '${name}'`, this.clients.untilServed(name));
     }
-    return performance.now();
   }
 
   private async check(whole: boolean): Promise<void> {
