@@ -17,7 +17,7 @@ import { disturbances, type Samples } from "./disturbances.ts";
 
 const megabitsPerSecond = 20;
 /** Their blocks take about a minute on that link. */
-const transfersPerSyncMinute = 800_000;
+const transfersPerSyncMinute = 170_000;
 /** More than a journal holds. */
 const missedOps = 2500;
 const freeBytesMin = 4 * 2 ** 30;
@@ -51,7 +51,8 @@ export class HealthyTrial implements Soak {
       Math.max(
         ...all.map((samples) => samples.get('events_total{operation="create_transfers"}') ?? 0),
       );
-    this.benchmark("--transfers=2000000000", "--clients=4");
+    // Random ids cost the most work for each byte of disk.
+    this.benchmark("--transfers=2000000000", "--clients=4", "--id-order=random");
     // The benchmark first asks for the status, on connections that it closes.
     await run.watch.until("the load", async () => transfersOf(await this.sample()) > 0);
     const before = await this.sample();
