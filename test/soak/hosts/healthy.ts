@@ -20,6 +20,9 @@ const megabitsPerSecond = 20;
 const transfersPerSyncMinute = 170_000;
 /** More than a journal holds. */
 const missedOps = 2500;
+/** In three data files and the backup. */
+const bytesPerTransfer = 1000;
+const rateMax = 2_000_000;
 const freeBytesMin = 4 * 2 ** 30;
 /** When the official client replaces a direct connection is not up to us. */
 const isOurs = (name: string): boolean => name !== "official";
@@ -51,8 +54,16 @@ export class HealthyTrial implements Soak {
       Math.max(
         ...all.map((samples) => samples.get('events_total{operation="create_transfers"}') ?? 0),
       );
-    // Random ids cost the most work for each byte of disk.
-    this.benchmark("--transfers=2000000000", "--clients=4", "--id-order=random");
+    // It offers as much as the disk can hold. Random ids cost the most work.
+    const seconds = 30 + this.options.durationMs / 1000;
+    const rate = Math.min(rateMax, Math.floor(this.spareBytes() / bytesPerTransfer / seconds));
+    this.benchmark(
+      `--rate=${rate}`,
+      "--transfers=2000000000",
+      "--batch=8189",
+      "--clients=4",
+      "--id-order=random",
+    );
     // The benchmark first asks for the status, on connections that it closes.
     await run.watch.until("the load", async () => transfersOf(await this.sample()) > 0);
     const before = await this.sample();
@@ -62,7 +73,14 @@ export class HealthyTrial implements Soak {
       before,
       () => run.elapsedMs - beganMs >= this.options.durationMs,
     );
-    return `Full load: ${transfersOf(after) - transfersOf(before)} transfers in ${Math.round((run.elapsedMs - beganMs) / 1000)} s.`;
+    const served = Math.round(
+      (1000 * (transfersOf(after) - transfersOf(before))) / (run.elapsedMs - beganMs),
+    );
+    const limit =
+      served < 0.95 * rate
+        ? "The cluster was saturated."
+        : "The cluster kept up; for full load, free more disk space or make the machine busier.";
+    return `Load: ${served} transfers a second, of ${rate} offered. ${limit}`;
   }
 
   private async sync(): Promise<string> {
@@ -93,6 +111,13 @@ export class HealthyTrial implements Soak {
     const [{ stats64 }] = JSON.parse(cluster.host(name).sh("ip -json -stats link show eth0"));
     const size = `${blocks} blocks and ${Math.round(stats64.rx.bytes / 1e6)} MB`;
     return `State sync at ${megabitsPerSecond} Mbit/s: ${size} in ${Math.round((run.elapsedMs - beganMs) / 1000)} s.`;
+  }
+
+  /** Throws if the disk has none. */
+  private spareBytes(): number {
+    const { bavail, bsize } = statfsSync(this.run.folder);
+    if (bavail * bsize > freeBytesMin) return bavail * bsize - freeBytesMin;
+    throw new Error("the disk is nearly full; free some space, or give it fewer --minutes");
   }
 
   private get limitMs(): number {
@@ -156,7 +181,7 @@ export class HealthyTrial implements Soak {
     isDone: (all: Samples[]) => boolean,
     syncing = -1,
   ): Promise<Samples[]> {
-    const { watch, folder } = this.run;
+    const { watch } = this.run;
     this.noteConnections();
     const look = async (): Promise<Samples[]> => {
       for (;;) {
@@ -167,9 +192,7 @@ export class HealthyTrial implements Soak {
         if (found.length > 0)
           throw new Error(`${found.join("; ")}. events.log names the connections that have ended.`);
         if (isDone(now)) return now;
-        const { bavail, bsize } = statfsSync(folder);
-        if (bavail * bsize < freeBytesMin)
-          throw new Error("the disk is nearly full; give it fewer --minutes");
+        this.spareBytes();
       }
     };
     return watch.within("the end of the trial", look(), this.limitMs);
