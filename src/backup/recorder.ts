@@ -307,8 +307,10 @@ export class Recorder {
     if (claim !== null) return claim.op;
     const waits = this.nowMs - startedMs < this.options.patienceMs;
     if (waits || this.sources.length === 0) return Number.POSITIVE_INFINITY;
+    const { troubles } = this.replicas;
+    const why = troubles === "" ? "" : ` (${troubles})`;
     throw new BackupError(
-      "no primary with a quorum answers, so the backup may lack the latest ops; give the address " +
+      `no primary with a quorum answers, so the backup may lack the latest ops${why}; give the address ` +
         "of every replica, and run 'pacioli status'.",
     );
   }
@@ -346,7 +348,7 @@ export class Recorder {
     if (this.silent || this.nowMs - this.answeredMs < patienceMs) return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
     const advice = links.every(({ isUnreachable }) => isUnreachable)
-      ? "start the replicas, or correct --addresses"
+      ? "check the network and its name servers, start the replicas, or correct --addresses"
       : 'check --addresses and --cluster, that its identity has "admin": "all", and that the replicas run a release with backups';
     const text = `no replica answers the backup (${why}); ${advice}.`;
     if (!follow) throw new BackupError(text);

@@ -6,7 +6,7 @@ import { until } from "../../../test/client/harness.ts";
 import { Topic } from "../../wire/backup-message.ts";
 import { NetworkLink } from "./network-link.ts";
 
-test("a link is kept while an answer trickles in, and given up ten seconds after its last byte", async () => {
+async function connected() {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   const server = createServer({ noDelay: true }).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -21,6 +21,24 @@ test("a link is kept while an answer trickles in, and given up ten seconds after
   socket.on("error", () => {}).resume();
   const connection = link["connection"];
   await until(() => connection.open);
+  return { link, connection, socket };
+}
+
+test("a replica that answers only for its status keeps its connection", async () => {
+  const { link, connection, socket } = await connected();
+  for (let round = 0; round < 8; round += 1) {
+    const answer = link.ask({ topic: Topic.state });
+    await once(socket, "data");
+    vi.advanceTimersByTime(2000);
+    const [status] = await once(socket, "data");
+    socket.write(status);
+    expect(await answer).toBeNull();
+    expect(connection.open).toBe(true);
+  }
+});
+
+test("a link is kept while an answer trickles in, and given up ten seconds after its last byte", async () => {
+  const { link, connection, socket } = await connected();
   const answer = link.ask({ topic: Topic.state });
   for (let bytes = 1; bytes <= 4; bytes += 1) {
     socket.write("x");

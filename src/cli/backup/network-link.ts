@@ -4,10 +4,14 @@
  *
  * Invariant: every question ends: with its answer, when the connection ends, or after a timeout that ends the connection.
  * The time in which earlier answers arrive over a slow link does not count towards that timeout.
+ *
+ * A replica that opens or syncs drops questions, but answers `status`. Such an answer ends a late question about its
+ * state, and the connection stays.
  */
 import type { BackupLink } from "../../backup/replicas.ts";
 import { Connection } from "../../client/connection.ts";
 import { securityOf } from "../../client/security.ts";
+import { headerSize } from "../../core/limits.ts";
 import { silenceMs, silenceMsMax } from "../../dial/silence.ts";
 import { type Memory, scratchMemory } from "../../wal/headers.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
@@ -15,12 +19,15 @@ import {
   type BackupQuestion,
   backupHeader,
   questionSizeMax,
+  Topic,
   writeBackupQuestion,
 } from "../../wire/backup-message.ts";
 import { Command, frame } from "../../wire/header.ts";
+import { statusCommand, writeStatusQuestion } from "../../wire/status-message.ts";
 import type { ClientSecurity } from "../client-tls-options.ts";
 
 const checkEveryMs = 1000;
+const lateMs = 2 * checkEveryMs;
 
 export class NetworkLink implements BackupLink {
   private connection: Connection;
@@ -28,6 +35,8 @@ export class NetworkLink implements BackupLink {
   private readonly waiting = new Map<number, (answer: Uint8Array | null) => void>();
   private tag = 0;
   private answeredTag = 0;
+  /** Of the question that a `status` question has followed. */
+  private lateTag = -1;
 
   constructor(
     private readonly address: SocketAddress,
@@ -42,7 +51,7 @@ export class NetworkLink implements BackupLink {
   }
 
   get trouble(): string {
-    return this.connection.trouble || `${this.name} does not answer`;
+    return this.connection.trouble || `${this.name} does not answer, or is still opening`;
   }
 
   get isUnreachable(): boolean {
@@ -58,7 +67,7 @@ export class NetworkLink implements BackupLink {
     const size = writeBackupQuestion(memory, this.cluster, tag, question);
     this.connection.send(memory.bytes.subarray(0, size));
     return new Promise((resolve) => {
-      const timer = this.watch(tag);
+      const timer = this.watch(tag, question.topic === Topic.state);
       this.waiting.set(tag, (answer) => {
         clearInterval(timer);
         resolve(answer === null ? null : copyOf(answer, room));
@@ -66,7 +75,7 @@ export class NetworkLink implements BackupLink {
     });
   }
 
-  private watch(tag: number): NodeJS.Timeout {
+  private watch(tag: number, isAboutState: boolean): NodeJS.Timeout {
     const { connection } = this;
     let { receivedBytes } = connection;
     let { answeredTag } = this;
@@ -80,9 +89,17 @@ export class NetworkLink implements BackupLink {
       ({ receivedBytes } = connection);
       waitedMs += checkEveryMs;
       silentMs = advances ? 0 : silentMs + checkEveryMs;
+      if (isAboutState && silentMs === lateMs) this.askForStatus(tag);
       if (silentMs >= silenceMs || waitedMs >= silenceMsMax)
         connection.drop("does not answer, or is still opening");
     }, checkEveryMs);
+  }
+
+  private askForStatus(lateTag: number): void {
+    const memory = scratchMemory(headerSize);
+    writeStatusQuestion(memory, this.cluster);
+    this.lateTag = lateTag;
+    this.connection.send(memory.bytes);
   }
 
   /** Connects again with other credentials. */
@@ -118,12 +135,14 @@ export class NetworkLink implements BackupLink {
   }
 
   private onAnswer({ bytes, words }: Memory, size: number): void {
-    const tag = words[backupHeader.word.tag]!;
+    const command = bytes[frame.at.command];
+    if (command !== Command.backup && command !== statusCommand) return;
+    const tag = command === statusCommand ? this.lateTag : words[backupHeader.word.tag]!;
     const resolve = this.waiting.get(tag);
-    if (bytes[frame.at.command] !== Command.backup || resolve === undefined) return;
+    if (resolve === undefined) return;
     this.waiting.delete(tag);
     this.answeredTag = tag;
-    resolve(bytes.subarray(0, size));
+    resolve(command === statusCommand ? null : bytes.subarray(0, size));
   }
 
   private endQuestions(): void {
