@@ -126,7 +126,7 @@ export class PeerFaults {
     if (dialled) {
       return (
         `${where} replica ${stated.replica}, but replica ${connection.replica} was expected; ` +
-        `unless it has just taken over that address, ${sameOrder}.`
+        `${sameOrder}, unless it has just taken over that address.`
       );
     }
     if (stated.replica < this.replica) return null;

@@ -10,7 +10,6 @@
  */
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
-import type { DialChoices } from "../dial/dial.ts";
 import { PeerAddress } from "../dial/peer-address.ts";
 import {
   AccessCommand,
@@ -156,17 +155,11 @@ export class Connection implements Link {
       },
       closed: () => this.ended(failure, connected),
     };
-    this.socket = new SocketDial(address, platform, open, owner, { avoids, standIn: this.standIn });
+    // An old address may lead to another ledger with the same cluster id. That would reject a session of this ledger,
+    // but grant a new one. Only TLS would reveal it.
+    const needsLookup = this.owner.established === false && !this.secure;
+    this.socket = new SocketDial(address, platform, open, owner, { avoids, needsLookup });
     if (!this.held) this.socket.unref();
-  }
-
-  /**
-   * An old address may lead to another ledger with the same cluster id. That would reject a session of this one, but
-   * would grant a new one. So a new session waits for its lookup, and does without only if TLS proves the name.
-   */
-  private get standIn(): NonNullable<DialChoices["standIn"]> {
-    if (this.owner.established !== false) return "slow and failed";
-    return this.secure ? "failed" : "none";
   }
 
   /** A lookup keeps the process alive. Slow ones of idle links must not overlap, or it could never end. */

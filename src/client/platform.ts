@@ -78,7 +78,10 @@ interface SocketEvents {
 }
 
 /** Passes on every event of a socket except that it has connected. */
-export function reportTo<Socket extends SocketEvents>(owner: ClientSocketOwner, socket: Socket): Socket {
+export function reportTo<Socket extends SocketEvents>(
+  owner: ClientSocketOwner,
+  socket: Socket,
+): Socket {
   socket.on("data", (chunk) => owner.received(chunk));
   socket.on("error", (error) => owner.failed(error));
   socket.on("close", () => owner.closed());

@@ -20,6 +20,8 @@ export interface Refusal {
 const suspicionsMax = 5;
 /** A server refuses at once. One that closes later has only given up on an idle connection. Milliseconds. */
 const refusesWithinMs = 5000;
+const lateEndText =
+  "closed the connection without replying, after a long wait; perhaps the network drops large packets (check the MTU)";
 /** A connection that was answered and lasted this long has worked, however it ends. Milliseconds. */
 const workedAfterMs = 2000;
 
@@ -51,6 +53,9 @@ export class Attempts {
     const suspect = end?.refusal === "possible" && !mayBeProxy && lastedMs < refusesWithinMs;
     this.suspicions = suspect ? this.suspicions + 1 : 0;
     if (end === null) return null;
+    // The server may have waited in vain for the rest of the handshake, which has this side's largest packets.
+    if (verified && end.refusal === "possible" && lastedMs >= refusesWithinMs)
+      return { code: null, text: lateEndText };
     const refused = end.refusal === "certain" || this.suspicions >= suspicionsMax;
     return { code: refused ? ErrorCodes.ERR_TLS : null, text: end.text };
   }

@@ -26,8 +26,8 @@ export const lookupEveryMs = 1000;
 
 /** What an owner may add to the rules. */
 export interface DialChoices {
-  /** The lookups that the name's last addresses may stand in for. Default: both kinds. */
-  readonly standIn?: "slow and failed" | "failed" | "none";
+  /** The name's last addresses must not stand in for a slow or failed lookup. */
+  readonly needsLookup?: boolean;
   /** Whether this address is known to be that of another peer. Only those of a name are judged. */
   readonly avoids?: (host: string) => boolean;
 }
@@ -108,11 +108,10 @@ export class Dial<Failure> {
   /** The addresses to try, or null while the dial waits for its lookup. */
   private candidates(): string[] | null {
     const { hosts, name } = this.address;
-    const { standIn = "slow and failed", avoids } = this.owner;
-    const skipsLookup =
-      standIn === "slow and failed" && this.ageMs >= lookupWaitMs && hosts.length > 0;
+    const { needsLookup = false, avoids } = this.owner;
+    const skipsLookup = !needsLookup && this.ageMs >= lookupWaitMs && hosts.length > 0;
     if (!this.hasLookedUp && !skipsLookup) return null;
-    if (standIn === "none" && !this.isConfirmed) return [];
+    if (needsLookup && !this.isConfirmed) return [];
     return hosts.filter((host) => name.isNumeric || avoids?.(host) !== true);
   }
 

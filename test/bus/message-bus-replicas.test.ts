@@ -335,7 +335,7 @@ describe("three replicas", () => {
     expect(dialling.delivered).toEqual([]);
     expect(dialling.lines).toEqual([
       "error the peer at 127.0.0.1:3002 is replica 2, but replica 1 was expected; " +
-        "unless it has just taken over that address, give every replica the same --addresses, in index order.",
+        "give every replica the same --addresses, in index order, unless it has just taken over that address.",
     ]);
     dialling.close();
     impostor.close();

@@ -75,7 +75,7 @@ test("the last address serves a session while lookups fail, but no new one witho
   await expect(inTime(call)).rejects.toThrow("its name does not resolve");
 });
 
-test("a new session waits for a slow lookup, because the name may lead elsewhere by now", async () => {
+test("a new session without TLS waits for a slow lookup, because the name may lead elsewhere by now", async () => {
   const replica = await start(0, null);
   await inTime(clientOf(replica).lookupAccounts([1n]));
   Object.assign(servers, { hosts: ["::1"], delayMs: 5000 });
@@ -106,7 +106,9 @@ test("a certificate must prove the name, which may have a final dot, and not its
   // At an address that no lookup confirms, the same server is only a stranger.
   servers.hosts = [];
   await expect(call()).rejects.toMatchObject({ code: "ERR_UNREACHABLE" });
-  expect(await inTime(clientOf(right, { tls: { ca } }).lookupAccounts([1n]))).toEqual([]);
+  servers.delayMs = 20_000;
+  const hasty = clientOf(right, { tls: { ca }, connectTimeoutMs: 9000 });
+  expect(await inTime(hasty.lookupAccounts([1n]))).toEqual([]);
 });
 
 test("a link stays away from the replica of another link, for as long as both names have its address", async () => {

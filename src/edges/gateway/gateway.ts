@@ -11,6 +11,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 
 import { assert } from "../../core/assert.ts";
 import type { Log, LogCode } from "../../core/log.ts";
 import { RequestError } from "../../core/request-error.ts";
+import { firstLookups } from "../../dial/first-lookups.ts";
 import { VanishWatch } from "../../dial/vanish-watch.ts";
 import { hostToListenOn } from "../../service/listening.ts";
 import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
@@ -95,6 +96,8 @@ export class Gateway {
 
   /** @throws The system's error if the address cannot be used. */
   static async start(options: GatewayOptions): Promise<Gateway> {
+    // Slow lookups would use up the time of the first request.
+    void firstLookups(options.addresses);
     const { port } = options.listen;
     const host = await hostToListenOn(options.listen.host);
     const isLocal = isLoopback(formatAddress(host, port));

@@ -104,8 +104,7 @@ export function askCluster(
         if (handover !== null && reply.report === undefined && reply.trouble !== "") continue;
         if (reply.answer !== null) reply.trouble = "";
         else if (reply.report !== undefined) reply.trouble = "does not serve clients";
-        else
-          reply.trouble ||= cause || (open ? "does not answer, or is still opening" : timedOutText);
+        else reply.trouble ||= cause || (open ? silentText(security !== undefined) : timedOutText);
       }
       resolve(answers);
     };
@@ -154,6 +153,12 @@ export function askCluster(
       link.connect();
     }
   });
+}
+
+/** With TLS, a connection looks open before the server has received this side's certificate. */
+function silentText(isSecure: boolean): string {
+  const text = "does not answer, or is still opening";
+  return isSecure ? `${text}, or the network drops large packets (check the MTU)` : text;
 }
 
 function isComplete({ trouble, report }: ReplicaAnswer, pongs: number): boolean {
