@@ -37,6 +37,7 @@ jobs:
         run: |
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           .ci/download nightly
+          sudo env "PATH=$PATH" node scripts/download.mjs test-hosts
       - if: matrix.stage == 'systems'
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends wine wine64 g++-mingw-w64-x86-64-posix qemu-user musl debian-archive-keyring
       - if: matrix.stage == 'model'
