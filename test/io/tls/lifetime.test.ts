@@ -1,6 +1,7 @@
 /** Listeners, long-lived connections, and the end of the backend. */
 import { createSign } from "node:crypto";
 import { once } from "node:events";
+import { createServer } from "node:net";
 import { Duplex } from "node:stream";
 import * as tls from "node:tls";
 import { describe, expect, test } from "vitest";
@@ -78,10 +79,16 @@ describe.each(stacks)("$name", (stack) => {
         expect(() => sockets.listen(host, taken)).toThrow(
           expect.not.objectContaining({ plain: true }),
         );
+        // A second address does not ask for the plain one again.
+        expect(await drive.close(sockets.listen(host, port).listener)).toBe(0);
+        expect(await drive.close(listener)).toBe(0);
+        const rival = createServer().listen(plainPort, host);
+        await once(rival, "listening");
         expect(() => sockets.listen(host, port)).toThrow(
           expect.objectContaining({ code: "EADDRINUSE", plain: true }),
         );
-        expect(await drive.close(listener)).toBe(0);
+        await once(rival.close(), "close");
+        expect(await drive.close(sockets.listen(host, taken).listener)).toBe(0);
         expect(sockets.listen(host, port).port).toBe(port);
       },
       { plain: { host, port: plainPort } },
