@@ -101,6 +101,8 @@ const logByOp: Canary = {
   objection: /has it in its newest log/,
   replicasMin: 3,
   install({ replica }) {
+    // The replica would stop by itself before the checker sees its choice.
+    replica.anchor["stopIf"] = () => true;
     const log = replica.viewChange["newLog"];
     const decide = log.decide.bind(log);
     log.decide = (ends, nackQuorum) => {

@@ -3,6 +3,9 @@
  * in 200 gets there, so this test builds the situation.
  */
 import { expect, test } from "vitest";
+import type { Replica } from "../../../src/consensus/replica.ts";
+import { Command } from "../../../src/wire/header.ts";
+import { viewHeader } from "../../../src/wire/replica-headers.ts";
 import { Zone } from "../atlas.ts";
 import { createLoad } from "../clients/load.ts";
 import { DiskDamage } from "../disk-damage.ts";
@@ -11,6 +14,19 @@ import { canaries } from "./all.ts";
 import type { Canary } from "./canary.ts";
 
 const neverUs = 3_600_000_000;
+
+/** The checkers do not see the lost messages either. Returns a function that ends the loss. */
+function loseLogs(replica: Replica): () => void {
+  const { onMessage } = replica;
+  replica.onMessage = (message, sender) => {
+    const { command, words } = message;
+    if (command !== Command.view || words[viewHeader.word.checkpointOnly] === 1)
+      onMessage.call(replica, message, sender);
+  };
+  return () => {
+    replica.onMessage = onMessage;
+  };
+}
 
 function run(canary: Canary | null): void {
   const overrides = { replicas: 3, calm: true, without: ["night", "rollout", "books"] };
@@ -33,13 +49,15 @@ function run(canary: Canary | null): void {
       if (zone === Zone.grid) new DiskDamage(faults).rotBlock(victim, index);
       return zone === Zone.grid;
     });
-    // The new log must not arrive before the checkpoint. So it is lost until the replica reopens.
+    // The new log must not arrive before the checkpoint. So it is lost until the replica has reopened.
     while (victim.parts === null) yield;
-    const { viewChange, watch, questions } = victim.parts.replica;
-    viewChange.onView = () => {};
+    const first = victim.parts.replica;
+    loseLogs(first);
     // Peers drop its first question, because they have not vetted it yet.
-    while (!watch.isVetted) yield;
-    questions.askCheckpoint();
+    while (!first.watch.isVetted) yield;
+    first.questions.askCheckpoint();
+    while ((victim.parts?.replica ?? first) === first) yield;
+    simulation.callbacks.after(3_000_000, loseLogs(victim.parts.replica));
   }
   const steps = story();
   const runNext = queue.runNext.bind(queue);
