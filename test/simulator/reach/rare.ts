@@ -17,6 +17,8 @@ export const rare: Readonly<Record<string, string>> = {
   "PeerWatch.isOddFormat": "test/consensus/odd-format.test.ts",
   "PeerWatch.mayLeaveFor: no": "test/consensus/peer-watch.test.ts",
   "PeerWatch.oddFormatText": "test/consensus/odd-format.test.ts",
+  // Only `status` and the metrics ask, and neither is simulated.
+  "PeerWatch.refusalOf": "test/consensus/returning-files.test.ts",
   "PeerWatch.stopIfOdd": "test/consensus/odd-file.test.ts",
   "PeerWatch.strangerText": "test/consensus/odd-format.test.ts",
   // Its callers have already checked the checkpoint, so it refuses only a faulty message.
@@ -30,6 +32,8 @@ export const rare: Readonly<Record<string, string>> = {
   "ViewChange.lags: yes": "test/consensus/view-change.test.ts",
   "a quorum lacks a prepare, and waits for the other replicas":
     "test/consensus/without-vote.test.ts",
+  // Only at level 6 exactly, where few seeds with books stay.
+  "books: side below level 7": "test/books/guard-sides.test.ts",
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
   "create_transfers: overflows_credits": "test/ledger/status-codes.test.ts",
