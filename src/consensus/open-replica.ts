@@ -338,6 +338,8 @@ class Opening {
     assert(this.joined, "the replica has joined with its log");
     this.beginServing();
     replica.openState();
+    // A state sync has held acknowledgements back, and the primary may take over a second to ask again.
+    replica.follower.acknowledgeUncommitted();
     replica.execution.drain();
     this.onDone(null);
   }

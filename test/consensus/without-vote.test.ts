@@ -160,8 +160,11 @@ test("a syncing replica does not let the ledger move on with its state on one di
   send(other);
   wait(cluster, 5);
   expect([client.inFlight === null, isSyncing(syncing)]).toEqual([false, true]);
-  cluster.loses = () => false;
+  // Once its sync has ended, it acknowledges the op without being asked again.
+  const { view } = other.replica;
+  cluster.loses = (_from, _to, bytes) => commandOf(bytes) === Command.prepare;
   reach(cluster, () => client.inFlight === null);
+  expect(other.replica.view).toBe(view);
 });
 
 test("a primary with a slow checkpoint does not leave the state on one disk", () => {

@@ -89,6 +89,18 @@ function roundTrips(ticksOf: (trip: number) => number): number[] {
   return trips;
 }
 
+test("a state sync stops asking a peer whose answers keep missing", () => {
+  const net = new RepairNet(load, 1);
+  net.run(80);
+  net.fate = ({ from, bytes }) => (from === 0 ? [] : [bytes]);
+  const world = moveSite2(net);
+  settled(net);
+  sound(world);
+  const { received, expired } = net.sites[2]!.repair.counters;
+  expect(expired).toBeGreaterThanOrEqual(repairsMin);
+  expect(expired).toBeLessThan(received / 3);
+});
+
 nightlyTest(
   "more blocks are in flight while answers are prompt, and fewer once they are late",
   () => {

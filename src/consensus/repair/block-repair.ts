@@ -20,6 +20,9 @@
  * shrinks with each late one. A missing answer makes it small for a while: peers up to release 0.2.0 drop what exceeds
  * 48 requests.
  *
+ * A peer with a slow disk would hold up every window. After a whole window of its answers is missing, it is only asked
+ * second, until requests have stopped expiring for a while.
+ *
  * Bounds: the storage wants at most `repairsMax` blocks, and all of them may be in flight.
  */
 
@@ -118,6 +121,9 @@ export class BlockRepair implements BlockRepairer {
   readonly counters: Counters["blockRepair"];
   window = repairsMin;
   private cautiousUntilTick = 0;
+  /** The peer whose request has expired last, and how many of its requests did in a row. */
+  private latePeer = -1;
+  private lateCount = 0;
   private readonly options: BlockRepairOptions;
   private readonly wanted: Wanted[] = [];
   /** Not free, and of those: not asked for yet. */
@@ -300,7 +306,8 @@ export class BlockRepair implements BlockRepairer {
     }
     writeGetBlocks(bytes, words, cluster, 0, replica, this.batch.length);
     const { peer: last, deniedBy } = this.batch[0]!;
-    let peer = choosePeer(this.options, last);
+    const isShunned = this.lateCount >= repairsMin && this.ticks < this.cautiousUntilTick;
+    let peer = choosePeer(this.options, last === -1 && isShunned ? this.latePeer : last);
     let sent = false;
     for (let tries = 0; tries < replicaCount && !sent; tries += 1) {
       const helps = peer !== replica && (deniedBy & (1 << peer)) === 0;
@@ -416,6 +423,8 @@ export class BlockRepair implements BlockRepairer {
       const wanted = this.wanted[index]!;
       if (wanted.state !== State.asked || this.ticks - wanted.askedTick < expiryTicks) continue;
       this.counters.expired += 1;
+      this.lateCount = wanted.peer === this.latePeer ? this.lateCount + 1 : 1;
+      this.latePeer = wanted.peer;
       this.window = repairsMin;
       this.cautiousUntilTick = this.ticks + cautiousTicks;
       // Peers that denied the block earlier may have it by now.
