@@ -348,7 +348,7 @@ export class Recorder {
     if (this.silent || this.nowMs - this.answeredMs < patienceMs) return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
     const advice = links.every(({ isUnreachable }) => isUnreachable)
-      ? "check the network and its name servers, start the replicas, or correct --addresses"
+      ? "start the replicas, correct --addresses, or check the network and its name servers"
       : 'check --addresses and --cluster, that its identity has "admin": "all", and that the replicas run a release with backups';
     const text = `no replica answers the backup (${why}); ${advice}.`;
     if (!follow) throw new BackupError(text);
