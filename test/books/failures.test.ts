@@ -394,15 +394,17 @@ test("an eviction during the question for the level does not fail the entry that
 });
 
 /** The next request executes, but an eviction takes its reply. */
-async function booksBeforeEviction(isDown: boolean) {
+async function booksBeforeEviction(fails: "never" | "at once" | "after the repeat") {
   const shop = await openShop();
   const real = senderOf(shop.ledger)!;
-  let [epoch, evicts] = [1, false];
+  let [epoch, evicts, isDown] = [1, false, false];
   const send: SendRequest = async (request, onQueued) => {
-    if (isDown && epoch === 2) throw new RequestError("ERR_UNREACHABLE", "none");
+    if (isDown) throw new RequestError("ERR_UNREACHABLE", "none");
     const reply = await real(request, onQueued);
+    const hasEntries = request.operation === Operation.postEntries && onQueued !== undefined;
+    if (epoch === 2 && hasEntries) isDown = fails !== "never";
     if (!evicts) return reply;
-    [epoch, evicts] = [2, false];
+    [epoch, evicts, isDown] = [2, false, fails === "at once"];
     throw new RequestError("ERR_CLIENT_EVICTED", "unknown");
   };
   const lastReply = () => ({ ...real.lastReply!(), epoch });
@@ -415,10 +417,14 @@ async function booksBeforeEviction(isDown: boolean) {
 }
 
 test.each([
-  ["is replayed", false, { replayed: true }],
-  ["stays unknown if no new session begins", true, { code: "ERR_UNREACHABLE", outcome: "unknown" }],
-])("an entry that was booked just before an eviction %s", async (_, isDown, expected) => {
-  const { shop, books } = await booksBeforeEviction(isDown);
+  ["is replayed", "never", { replayed: true }],
+  [
+    "stays unknown if no new session begins",
+    "at once",
+    { code: "ERR_UNREACHABLE", outcome: "unknown" },
+  ],
+] as const)("an entry that was booked just before an eviction %s", async (_, fails, expected) => {
+  const { shop, books } = await booksBeforeEviction(fails);
   expect(await books.post("sent", entry).catch((error) => error)).toMatchObject(expected);
   expect((await all(shop.books.entries())).map(({ key }) => key)).toEqual([
     "top-up",
@@ -427,8 +433,19 @@ test.each([
   ]);
 });
 
+test("a list stays unknown if it fails after its own entry was replayed", async () => {
+  const { books } = await booksBeforeEviction("after the repeat");
+  // The second entry has a used key, and the read that would explain its refusal fails.
+  const other = { lines: [line("bank", ada, 2)] };
+  const call = books.postMany([
+    { key: "new", entry },
+    { key: "first", entry: other },
+  ]);
+  await expect(call).rejects.toMatchObject({ code: "ERR_UNREACHABLE", outcome: "unknown" });
+});
+
 test("after a lost reply, an atomic list is replayed and a refused entry is judged again", async () => {
-  const { shop, books } = await booksBeforeEviction(false);
+  const { shop, books } = await booksBeforeEviction("never");
   const list = ["one", "two"].map((key) => ({ key, entry }));
   const results = await Promise.all([
     books.post("overdraft", { lines: [line(ada, "bank", 102)] }),

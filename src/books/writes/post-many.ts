@@ -85,9 +85,10 @@ class EntryList implements Series {
     this.results = new Array(open);
   }
 
-  answer(index: number, result: PostResult): void {
+  /** @param mayBeOwn - This call has booked the entry, or may have. */
+  answer(index: number, result: PostResult, mayBeOwn = false): void {
     this.results[index] = result;
-    if (result.status === "booked") this.mayHaveBooked = true;
+    this.mayHaveBooked ||= mayBeOwn;
     this.endOne(index);
   }
 
@@ -141,7 +142,9 @@ class ListWaiter extends EntryWaiter {
   }
 
   private succeed(status: "booked" | "replayed"): void {
-    this.list.answer(this.index, { key: this.key, status });
+    // After an eviction, the entry may be a replay of this call's own first attempt.
+    const mayBeOwn = status === "booked" || this.eviction !== null;
+    this.list.answer(this.index, { key: this.key, status }, mayBeOwn);
   }
 
   fail(error: unknown): void {
