@@ -3,7 +3,7 @@
  * the poster, and a lane each for writes and reads. It never decides when a request is sent.
  *
  * A client can stay connected through a restore, after which the same version may be another chart. Invariants:
- * - A read is understood with a chart of its own epoch or a later one. A call that spans two epochs starts again.
+ * - A read is understood with a chart of its own epoch or a later one. A call that spans a restore or an eviction starts again.
  * - An entry is sent only with a lasting chart: one that is older than the session's last op. So even a request that is
  *   repeated after a restore meets the same chart, or an eviction.
  * - With `reconnect`, a chart or poster of an evicted session counts for nothing. The client hands back the writes that it
@@ -317,7 +317,8 @@ export class Channel implements LaneOwner {
       const isLasting = time <= (reply?.sessionTime ?? time);
       const record = chartAt(memory, at);
       const stated = statedChartAt(memory, at, record);
-      this.chart = new KnownChart({ ...record, stated }, lockedThrough, reply?.epoch, isLasting);
+      const { epoch, restores } = reply ?? {};
+      this.chart = new KnownChart({ ...record, stated }, lockedThrough, epoch, isLasting, restores);
       return this.chart;
     });
     return this.nextChart;
@@ -343,17 +344,25 @@ export class Channel implements LaneOwner {
     return this.readChart().then(use);
   }
 
-  /** Repeats a call that only reads, until its chart and all its pages are of one epoch. */
+  /**
+   * Repeats a call that only reads, until its chart and all its pages are of one history. A repeated read sees later
+   * writes, so an eviction before the call is no reason for that.
+   */
   async inOneHistory<T>(call: () => Promise<T>): Promise<T> {
     for (;;) {
-      const epoch = this.chart?.epoch;
+      const { chart, session } = this;
       try {
         const result = await call();
-        if (this.chart?.epoch === epoch) return result;
+        if (this.isInHistoryOf(chart, session)) return result;
       } catch (error) {
-        if (this.chart?.epoch === epoch) throw error;
+        if (this.isInHistoryOf(chart, session)) throw error;
       }
     }
+  }
+
+  private isInHistoryOf(chart: KnownChart | null, session: number): boolean {
+    if (this.chart?.epoch === chart?.epoch) return true;
+    return chart !== null && session === this.session && this.chart!.continues(chart);
   }
 
   /**
@@ -361,7 +370,9 @@ export class Channel implements LaneOwner {
    * that of the chart's epoch only if a later read finds the same epoch.
    */
   async historyName(): Promise<string> {
-    const { epoch } = this.chart ?? (await this.readChart());
+    const { chart } = this;
+    const { epoch } =
+      chart !== null && chart.epoch >= this.session ? chart : await this.readChart();
     if (this.history?.epoch !== epoch) {
       const name = readEvents((make) => this.sendUnlaned(make()), {
         book: this.book,

@@ -30,12 +30,14 @@ export class KnownChart implements Currencies {
   /**
    * @param epoch - Of the reply that it came with.
    * @param isLasting - A restore that loses this chart also ends the client's session.
+   * @param restores - Of that reply too.
    */
   constructor(
     { chart, stated = chart, version, ledgers }: ChartRecord & { stated?: Chart },
     readonly lockedThrough = 0,
     readonly epoch = 0,
     readonly isLasting = true,
+    private readonly restores?: number,
   ) {
     this.rules = new Rules(stated, chart.accounts);
     this.version = version;
@@ -59,6 +61,13 @@ export class KnownChart implements Currencies {
 
   numbered(number: number): Currency {
     return this.currencies[number] ?? this.lacks(`number ${number}`);
+  }
+
+  /** Whether it is of the same history as an earlier chart. Its currencies confirm that. */
+  continues({ restores, currencies }: KnownChart): boolean {
+    const isKept = ({ code, decimals, number }: Currency): boolean =>
+      this.currencies[number]?.code === code && this.currencies[number].decimals === decimals;
+    return restores !== undefined && restores === this.restores && currencies.every(isKept);
   }
 
   /** Makes an entry that was encoded with another chart name its currencies as this one does. */

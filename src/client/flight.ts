@@ -36,6 +36,8 @@ export class Flight {
   /** The highest op and view in their replies. A read that has seen less is sent anew. */
   opMin = 0;
   viewMin = 0;
+  /** The highest op that the client had seen when it made this request. */
+  opKnown = 0;
   /** A reply in this view opens the session's window. */
   windowView = -1;
 

@@ -16,6 +16,7 @@
  * - `batches` is in the order of turns. A batch that was sent in vain returns to its place, and takes no more calls.
  * - When a write leaves a rest or fails, every write that `follows` returns to its source, which sends the rest first.
  * - While a source keeps the turn of a write, no later batch is sent, except reads on full disks.
+ * - A batch that cannot be sent holds up all later ones of its operation. So a new call need not look at the others.
  *
  * With `reconnect`, the queue outlives an evicted session. The next one may meet a restored ledger, so it starts as that
  * of a new client does, and takes over only the calls that are safe there: see `reconnect`.
@@ -39,7 +40,7 @@ import {
 import { Comeback } from "./comeback.ts";
 import type { Memory } from "./fields.ts";
 import type { Request } from "./flight.ts";
-import { Lineage } from "./lineage.ts";
+import { History } from "./history.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { BatchSet, follows, isAwaited, isWrite, type ReadRule, unblocked } from "./order.ts";
 import { Pace } from "./pace.ts";
@@ -108,7 +109,9 @@ export class Queue implements SessionOwner {
   readsOlderServers = false;
   /** Calls that are not settled. */
   private open = 0;
-  private batches: Batch[] = [];
+  private queued: Batch[] = [];
+  /** The last of `batches` for each operation. */
+  private readonly newest = new Map<number, Batch>();
   private turns = 0;
   private readonly keptTurns = new Set<number>();
   /** Requests in flight, oldest first. */
@@ -116,8 +119,8 @@ export class Queue implements SessionOwner {
   /** Busy sources that have more calls. Each of these pairs is for reads, and for writes. */
   private readonly offers = [new Set<Source>(), new Set<Source>()] as const;
   private readonly paces = [new Pace(), new Pace()] as const;
-  /** The next request cannot overlap, and more calls will not change that. */
-  private readonly isTooLarge = [false, false];
+  /** The session has room, but none of the batches that wait may use it. More calls like them will not change that. */
+  private readonly isStuck = [false, false];
   private alarm: { readonly timer: Timer; readonly atMs: number } | null = null;
   /** Nothing is sent while above 0: a batch is being written, or more are about to come. */
   private filling = 0;
@@ -133,9 +136,7 @@ export class Queue implements SessionOwner {
   /** Timer for the first deadline in `waiting`. */
   private connectTimer: Timer | null = null;
   session: Session;
-  /** See `SendRequest`. */
-  firstEpoch = 0;
-  readonly lineage = new Lineage();
+  readonly history = new History();
   /** Null without `reconnect`. */
   private readonly comeback: Comeback | null;
   private readonly bookLevel: BookLevel;
@@ -158,13 +159,23 @@ export class Queue implements SessionOwner {
     );
     this.clock = new WakingClock(platform);
     const open = (): Session =>
-      new Session(makeLinks, cluster, this, platform, options.followerReads);
+      new Session(makeLinks, cluster, this, platform, options.followerReads, this.history);
     this.comeback = options.reconnect ? new Comeback(() => this.adopt(open()), platform) : null;
     this.session = open();
   }
 
+  private get batches(): readonly Batch[] {
+    return this.queued;
+  }
+
+  private set batches(batches: Batch[]) {
+    this.queued = batches;
+    this.isStuck.fill(false);
+    this.newest.clear();
+    for (const batch of batches) this.newest.set(batch.operation, batch);
+  }
+
   private adopt(session: Session): void {
-    session.epoch = this.session.epoch;
     this.session = session;
     // Connecting runs the application's functions for TLS, which may have closed the client.
     if (this.hasClosed()) session.close();
@@ -195,8 +206,7 @@ export class Queue implements SessionOwner {
     this.open += 1;
     if (this.open === 1) this.session.hold(true);
     if (!this.ready) this.waitForSession(call);
-    else if (call.scope === undefined) this.sendNext();
-    else this.sendNew(isWrite({ operation }));
+    else this.sendNew();
   }
 
   /** A source has new calls, or some have ended. Those of an idle one get their place in the order at once. */
@@ -205,7 +215,7 @@ export class Queue implements SessionOwner {
     const offers = this.offers[source.writes ? 1 : 0];
     if (source.hasCalls && this.wantsWindow) {
       offers.add(source);
-      this.sendNew(source.writes);
+      this.sendNew();
     } else {
       offers.delete(source);
     }
@@ -256,9 +266,14 @@ export class Queue implements SessionOwner {
   remove(call: BatchCall): Outcome {
     // Others may have waited for it. Those that end at the same moment must not be sent first.
     if (this.session.hasWindow && this.batches.length > 0) this.wakeAt(0);
+    this.isStuck.fill(false);
     if (call.isSent) return "unknown";
-    for (const batch of this.batches) if (batch.remove(call)) break;
-    this.batches = this.batches.filter(({ calls }) => calls.length > 0);
+    const index = this.batches.findIndex((batch) => batch.remove(call));
+    const batch = this.batches[index];
+    if (batch?.calls.length === 0) {
+      this.queued.splice(index, 1);
+      if (this.newest.get(batch.operation) === batch) this.batches = this.queued;
+    }
     if (this.batches.length === 0) this.stopWaiting();
     return "none";
   }
@@ -297,11 +312,8 @@ export class Queue implements SessionOwner {
   }
 
   private place(call: BatchCall, operation: number, write: WriteEvents): void {
-    const last =
-      operationMultiBatch[operation] === 1
-        ? this.batches.findLast((batch) => batch.operation === operation)
-        : undefined;
-    if (last?.hasRoom(call, this.sizeLimit)) {
+    const last = this.newest.get(operation);
+    if (operationMultiBatch[operation] === 1 && last?.hasRoom(call, this.sizeLimit)) {
       last.take(call, write);
       return;
     }
@@ -309,20 +321,24 @@ export class Queue implements SessionOwner {
     this.spare = undefined;
     batch.take(call, write);
     batch.turn = call.turn = call.scope?.turn ?? ++this.turns;
-    if (batch.turn === this.turns) this.batches.push(batch);
-    else this.putBack([batch]);
+    if (batch.turn !== this.turns) {
+      this.putBack([batch]);
+      return;
+    }
+    if (!this.newest.has(operation)) this.isStuck.fill(false);
+    this.queued.push(batch);
+    this.newest.set(operation, batch);
   }
 
   /** Members of a bundle return to their old places. In front, they could keep a batch that they passed waiting forever. */
   private putBack(members: readonly Batch[]): void {
     if (members.length === 0) return;
-    this.batches.push(...members.filter(isAwaited));
-    this.batches.sort((a, b) => a.turn - b.turn);
+    this.batches = this.batches.concat(members.filter(isAwaited)).sort((a, b) => a.turn - b.turn);
   }
 
   /** Takes out requests that have ended. */
   private land(hasEnded: (request: Batch | Bundle) => boolean): (Batch | Bundle)[] {
-    this.isTooLarge.fill(false);
+    this.isStuck.fill(false);
     const ended = this.sent.filter(hasEnded);
     if (ended.length > 0) this.sent = this.sent.filter((request) => !ended.includes(request));
     for (const { calls } of ended) for (const call of calls) call.isSent = false;
@@ -386,14 +402,13 @@ export class Queue implements SessionOwner {
     this.sendNext();
   }
 
-  /** Nothing has changed but for a new call. Thousands of books may wait, so this avoids a look at each of them. */
-  private sendNew(writes: boolean): void {
-    if (!this.ready || this.filling > 0 || this.isTooLarge[writes ? 1 : 0]) return;
-    if (!this.session.hasWindow || this.sendInWindow(writes)) this.sendNext();
+  private sendNext(): void {
+    this.isStuck.fill(false);
+    this.sendNew();
   }
 
-  private sendNext(): void {
-    this.isTooLarge.fill(false);
+  /** Nothing has changed but for a new call. Thousands of batches may wait, so this avoids a look at each of them. */
+  private sendNew(): void {
     while (this.ready && this.filling === 0 && this.hasWork) {
       const hasSent = this.session.hasWindow
         ? this.sendInWindow(true) || this.sendInWindow(false)
@@ -407,23 +422,25 @@ export class Queue implements SessionOwner {
   }
 
   private sendAlone(): boolean {
+    if (this.isStuck[0] || (this.sent.length > 0 && !this.session.letsReadPass)) return false;
     const { inTurn: batches, bookLevel } = this;
-    if (this.sent.length > 0 && !this.session.letsReadPass) return false;
     let free = this.sent.length > 0 ? batches.filter((batch) => !isWrite(batch)) : batches;
     // Other batches pass those that wait for the format level.
     if (!bookLevel.reached && free.some(isForBooks)) {
       bookLevel.inquire();
       free = free.filter((batch) => !isForBooks(batch));
     }
-    return free.length > 0 && this.send(this.companyOf(free));
+    if (free.length > 0 && this.send(this.companyOf(free))) return true;
+    this.isStuck.fill(true);
+    return false;
   }
 
   private sendInWindow(writes: boolean): boolean {
-    const isOfKind = (batch: Batch): boolean => isWrite(batch) === writes;
+    const kind = writes ? 1 : 0;
+    const sources = this.offers[kind];
+    if (this.isStuck[kind] || (sources.size === 0 && !this.hasBatches(writes))) return false;
     const atMs = this.roomAtMs(writes);
     if (atMs === Number.POSITIVE_INFINITY) return false;
-    const sources = this.offers[writes ? 1 : 0];
-    if (sources.size === 0 && !this.batches.some(isOfKind)) return false;
     // Timers count whole milliseconds.
     if (atMs > 0 && atMs > this.platform.nowMs() + 0.5) {
       this.wakeAt(atMs);
@@ -435,10 +452,23 @@ export class Queue implements SessionOwner {
       if (!source.hasCalls) sources.delete(source);
     }
     this.filling -= 1;
+    if (!this.hasBatches(writes)) {
+      // None of these sources waits for the queue, so each will offer its calls again.
+      sources.clear();
+      return false;
+    }
     const { inTurn: batches, sent } = this;
     const isAlone = batches.length === 1 && sent.length === 0;
     const free = isAlone ? batches : unblocked(batches, sent.flatMap(membersOf), this.readRule);
-    return free.some(isOfKind) && this.send(this.companyOf(free.filter(isOfKind)));
+    const next = free.filter((batch) => isWrite(batch) === writes);
+    if (next.length > 0 && this.send(this.companyOf(next))) return true;
+    this.isStuck[kind] = true;
+    return false;
+  }
+
+  private hasBatches(writes: boolean): boolean {
+    for (const batch of this.newest.values()) if (isWrite(batch) === writes) return true;
+    return false;
   }
 
   /** When the window takes another read or write. Infinity: not before a reply. */
@@ -503,10 +533,7 @@ export class Queue implements SessionOwner {
     const writes = isWrite(members[0]!);
     const after = writes ? [] : this.requestsBefore(members);
     const isExtra = after.length > 0 || this.sent.some((other) => isWrite(other) === writes);
-    if (isExtra && packedSize(members) > extraRequestSizeMax) {
-      this.isTooLarge[writes ? 1 : 0] = true;
-      return false;
-    }
+    if (isExtra && packedSize(members) > extraRequestSizeMax) return false;
     const request = pack(members);
     for (const call of request.calls) call.isSent = true;
     this.batches = this.batches.filter(({ calls }) => !calls[0]!.isSent);
@@ -532,7 +559,6 @@ export class Queue implements SessionOwner {
 
   registered(batchSizeLimit: number): void {
     this.ready = true;
-    this.lineage.onRegistered(this.session);
     this.bookLevel.onOp(this.session.replyView);
     this.stopWaiting();
     if (batchSizeLimit < this.sizeLimit) this.divide(batchSizeLimit);
@@ -662,9 +688,12 @@ export class Queue implements SessionOwner {
   evicted(code: ErrorCodes, isCurable = false): void {
     // A ledger that was restored to a lower level refuses a bundle before it looks for the session.
     const hasBundle = this.sent.some((request) => request instanceof Bundle);
-    this.lineage.onEvicted(this.session, isCurable);
-    if ((isCurable || hasBundle) && this.comeback !== null) this.reconnect(this.comeback);
-    else this.close(code);
+    if ((isCurable || hasBundle) && this.comeback !== null) {
+      this.history.onEvicted(isCurable);
+      this.reconnect(this.comeback);
+    } else {
+      this.close(code);
+    }
   }
 
   /**
@@ -675,7 +704,6 @@ export class Queue implements SessionOwner {
     const lost = this.land(isWrite).flatMap(({ calls }) => calls);
     this.recall(() => true);
     this.ready = false;
-    this.firstEpoch = this.session.epoch + 1;
     this.bookLevel.forget();
     comeback.onEvicted();
     const isStale = (batch: Batch): boolean => isForBooks(batch) && isWrite(batch);

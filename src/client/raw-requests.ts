@@ -19,8 +19,10 @@ export interface Ticket {
 
 /** What the client's newest reply shows about the history of the ledger. Times are nanoseconds. */
 export interface LastReply {
-  /** Rises when a reply is from another view or session than the one before. A restore always changes the view. */
+  /** Rises after a restore or an eviction. */
   readonly epoch: number;
+  /** How many restores the client has noticed. A client of an older package does not say. */
+  readonly restores?: number;
   /** Whatever the ledger records after this reply has a later time. */
   readonly time: bigint;
   /** Of the session's last op. A ledger that is restored to an earlier moment evicts the client. */
@@ -49,7 +51,7 @@ export interface SendRequest {
    * rises only with `reconnect`. Writes to books that wait at that moment fail with `ERR_CLIENT_EVICTED` and "none".
    */
   readonly firstEpoch?: () => number;
-  /** Rises when the session after an eviction begins, unless the ledger is the same and was not restored. */
+  /** Rises with the first reply after a restore. */
   readonly lineage?: () => number;
   /** The highest format level that a server has shown. It is known once a request about books was answered. */
   readonly levelSeen?: () => number;
@@ -85,14 +87,15 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
     queue.readsOlderServers = true;
   };
   const lastReply = (): LastReply => {
-    const { epoch, replyTime, sessionTime } = queue.session;
-    return { epoch, time: wideAt(replyTime, 0), sessionTime: wideAt(sessionTime, 0) };
+    const { replyTime, sessionTime } = queue.session;
+    const { epoch, restores } = queue.history;
+    return { epoch, restores, time: wideAt(replyTime, 0), sessionTime: wideAt(sessionTime, 0) };
   };
   return Object.assign(send, {
     offer: (source: Source) => queue.offer(source),
     lastReply,
-    firstEpoch: () => queue.firstEpoch,
-    lineage: () => queue.lineage.number,
+    firstEpoch: () => queue.history.firstEpoch,
+    lineage: () => queue.history.restores,
     levelSeen: () => queue.levelSeen,
     takesBundles: () => queue.takesBundles(),
     timeoutMs,

@@ -19,7 +19,7 @@
 import { assert } from "../core/assert.ts";
 import { copyWords } from "../core/copy-words.ts";
 import { levelOfWindows } from "../core/format-level.ts";
-import { headerSize, restoredViewMin } from "../core/limits.ts";
+import { headerSize } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
@@ -39,6 +39,7 @@ import { DiskNotices } from "./disk-notices.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import { Flight, type Request } from "./flight.ts";
 import { Flights } from "./flights.ts";
+import { History } from "./history.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type FollowerReads, Peers, tickMs } from "./peers.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
@@ -58,12 +59,9 @@ export class Session implements LinkOwner {
   sends = 0;
   latencyMs = 0;
   /** See `LastReply`. Times are two words. */
-  epoch = 0;
   readonly replyTime: Uint32Array = new Uint32Array(2);
   readonly sessionTime: Uint32Array = new Uint32Array(2);
   replyView = -1;
-  /** The highest op that a reply has shown. */
-  replyOp = 0;
   private readonly peers: Peers;
   private readonly courier: Courier;
   /** `request` is the next number. */
@@ -91,6 +89,7 @@ export class Session implements LinkOwner {
     private readonly owner: SessionOwner,
     private readonly platform: ClientPlatform = nodePlatform,
     followerReads?: FollowerReads,
+    private readonly history = new History(),
   ) {
     const { fields } = this;
     u128Copy(fields.cluster, 0, cluster, 0);
@@ -232,6 +231,7 @@ export class Session implements LinkOwner {
     flight.lane = fields.lane;
     flight.after = after;
     flight.windowView = this.windowView;
+    flight.opKnown = this.history.op;
     return flight;
   }
 
@@ -399,8 +399,7 @@ export class Session implements LinkOwner {
 
   /** The ledger was restored under a release without windows, which ignores their requests and so never evicts. */
   private hasLostWindow(pong: Uint32Array): boolean {
-    // The view jumps from that of the copy, which may be older than ours.
-    const isRestored = pong[frame.word.view]! - this.replyView > restoredViewMin / 2;
+    const isRestored = this.history.isFarAhead(pong[frame.word.view]!);
     return this.hasWindow && isRestored && levelsIn(pong).supported < levelOfWindows.number;
   }
 
@@ -496,9 +495,10 @@ export class Session implements LinkOwner {
     }
     this.sends = flight.sends;
     this.latencyMs = this.platform.nowMs() - flight.sentAtMs;
-    if (view !== this.replyView) this.epoch += 1;
+    const registers = request.operation === Operation.register;
+    const kind = registers ? "register" : flight.reads ? "read" : "write";
+    this.history.onReply(view, op, flight.opKnown, kind);
     this.replyView = view;
-    this.replyOp = Math.max(this.replyOp, op);
     copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
     if (this.flights.isInChain(flight)) {
       u128Copy(fields.parent, 0, words, replyHeader.word.context);
@@ -515,7 +515,7 @@ export class Session implements LinkOwner {
     }
     this.learnView(view);
     this.peers.primary = bytes[frame.at.replica]!;
-    if (request.operation === Operation.register) {
+    if (registers) {
       fields.session = u64ReadNumber(words, replyHeader.word.commit);
       const { next } = this;
       this.next = null;

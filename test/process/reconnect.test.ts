@@ -1,6 +1,6 @@
 /** Books over a client with `reconnect`, through evictions and a restore that numbers the currencies differently. */
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
+import { setImmediate, setTimeout } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
@@ -35,6 +35,21 @@ test("two clients share the only session, and every entry is booked and delivere
   expect(await shop.post("one", sale("1 USD"))).toMatchObject({ replayed: false });
   for await (const event of feed) if (event.type === "entry") break;
   expect(await shop.balance("bank", "USD")).toMatchObject({ posted: "1.00 USD" });
+  await server.stop();
+});
+
+test("after an eviction that other books have met, a read does not see a later post", async () => {
+  const server = await ServerProcess.start(freshDataFile({ args: ["--clients-max=1"] }));
+  const client = connect(server.port);
+  const shop = await openBooks(client);
+  await shop.define(chart);
+  const idle = await openBooks(client);
+  await connect(server.port).lookupAccounts([1n]);
+  await shop.post("first", sale("1 USD"));
+  const before = idle.balance("bank", "USD");
+  await setImmediate();
+  await shop.post("later", sale("1 USD"));
+  expect(await before).toMatchObject({ posted: "1.00 USD" });
   await server.stop();
 });
 
