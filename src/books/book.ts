@@ -46,6 +46,8 @@ import { report, streamReport } from "./reports/report.ts";
 import { statementFields, statementPage } from "./reports/statement.ts";
 import { StoppableChannel } from "./stoppable-channel.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
+import { hasLimit } from "./traps/parent-limits.ts";
+import { watchOf, watchTraps } from "./traps/watch.ts";
 import type { Books, BooksOptions, List, Nullable, Period, WriteOptions } from "./types.ts";
 import { Strictness } from "./warnings.ts";
 import { lock, update } from "./writes/change.ts";
@@ -85,6 +87,7 @@ export async function openBook(
   const channel = new Channel(send, book, by, strictness);
   const books = booksOver(channel, client as ExtendedClient, release);
   channels.set(books, channel);
+  if (strictness !== Strictness.silent) watchTraps(channel);
   try {
     await channel.open();
   } catch (error) {
@@ -129,9 +132,11 @@ export function writesOver(channel: Channel, ofBook = channel.strictness): Write
   };
   return {
     define: (chart, options) =>
-      change("define", options, (view, rest) => {
+      change("define", options, async (view, rest) => {
         requireExplicit(ofBook, "a chart", chart);
-        return define(view, chart, rest, rest?.dryRun ? {} : { warn });
+        const defined = await define(view, chart, rest, rest?.dryRun ? {} : { warn });
+        if (!rest?.dryRun) watchOf(channel)?.afterDefine();
+        return defined;
       }),
     post(key, entry, options) {
       const view = viewFor(options, strictnessOfCall(ofBook, "post", options));
@@ -142,7 +147,11 @@ export function writesOver(channel: Channel, ofBook = channel.strictness): Write
       return view.calls.during(() => postMany(view, entries, plainOptions(options)));
     },
     update: (account, settings, options) =>
-      change("update", options, (view, rest) => update(view, account, settings, rest)),
+      change("update", options, async (view, rest) => {
+        const setsLimit = !rest?.dryRun && hasLimit(settings ?? {});
+        await update(view, account, settings, rest);
+        if (setsLimit) watchOf(channel)?.afterLimit(account);
+      }),
     lock: (period, options) => change("lock", options, (view, rest) => lock(view, period, rest)),
   };
 }
@@ -161,7 +170,10 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     },
     close() {
       closing.abort();
-      closed ??= channel.calls.close().then(release);
+      closed ??= channel.calls
+        .close()
+        .then(() => watchOf(channel)?.close())
+        .then(release);
       return closed;
     },
   };

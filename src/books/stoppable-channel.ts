@@ -21,7 +21,7 @@ export class StoppableChannel implements WriteChannel {
 
   /** @param check - Runs before each page, and ends the call by throwing. */
   constructor(
-    private readonly shared: Channel,
+    readonly shared: Channel,
     private readonly limits: CallLimits | null,
     private readonly check?: () => void,
     readonly strictness: Strictness = shared.strictness,

@@ -165,6 +165,8 @@ export interface Defined {
   changes: ChartChange[];
   /** The patterns that, because of this call, lack a limit of a wider pattern. */
   unlimited: Unlimited[];
+  /** In a dry run: up to 100 branches that would newly allow both sides, so that their guards and `upTo` need a `side`. */
+  needSide?: string[];
   /** The book's revision, if the given chart was ignored because its own is lower. */
   newerRevision?: number;
 }

@@ -148,6 +148,28 @@ test("imports once after a dry run, and exports without overwriting", async () =
   expect(readFileSync(journal, "utf8")).toBe(await printed("export", book));
 });
 
+test("define and update name a limit that binds nothing, and a dry run the guards that need a side", async () => {
+  const book = "--book=traps";
+  const define = (accounts: object, ...more: string[]) =>
+    command("define", saved("traps.json", JSON.stringify({ ...chart, accounts })), book, ...more);
+  await define({ "cards:*": { type: "asset" }, "sellers:*:earnings": { type: "liability" } });
+  await printed("update", "cards:acme:ada", "--max=5", book);
+  const bindsNothing = {
+    code: 0,
+    error: expect.stringContaining("max of cards:acme binds nothing"),
+  };
+  const limited = { "cards:acme": { type: "asset", max: "9" } };
+  expect(await define(limited, "--dry-run")).toMatchObject(bindsNothing);
+  for (const more of [["--dry-run"], []])
+    expect(await command("update", "cards:acme", "--max=9", book, ...more)).toMatchObject(
+      bindsNothing,
+    );
+  expect(await define({ "sellers:*:owes": { type: "asset" } }, "--dry-run")).toMatchObject({
+    code: 0,
+    error: expect.stringMatching(/^pacioli: sellers and sellers:\* would allow .* add side/),
+  });
+});
+
 test("define shows a dry run, ignores an older revision, and reads a file in its encoding", async () => {
   const book = "--book=charts";
   const accounts = { "Bürokasse €": { type: "asset" }, "wallets:*": chart.accounts["wallets:*"] };

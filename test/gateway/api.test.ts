@@ -2,7 +2,7 @@
 import { text } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { parse } from "csv-parse/sync";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
 import { limits } from "../../src/edges/gateway/limits.ts";
 import { routes } from "../../src/edges/gateway/routes.ts";
@@ -232,6 +232,21 @@ test("settings, locks, lists, reports and CSV", async () => {
   const reports = await Promise.all(Array.from({ length: 8 }, () => api.get(`${report}&limit=1`)));
   for (const { body } of reports)
     expect(body).toMatchObject({ rows: [{ account: "bank" }], omitted: 1 });
+});
+
+test("the gateway warns of traps, and a dry run names the branches that need a side", async () => {
+  const { api, book } = await shop();
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const dryRun = await api.put(`${book}/chart?dryRun=true`, {
+    accounts: { "income:due": { type: "asset" } },
+  });
+  expect(dryRun.body).toMatchObject({ needSide: ["income"] });
+  await api.send("PATCH", `${book}/accounts/${ada}`, { max: "5" });
+  await api.put(`${book}/entries/k`, { lines: [line("bank", `${ada}:cash`, 100)] });
+  await eventually(() =>
+    warn.mock.calls.some(([text]) => `${text}`.includes(`max of ${ada} binds nothing`)),
+  );
 });
 
 test("a chart has a dry run and a revision, and a balance can be exact", async () => {

@@ -21,6 +21,7 @@ import type { WriteChannel } from "../channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { trimLimits } from "../money.ts";
+import { branchesThatNeedSide } from "../traps/lost-sides.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "./change.ts";
 import { DroppedLimits, type Warning } from "./dropped-limits.ts";
@@ -33,6 +34,8 @@ export interface DefineHooks {
   check?(known: KnownChart | null): void;
   /** Called at the end, for each pattern that drops a limit without saying `null`. */
   warn?(warning: Warning): void;
+  /** Called at the end, with the merged chart. */
+  merged?(rules: Rules): void;
 }
 
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
@@ -41,7 +44,7 @@ export async function define(
   channel: WriteChannel,
   part: NullableChart,
   options: { dryRun?: boolean | undefined } = {},
-  { check, warn }: DefineHooks = {},
+  { check, warn, merged }: DefineHooks = {},
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
@@ -90,7 +93,9 @@ export async function define(
     const writes = !dryRun && (changes.length > 0 || restates);
     if (writes && !(await store(channel, known, json))) continue;
     for (const warning of dropped.warnings(given)) warn?.(warning);
-    return { changes, unlimited: dropped.added };
+    merged?.(rules);
+    const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
+    return { changes, unlimited: dropped.added, ...(needSide.length > 0 && { needSide }) };
   }
 }
 

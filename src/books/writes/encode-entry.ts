@@ -31,6 +31,8 @@ import {
 import type { KnownChart } from "../known-chart.ts";
 import { contentOf } from "../lane.ts";
 import type { NullableEntry } from "../nullable.ts";
+import type { Doubt } from "../traps/doubts.ts";
+import { doubtOfRefund } from "./bounces.ts";
 import { EntryExtensions, forceFields } from "./encode-extensions.ts";
 import { expectFields, type Guard, lineFields, Moves, type OddName } from "./encode-moves.ts";
 
@@ -72,6 +74,9 @@ export interface EncodedEntry {
   readonly accounts: number;
   readonly lines: number;
   readonly echo: Echo | null;
+  /** The accounts of its lines. */
+  readonly names: readonly string[];
+  readonly doubts: readonly Doubt[];
 }
 
 /** As the `booked` lines of an empty entry with a date, this very list makes it the copy of an undone one. */
@@ -131,9 +136,10 @@ export function encodeEntry(
   for (const line of elementsOf("lines", entry.lines, bookLimits.lines)) moves.addLine(line);
   for (const each of elementsOf("expect", entry.expect, bookLimits.expectations))
     moves.addExpectation(each);
+  const names = moves.namesOfLines;
   const extensions =
     moves.isExtended || entry.action != null || entry.force != null
-      ? new EntryExtensions(entry, moves.askedOfLines, moves.namesOfLines, moves.statedSides)
+      ? new EntryExtensions(entry, moves.askedOfLines, names, moves.statedSides)
       : null;
   const flags =
     flagsOf(entry, extensions?.action ?? Action.none) |
@@ -179,7 +185,9 @@ export function encodeEntry(
   });
   if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
   const currency = extensions === null && link === "" && data === "" ? moves.plainCurrency : null;
-  const echo = currency && new Echo(currency, moves.namesOfLines, memo, tags);
+  const echo = currency && new Echo(currency, names, memo, tags);
+  let doubts = moves.doubts(names);
+  if (reverses != null) doubts = [...doubts, doubtOfRefund(key, link, entry.lines == null)];
   spareMoves = moves;
   const isEmptyCapture = extensions?.action === Action.capture && entry.lines?.length === 0;
   return {
@@ -197,6 +205,8 @@ export function encodeEntry(
     accounts,
     lines,
     echo,
+    names,
+    doubts,
   };
 }
 

@@ -4,7 +4,7 @@
  * One instance serves many entries, so that its lists are not allocated for each. They hold older entries' elements
  * beyond their counts.
  */
-import { SideCode } from "../../protocol/books/extensions.ts";
+import { Ask, SideCode, upToFlags } from "../../protocol/books/extensions.ts";
 import { ExpectFlag } from "../../protocol/books/format.ts";
 import { writeInteger } from "../../protocol/books/integers.ts";
 import { Refused } from "../../protocol/books/refused.ts";
@@ -12,10 +12,12 @@ import type { Currency } from "../../protocol/books/texts.ts";
 import type { Expectation, Line, NewLine, Side } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { momentOf } from "../calendar.ts";
-import { checkFields, flagOf, isPlainName, nameOf, none } from "../input.ts";
+import { checkFields, flagOf, isPlainName, isUnder, nameOf, none } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { amountOf, writeUnits } from "../money.ts";
 import type { Nullable } from "../nullable.ts";
+import type { Doubt } from "../traps/doubts.ts";
+import { doubtOfGuard, doubtOfUpTo } from "../traps/entry-limits.ts";
 import { type Asked, askedOf, sideCodeOf } from "./encode-extensions.ts";
 import { unseenIn } from "./names.ts";
 
@@ -102,6 +104,35 @@ export class Moves {
 
   get statedSides(): number[] {
     return this.expectations.map(({ statedSide }) => statedSide);
+  }
+
+  /** @param named - `namesOfLines`. */
+  doubts(named: readonly string[]): readonly Doubt[] {
+    if (!this.isExtended && this.expectations.length === 0) return none;
+    const { names, currencies } = this;
+    const doubts: Doubt[] = [];
+    const bounds = this.expectations.filter(({ flags }) => flags !== ExpectFlag.version);
+    for (const { place, flags, isExact, max } of bounds) {
+      const currency = currencies[place]!;
+      const demandsNothing = flags === ExpectFlag.max && max === 0n;
+      const touched = named.filter((_, at) => currencies[at] === currency);
+      const doubt = doubtOfGuard(
+        { name: names[place]!, currency, isExact, demandsNothing },
+        touched,
+      );
+      if (doubt !== null) doubts.push(doubt);
+    }
+    for (let line = 0; line < this.lines; line += 1) {
+      const { flags, branch, currency } = this.asked[line]!;
+      if ((flags & upToFlags) === 0 || branch > 0) continue;
+      const [debit, credit] = [this.pairs[line]! & 0xffff, this.pairs[line]! >>> 16];
+      const [own, other] = (flags & Ask.upToDebit) !== 0 ? [debit, credit] : [credit, debit];
+      // A guard on the name says which accounts are meant, and a move within the branch takes nothing out of it.
+      if (bounds.some(({ place }) => place === own) || isUnder(names[other]!, names[own]!))
+        continue;
+      doubts.push(doubtOfUpTo(names[own]!, currency, named));
+    }
+    return doubts;
   }
 
   /** Null unless all accounts have the same, and nothing is expected of them. */

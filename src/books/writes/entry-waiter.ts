@@ -3,8 +3,11 @@
 import { BookStatus, EntryFlag, ItemKind } from "../../protocol/books/format.ts";
 import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
+import { none } from "../input.ts";
 import { type Result, type Series, Waiter } from "../lane.ts";
 import type { NullableEntry } from "../nullable.ts";
+import type { Doubt } from "../traps/doubts.ts";
+import { watchOf } from "../traps/watch.ts";
 import { refusalWithWay } from "./bounces.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import { EntryItem } from "./entry-item.ts";
@@ -19,6 +22,7 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
   /** The caller's object, for older-data.ts. */
   private data: unknown;
   private by: string | undefined;
+  private doubts: readonly Doubt[] = none;
 
   constructor(
     readonly channel: WriteChannel,
@@ -58,7 +62,15 @@ export abstract class EntryWaiter extends Waiter implements Preparing {
   protected enter(encoded: EncodedEntry, dryRun: boolean): void {
     this.item = new EntryItem(encoded, dryRun, this.by);
     if (encoded.isMarked && !encoded.marksSides) this.marks = "set";
+    const watch = watchOf(this.channel);
+    // A dry run opens no account below a parent.
+    if (watch !== undefined) this.doubts = dryRun ? encoded.doubts : watch.doubtsOf(encoded);
     this.channel.startWrite(this);
+  }
+
+  /** For the status `ok`. */
+  protected onAccepted(): void {
+    if (this.doubts.length > 0) watchOf(this.channel)!.afterEntry(this.doubts);
   }
 
   /** A restore has lowered the level. */

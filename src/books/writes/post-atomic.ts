@@ -14,6 +14,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Line } from "../../protocol/books/values.ts";
 import type { WriteChannel } from "../channel.ts";
 import { type Item, itemWordsMax, type Result } from "../lane.ts";
+import { watchOf } from "../traps/watch.ts";
 import type { NullableEntry, PostResult } from "../types.ts";
 import { refusalWithWay } from "./bounces.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
@@ -58,7 +59,11 @@ export async function postAtomic(
     return refused(given, own);
   }
   const all = (status: number): boolean => results.every((result) => result.status === status);
-  if (all(BookStatus.ok)) return given.map(({ key }) => ({ key, status: "booked" }));
+  if (all(BookStatus.ok)) {
+    const watch = watchOf(channel);
+    watch?.afterEntry(entries.flatMap((entry) => watch.doubtsOf(entry)));
+    return given.map(({ key }) => ({ key, status: "booked" }));
+  }
   if (all(BookStatus.unknownBook)) throw channel.unknownBook();
   if (all(BookStatus.malformed) && !parts.every(({ marked }) => marked?.marksSides))
     throw levelTooLow("atomic: true needs", levelOfMarks);

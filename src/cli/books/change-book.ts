@@ -5,6 +5,7 @@
 import { channelOf } from "../../books/book.ts";
 import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
 import { namedAccount } from "../../books/lists.ts";
+import { hasLimit, limitOnParent } from "../../books/traps/parent-limits.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
@@ -58,6 +59,12 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
     },
     dryRun,
   );
+  if (hasLimit(settings)) {
+    const look = limitOnParent(channelOf(books), account.normalize(), { settings });
+    // The settings may be stored by now, so a failed read must not fail the command.
+    const trap = await look.catch(() => null);
+    if (trap !== null) terminal.error(`pacioli: ${oneLine(trap)}\n`);
+  }
   if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
   for (const field of fields) {
     const from = before === undefined ? "" : `${JSON.stringify(before[field]) ?? "none"} -> `;

@@ -1,10 +1,12 @@
 /** `pacioli books define`: reads a chart file, and says what it changes. */
 import { channelOf } from "../../books/book.ts";
 import type { Books, ChartChange, ChartPart } from "../../books/index.ts";
+import { limitOnParentIn } from "../../books/traps/parent-limits.ts";
 import { define } from "../../books/writes/define.ts";
 import type { Warning } from "../../books/writes/dropped-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
 import { setTitles, splitTitles, type TitleChange } from "./chart-titles.ts";
 import { readJson } from "./json-file.ts";
 import type { BooksValues } from "./syntax.ts";
@@ -23,8 +25,15 @@ export async function defineChart(
   const dryRun = values["dry-run"];
   const { chart, titles } = splitTitles(file);
   const warnings: string[] = [];
-  const warn = ({ text }: Warning): void => void warnings.push(`pacioli: ${oneLine(text)}\n`);
-  const merged = await define(channelOf(books), chart, { dryRun }, { warn });
+  const warn = ({ text }: Pick<Warning, "text">): void =>
+    void warnings.push(`pacioli: ${oneLine(text)}\n`);
+  const channel = channelOf(books);
+  let rules: Rules | undefined;
+  const merged = await define(channel, chart, { dryRun }, { warn, merged: (all) => (rules = all) });
+  // The chart may be stored by now, so a failed read must not fail the command.
+  const trap = rules && (await limitOnParentIn(channel, rules).catch(() => null));
+  if (trap) warn({ text: trap });
+  if (merged.needSide !== undefined) warn({ text: needSideText(merged.needSide) });
   const titled = merged.newerRevision === undefined ? await setTitles(books, titles, dryRun) : [];
   const defined = { ...merged, changes: [...merged.changes, ...titled] };
   for (const warning of warnings) terminal.error(warning);
@@ -42,6 +51,9 @@ export async function defineChart(
     print(`defined the book ${values.book}`);
   }
 }
+
+const needSideText = (branches: readonly string[]): string =>
+  `${branches.join(" and ")} would allow accounts of both sides, so strict programs would refuse a guard or upTo there that has no side; add side to those first`;
 
 function changeText({ field, of, from, to }: ChartChange | TitleChange): string {
   const shown = (value: unknown): string => (value === null ? "none" : JSON.stringify(value));

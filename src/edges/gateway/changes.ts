@@ -7,6 +7,8 @@
 import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
 import { namedAccount } from "../../books/lists.ts";
+import { hasLimit } from "../../books/traps/parent-limits.ts";
+import { watchOf } from "../../books/traps/watch.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
@@ -26,12 +28,14 @@ export async function defineChart(
   options: { dryRun?: boolean },
 ): Promise<Defined> {
   const channel = channelOf(books);
-  return channel.calls.during(() =>
+  const defined = await channel.calls.during(() =>
     define(channel, part, options, {
       check: (known) => checkState(request, shownChart(known)),
       warn: (warning) => options.dryRun || warnOfLimits(channel.book, warning),
     }),
   );
+  if (!options.dryRun) watchOf(channel)?.afterDefine();
+  return defined;
 }
 
 function mergedMap(known: object | undefined, patch: object): Record<string, string> {
@@ -84,10 +88,11 @@ export async function updateAccount(
   const patch = request.body as Record<string, unknown>;
   if (!isMergePatch(request)) refuseRemovalOfParts(patch);
   const channel = channelOf(books);
-  return channel.calls.during(() =>
+  await channel.calls.during(() =>
     updateWith(channel, account, (name, own, rules) => {
       checkState(request, namedAccount(name, own, rules) ?? undefined);
       return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
     }),
   );
+  if (hasLimit(given)) watchOf(channel)?.afterLimit(account);
 }

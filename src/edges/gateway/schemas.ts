@@ -172,6 +172,11 @@ export const Defined = object(
   {
     changes: listOf(ChartChange),
     unlimited: listOf(Unlimited),
+    needSide: optional(
+      listOf(text(), {
+        description: "In a dry run: the branches whose guards would need a `side`.",
+      }),
+    ),
     newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
   },
   "Defined",

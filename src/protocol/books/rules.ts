@@ -91,9 +91,13 @@ export class Rules {
 
   /** Whether the name or one below it has a rule. */
   hasBranch(name: string): boolean {
+    return this.of(name) !== null || this.hasBelow(name);
+  }
+
+  /** Whether a name below this one has a rule. */
+  hasBelow(name: string): boolean {
     const below = [...name.split(":"), "*"];
-    if (this.of(name) !== null || this.patterns.some(({ parts }) => overlap(parts, below)))
-      return true;
+    if (this.patterns.some(({ parts }) => overlap(parts, below))) return true;
     this.groups ??= new Set(Object.keys(this.chart.accounts).flatMap(ancestorsOf));
     return this.groups.has(name);
   }

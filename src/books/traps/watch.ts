@@ -1,0 +1,130 @@
+/**
+ * Warns about the traps of one open book (doubts.ts).
+ *
+ *     a call succeeds ─▶ its doubts wait ─▶ a timer, or `close` ─▶ one round of looks (aside.ts) ─▶ a warning
+ *
+ * Invariants:
+ * - No call waits for a look, or hears of its failure. An entry without doubts causes no read and no timer.
+ * - A client's looks have a budget, so under load they are a sample. Every collection here has a limit.
+ * - An open book warns once of each code, and then stops looking for it.
+ */
+import type { SendRequest } from "../../client/raw-requests.ts";
+import type { Channel, ReadChannel } from "../channel.ts";
+import { none } from "../input.ts";
+import { StoppableChannel } from "../stoppable-channel.ts";
+import { warn } from "../warnings.ts";
+import type { EncodedEntry } from "../writes/encode-entry.ts";
+import { readAside } from "./aside.ts";
+import type { Doubt, TrapCode } from "./doubts.ts";
+import { LimitedParents } from "./parent-limits.ts";
+
+/** The doubts of this long share their requests. */
+const gatherMs = 100;
+/** For each code. A round takes as many as one request has reads. */
+const [waitingMax, roundMax] = [1024, 256];
+/** A client earns a millisecond with each that passes. So in the long run, it makes at most 100 reads a second. */
+const [savedMsMax, roundCostMs, readCostMs] = [60_000, 250, 10];
+/** For each code. A program may open books again and again. */
+const warningsMax = 32;
+
+const watches = new WeakMap<ReadChannel, Watch>();
+/** When the client's budget is no longer negative. */
+const solventAtMs = new WeakMap<SendRequest, number>();
+const emitted = new Map<TrapCode, Set<string>>();
+
+/** Undefined for our own tools, whose user cannot change their calls. */
+export const watchOf = (channel: ReadChannel): Watch | undefined =>
+  watches.get(channel instanceof StoppableChannel ? channel.shared : channel);
+
+export function watchTraps(channel: Channel): void {
+  watches.set(channel, new Watch(channel));
+}
+
+export class Watch {
+  private readonly parents = new LimitedParents();
+  /** By code and subject. Null once the code has warned. */
+  private readonly waiting = new Map<TrapCode, Map<string, Doubt> | null>();
+  /** Set until its round has ended. */
+  private timer: NodeJS.Timeout | null = null;
+  private running: Promise<void> | null = null;
+  private isClosed = false;
+
+  constructor(private readonly channel: Channel) {}
+
+  /** To be given to `afterEntry`. */
+  doubtsOf({ doubts, names, chart }: EncodedEntry): readonly Doubt[] {
+    const above = this.parents.doubtsAbove(names, chart);
+    return above.length === 0 ? doubts : [...doubts, ...above];
+  }
+
+  /** The ledger has accepted the entry, and it was no replay. */
+  afterEntry(doubts: readonly Doubt[]): void {
+    if (doubts.length > 0 && (solventAtMs.get(this.channel.send) ?? 0) <= performance.now())
+      this.add(doubts);
+  }
+
+  /** @param account - Checked. It has got a `min` or `max`. */
+  afterLimit(account: string): void {
+    this.add([this.parents.doubtOfLimit(account.normalize())]);
+  }
+
+  afterDefine(): void {
+    const { chart } = this.channel;
+    if (chart !== null) this.add(this.parents.doubtsOfChart(chart));
+  }
+
+  /** A short program ends before any timer, so this makes a last round. It does not reject. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    if (this.timer === null) return;
+    clearTimeout(this.timer);
+    await Promise.all([this.running, this.round()]);
+  }
+
+  private add(doubts: readonly Doubt[]): void {
+    for (const doubt of doubts) {
+      if (!this.waiting.has(doubt.code)) this.waiting.set(doubt.code, new Map());
+      const waiting = this.waiting.get(doubt.code);
+      if (waiting && waiting.size < waitingMax) waiting.set(doubt.subject, doubt);
+    }
+    this.schedule();
+  }
+
+  private schedule(): void {
+    if (this.timer !== null || this.isClosed) return;
+    if (![...this.waiting.values()].some((waiting) => waiting?.size)) return;
+    this.timer = setTimeout(() => {
+      this.running = this.round().then(() => {
+        this.timer = null;
+        this.schedule();
+      });
+    }, gatherMs);
+    // A test's fake timer may be a number.
+    this.timer.unref?.();
+  }
+
+  private async round(): Promise<void> {
+    const doubts = [...this.waiting.values()].flatMap((waiting) => {
+      const taken = [...(waiting?.values() ?? none)].slice(0, roundMax);
+      for (const { subject } of taken) waiting!.delete(subject);
+      return taken;
+    });
+    if (doubts.length === 0) return;
+    const reads = await readAside(this.channel, (aside) =>
+      Promise.allSettled(doubts.map(async (doubt) => this.report(doubt, await doubt.look(aside)))),
+    );
+    const { send } = this.channel;
+    const fromMs = Math.max(solventAtMs.get(send) ?? -Infinity, performance.now() - savedMsMax);
+    solventAtMs.set(send, fromMs + roundCostMs + reads * readCostMs);
+  }
+
+  private report({ code }: Doubt, found: string | null): void {
+    if (found === null || this.waiting.get(code) === null) return;
+    this.waiting.set(code, null);
+    const text = `book ${this.channel.book}: ${found}`;
+    const texts = emitted.get(code) ?? new Set();
+    if (texts.size === warningsMax || texts.has(text)) return;
+    emitted.set(code, texts.add(text));
+    warn({ code, text });
+  }
+}

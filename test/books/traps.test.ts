@@ -1,0 +1,363 @@
+/** A valid call that does less than it seems to keeps its result, and warns once. Correct programs hear nothing. */
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { openBook } from "../../src/books/book.ts";
+import {
+  type Books,
+  type ChartPart,
+  type NewEntry,
+  openBooks,
+  RequestError,
+} from "../../src/books/index.ts";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { line } from "./shop.ts";
+
+type Accounts = NonNullable<ChartPart["accounts"]>;
+
+const warnings: string[] = [];
+let opened = 0;
+
+// Looks then begin when a test moves the clock or closes the books, and never time out by themselves.
+beforeEach(() => {
+  warnings.length = 0;
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const spy = vi.spyOn(process, "emitWarning");
+  spy.mockImplementation((text, ...[, code]: unknown[]) => void warnings.push(`${code} ${text}`));
+  return () => {
+    spy.mockRestore();
+    vi.useRealTimers();
+  };
+});
+
+const asset = { type: "asset" } as const;
+const liability = { type: "liability" } as const;
+const usual: Accounts = {
+  bank: asset,
+  sales: { type: "income" },
+  "credit:*": asset,
+  "sellers:*": liability,
+};
+
+/** A process never repeats a warning's text, which has the book's name. `aside` has the requests of looks. */
+async function open(accounts: Accounts = usual) {
+  const ledger = await openLedger(":memory:");
+  onTestFinished(() => ledger.close());
+  const book = `traps${opened++}`;
+  const direct = senderOf(ledger)!;
+  const world = { aside: 0, answer: direct };
+  const send: SendRequest = (request, ...rest) => {
+    if (request.scope === undefined || request.scope.book === book) return direct(request, ...rest);
+    world.aside += 1;
+    return world.answer(request, ...rest);
+  };
+  const chart = { zone: "UTC", currencies: { USD: 2, EUR: 2 }, inherit: true, accounts };
+  const client = withSender(Object.assign(send, direct), {});
+  const books: Books = await openBooks(client, { book, chart, strict: true });
+  return {
+    books,
+    world,
+    ofTools: await openBook(ledger, { book }),
+    again: () => openBooks(client, { book }),
+  };
+}
+
+let keys = 0;
+const move = (books: Books, debit: string, credit: string, amount = 10) =>
+  books.post(`k${keys++}`, { lines: [line(debit, credit, amount)] });
+const spend = (books: Books, account = "credit:acme:ada") => move(books, account, "bank");
+
+/** Ends a round of looks while the books stay open. */
+async function lookNow(books: Books): Promise<void> {
+  vi.advanceTimersByTime(100);
+  do await books.chart();
+  while (vi.getTimerCount() > 0);
+}
+
+async function expectWarning(books: Books, pattern: RegExp | null): Promise<void> {
+  await books.close();
+  expect(warnings).toEqual(pattern === null ? [] : [expect.stringMatching(pattern)]);
+}
+
+const ways: [string, (books: Books, entry: NewEntry) => Promise<unknown>][] = [
+  ["post", (books, entry) => books.post("trap", entry)],
+  [
+    "post with a signal",
+    (books, entry) => books.post("trap", entry, { signal: new AbortController().signal }),
+  ],
+  ["postMany", (books, entry) => books.postMany([{ key: "trap", entry }])],
+  [
+    "an atomic list",
+    (books, entry) =>
+      books.postMany(
+        [
+          { key: "other", entry: { lines: [] } },
+          { key: "trap", entry },
+        ],
+        { atomic: true },
+      ),
+  ],
+];
+
+const onParent =
+  /^PACIOLI_LIMIT_ON_PARENT .* max of credit:acme binds nothing.* credit:acme:ada; .*`shared`/;
+const onUpTo = /^PACIOLI_UP_TO_ON_PARENT .* upTo sellers:bob .* sellers:bob:disputes; /;
+const onNothing = /^PACIOLI_GUARD_ON_NOTHING .* guard on credit:Acme cannot apply/;
+const onBounce =
+  /^PACIOLI_REFUND_IGNORES_BOUNCE .*"trap" .* of "order".* reverse "bounce" \(80.00 USD\)$/;
+const card = { lines: [line("credit:acme:ada", "bank", 10)] };
+const payout = { lines: [{ ...line("sellers:bob", "bank", "all USD"), upTo: "sellers:bob" }] };
+const misspelt = { ...card, expect: [{ account: "credit:Acme", max: "1 USD" }] };
+const refund = (amount: number, memo?: string) => ({
+  reverses: "order",
+  lines: [{ ...line("sales", "bank", amount), memo }],
+});
+
+async function oweBelow(books: Books): Promise<void> {
+  await move(books, "bank", "sellers:bob", 100);
+  await move(books, "sellers:bob:disputes", "bank", 30);
+}
+
+async function bounceChair(books: Books): Promise<void> {
+  const sell = (memo: string, amount: number) => ({ ...line("bank", "sales", amount), memo });
+  await books.post("order", {
+    lines: [sell("Chair", 80), sell("Table", 200), line("bank", "sellers:bob", 5)],
+  });
+  await books.post("chair", refund(80, "Chair"));
+  await books.post("bounce", { reverses: "chair" });
+}
+
+test.each(ways)("%s books each trap, and warns of it", async (_, post) => {
+  const limit = async (books: Books) => {
+    await books.update("credit:acme", { max: "1" });
+    await lookNow(books);
+  };
+  for (const [prepare, entry, pattern] of [
+    [limit, card, onParent],
+    [oweBelow, payout, onUpTo],
+    [async () => {}, misspelt, onNothing],
+    [bounceChair, refund(80, "Chair"), onBounce],
+  ] as const) {
+    const { books } = await open();
+    await prepare(books);
+    expect(warnings).toEqual([]);
+    await post(books, entry);
+    expect(await books.entry("trap")).toMatchObject({ state: "posted" });
+    await expectWarning(books, pattern);
+    warnings.length = 0;
+  }
+});
+
+const max = { ...asset, max: "1000" };
+
+test.each<[string, Accounts, boolean]>([
+  ["a name", { "credit:*": asset, "credit:acme": max }, true],
+  [
+    "a name, in one currency",
+    { "credit:*": asset, "credit:acme": { ...asset, max: { USD: "5" } } },
+    true,
+  ],
+  ["a name, like that of each account below", { "credit:acme:*": max, "credit:acme": max }, true],
+  ["a pattern", { "*:acme": max, "*:acme:*": asset }, true],
+  [
+    "a pattern that a deeper one replaces",
+    { "credit:*": max, "credit:*:*": { ...max, max: "50" } },
+    true,
+  ],
+  ["a pattern that a deeper one inherits", { "credit:*": max, "credit:*:*": asset }, false],
+  ["every account of a branch", { "credit:*": max }, false],
+  ["every account but some", { "credit:*": max, "credit:acme:*": { ...asset, max: null } }, false],
+  [
+    "zero, which each account keeps",
+    { "credit:acme": { ...asset, min: "0" }, "credit:*": { ...asset, min: "0" } },
+    false,
+  ],
+])("a chart's limit on %s, before and after the accounts", async (_, rules, warns) => {
+  const before = await open({ bank: asset, ...rules });
+  await lookNow(before.books);
+  await spend(before.books);
+  await expectWarning(before.books, warns ? onParent : null);
+  warnings.length = 0;
+  const after = await open({ bank: asset, "*:*": asset });
+  await spend(after.books);
+  await after.books.define({ accounts: rules });
+  await expectWarning(after.books, warns ? onParent : null);
+});
+
+test("an update warns if accounts below exist, unless its limit binds the name's own postings", async () => {
+  const { books } = await open();
+  for (const account of ["credit:acme:ada", "credit:own:ada", "credit:own"])
+    await spend(books, account);
+  for (const account of ["credit:own", "credit:new", "credit:acme:ada"])
+    await books.update(account, { max: "50" });
+  await books.update("credit:acme", { max: null, title: "Acme" });
+  await books.update("credit:acme", { max: "1" }, { dryRun: true });
+  await lookNow(books);
+  expect(warnings).toEqual([]);
+  await books.update("credit:acme", { max: "1" });
+  await expectWarning(books, onParent);
+});
+
+const guarded = (guard: object) => ({ ...card, expect: [{ account: "credit:acme", ...guard }] });
+
+test.each<[string, NewEntry, RegExp | null]>([
+  ["a guard on its branch", guarded({ max: "99 USD" }), null],
+  ["a guard on another account in use", guarded({ account: "sellers:bob", min: "1 USD" }), null],
+  ["a guard against a first debt", guarded({ account: "credit:loans", max: "0 USD" }), null],
+  ["a misspelt guard of zero", guarded({ account: "credit:Acme", max: "0 USD" }), onNothing],
+  ["a guard in another currency", guarded({ max: "1 EUR" }), /no account in EUR/],
+  ["an exact guard on a parent", guarded({ max: "1 USD", exact: true }), /omit exact/],
+  ["upTo and a guard", { ...payout, expect: [{ account: "sellers:bob", min: "-30 USD" }] }, null],
+  [
+    "upTo and an exact guard",
+    { ...payout, expect: [{ account: "sellers:bob", min: "0 USD", exact: true }] },
+    null,
+  ],
+  [
+    "upTo within the branch",
+    { lines: [{ ...payout.lines[0]!, credit: "sellers:bob:kept" }] },
+    null,
+  ],
+  [
+    "upTo after a line on the account below",
+    { lines: [line("bank", "sellers:bob:disputes", 1), ...payout.lines] },
+    null,
+  ],
+  [
+    "upTo on the credit account",
+    { lines: [{ ...line("sales", "credit:x", 1), upTo: "credit:x" }] },
+    /credit:x:y;/,
+  ],
+])("an entry with %s", async (_, entry, pattern) => {
+  const { books } = await open();
+  await oweBelow(books);
+  await spend(books, "credit:x:y");
+  await books.post("trap", entry);
+  await expectWarning(books, pattern);
+});
+
+test("upTo warns only once an account below has something to leave out", async () => {
+  const { books } = await open();
+  await oweBelow(books);
+  await move(books, "bank", "sellers:bob:disputes", 30);
+  await books.post("first", payout);
+  await lookNow(books);
+  expect(warnings).toEqual([]);
+  await books.post("held", { hold: {}, lines: [line("sellers:bob:disputes", "bank", 1)] });
+  await books.post("second", payout, { dryRun: true });
+  await expectWarning(books, onUpTo);
+});
+
+test.each<[string, Record<string, NewEntry>, boolean]>([
+  ["of all that is left", { trap: { reverses: "order" } }, true],
+  ["without a memo", { trap: refund(80) }, true],
+  ["with a memo that names no item", { trap: refund(80, "Second try") }, true],
+  ["that another item follows", { trap: refund(80, "Chair"), table: refund(9, "Table") }, true],
+  ["of another item", { trap: refund(200, "Table") }, false],
+  [
+    "between other accounts",
+    { trap: { reverses: "order", lines: [line("sellers:bob", "bank", 5)] } },
+    false,
+  ],
+  [
+    "of the bounce, and then of the rest",
+    { again: { reverses: "bounce" }, trap: { reverses: "order" } },
+    false,
+  ],
+  [
+    "before a later bounce",
+    { again: { reverses: "bounce" }, trap: refund(9), late: { reverses: "again" } },
+    false,
+  ],
+])("a refund %s", async (_, entries, warns) => {
+  const { books } = await open();
+  await bounceChair(books);
+  for (const [key, entry] of Object.entries(entries)) await books.post(key, entry);
+  await expectWarning(books, warns ? onBounce : null);
+});
+
+test("a book warns once of a kind, a process once of a text, and our tools never", async () => {
+  const { books, world, ofTools, again } = await open();
+  const other = guarded({ account: "credit:Other", max: "1 USD" });
+  await ofTools.post("tool", other);
+  await ofTools.close();
+  await books.post("first", misspelt);
+  await lookNow(books);
+  await books.post("second", other);
+  await books.close();
+  expect(world.aside).toBe(1);
+  const reopened = await again();
+  await reopened.post("third", misspelt);
+  await expectWarning(reopened, onNothing);
+});
+
+test("ordinary entries and replays cause no look, and many doubts share one request", async () => {
+  const { books, world, ofTools } = await open({
+    ...usual,
+    "sellers:*": { ...liability, min: "0" },
+  });
+  await ofTools.post("replayed", misspelt);
+  await books.post("replayed", misspelt);
+  await move(books, "bank", "sellers:bob:cards");
+  await books.post("guarded", { ...guarded({ max: "99 USD" }), hold: {} });
+  await books.post("capture", { settles: "guarded" });
+  expect(vi.getTimerCount()).toBe(0);
+  const entries = Array.from({ length: 3000 }, (_, at) => ({
+    key: `${at}`,
+    entry: { lines: [{ ...line(`sellers:${at}`, "bank", 1), upTo: `sellers:${at}` }] },
+  }));
+  await books.postMany(entries);
+  expect(world.aside).toBe(0);
+  await expectWarning(books, null);
+  expect(world.aside).toBe(1);
+});
+
+test("a client stops looking when its budget is spent", async () => {
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  onTestFinished(() => clock.mockRestore());
+  const { books, world } = await open();
+  for (let at = 0; at < 260; at += 1) {
+    await books.post(`${at}`, payout);
+    await lookNow(books);
+  }
+  expect(world.aside).toBe(231);
+});
+
+test("a look that fails or gets no answer disturbs no call, and does not hold up close", async () => {
+  const { books, world } = await open();
+  world.answer = () => Promise.reject(new RequestError("ERR_FORBIDDEN", "none", ""));
+  await books.post("first", misspelt);
+  await lookNow(books);
+  world.answer = (_, onQueued) =>
+    new Promise((_, reject) => {
+      onQueued?.({ isSent: () => true, abandon: () => reject(new RequestError("ERR_TIMEOUT")) });
+    });
+  await books.post("second", misspelt);
+  vi.advanceTimersByTime(100);
+  const [before] = await Promise.all([books.balance("credit", "USD"), spend(books)]);
+  expect([before.posted, world.aside]).toEqual(["20.00 USD", 2]);
+  const closed = books.close();
+  vi.advanceTimersByTime(1100);
+  await closed;
+  expect(warnings).toEqual([]);
+});
+
+const earnings = { "sellers:*:earnings": liability };
+
+test.each<[Accounts, Accounts, string[] | undefined]>([
+  [earnings, { "sellers:*:owes": asset }, ["sellers", "sellers:*"]],
+  [earnings, { "sellers:ada:owes": asset }, ["sellers", "sellers:ada"]],
+  [{ "sellers:ada:earnings": liability }, { "sellers:*:owes": asset }, ["sellers", "sellers:ada"]],
+  [{ ...earnings, "sellers:bob:owes": asset }, { "sellers:*:owes": asset }, ["sellers:*"]],
+  [{ ...earnings, sellers: liability }, { "sellers:*:owes": asset }, ["sellers:*"]],
+  [earnings, { "sellers:*:tips": { type: "income" } }, undefined],
+  [earnings, { "new:owes": asset, "new:earnings": liability }, undefined],
+  [{ ...earnings, "sellers:*:owes": asset }, { "sellers:*:loan": asset }, undefined],
+])(
+  "a dry run on %j with %j names the branches that need a side",
+  async (old, accounts, needSide) => {
+    const { books } = await open(old);
+    expect((await books.define({ accounts }, { dryRun: true })).needSide).toEqual(needSide);
+    expect(await books.define({ accounts })).not.toHaveProperty("needSide");
+    await expectWarning(books, null);
+  },
+);
