@@ -398,6 +398,76 @@ test("work is bounded, also when its callers hang up, and its room returns", asy
   expect(logged).toEqual([]);
 });
 
+const listHead = (book: string, length: string): string =>
+  `POST ${book}/entries HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n${length}\r\n\r\n`;
+const chunkOf = (text: string): string => `${text.length.toString(16)}\r\n${text}\r\n`;
+
+test.each([
+  ["with", {}],
+  ["without", { "transfer-encoding": "chunked" }],
+])("a hundred lists of 50 %s a stated length fit one token's room", async (_, headers) => {
+  const { api, book, gateway } = await shop();
+  await eventually(() => gateway.admission.workBytes === 0);
+  const list = many(50, "m".repeat(500));
+  const weight = limits.callBytes + JSON.stringify(list).length + 50 * limits.entryBytes;
+  expect(100 * weight).toBeLessThan(limits.workBytes / 2);
+  const thaw = freeze();
+  const answers = Array.from({ length: 100 }, () =>
+    api.with(headers).send("POST", `${book}/entries`, list),
+  );
+  await eventually(() => gateway.admission.workBytes === 100 * weight);
+  thaw();
+  expect(new Set((await Promise.all(answers)).map(({ status }) => status))).toEqual(new Set([200]));
+  await eventually(() => gateway.admission.workBytes === 0);
+});
+
+test("short bodies with many entries fill the room, and a list that does not fit books nothing", async () => {
+  const { api, book, gateway } = await shop();
+  await eventually(() => gateway.admission.workBytes === 0);
+  const entries = Array.from({ length: limits.bulkEntries }, () => ({ key: "a", lines: [] }));
+  const weight =
+    limits.callBytes + JSON.stringify({ entries }).length + entries.length * limits.entryBytes;
+  const fitting = Math.floor(limits.workBytes / weight);
+  const { socket } = api.raw(putHead(`${book}/entries/a`, 2));
+  await eventually(() => gateway.admission.workBytes > 0);
+  // It stands in for all but one of the lists that fit.
+  const [filler] = gateway.admission.visits;
+  filler!.grow((fitting - 1) * weight);
+  const thaw = freeze();
+  const last = api.send("POST", `${book}/entries`, { entries });
+  await eventually(() => gateway.admission.workBytes === filler!.weight + weight);
+  expect((await api.send("POST", `${book}/entries`, many(1000))).outcome).toBe("503 overloaded");
+  thaw();
+  expect((await last).status).toBe(200);
+  expect((await api.get(`${book}/entries/k0`)).status).toBe(404);
+  socket.destroy();
+  await eventually(() => gateway.admission.workBytes === 0);
+});
+
+test("a body weighs what it states or what has arrived, and never overfills the room", async () => {
+  const { api, book, gateway, logged } = await shop();
+  const { admission } = gateway;
+  await eventually(() => admission.workBytes === 0);
+  // What follows the stated length is no part of the body.
+  const understated = api.raw(listHead(book, "content-length: 2") + JSON.stringify(many(50)));
+  expect(await understated.answer).not.toContain("200 OK");
+  await eventually(() => admission.workBytes === 0);
+  const stated = limits.bodyBytes - limits.callBytes;
+  const overstated = Array.from({ length: limits.workBytes / limits.bodyBytes - 1 }, () =>
+    api.raw(listHead(book, `content-length: ${stated}`)),
+  );
+  const unstated = api.raw(listHead(book, "transfer-encoding: chunked"));
+  await eventually(() => admission.workBytes === limits.workBytes - stated);
+  unstated.socket.write(chunkOf(" ".repeat(stated)));
+  await eventually(() => admission.workBytes === limits.workBytes);
+  unstated.socket.write(chunkOf(" ").repeat(2));
+  expect(await unstated.answer).toContain('"code":"overloaded"');
+  await eventually(() => admission.workBytes === limits.workBytes - limits.bodyBytes);
+  for (const { socket } of overstated) socket.destroy();
+  await eventually(() => admission.workBytes === 0);
+  expect(logged).toEqual([]);
+});
+
 test("an answer counts with its size while its caller does not read", async () => {
   const { api, book, gateway } = await shop();
   await api.put(`${book}/entries/a`, {

@@ -40,6 +40,16 @@ test("unread answers may fill the room twice, and give it back when they have le
   expect(admission.workBytes).toBe(0);
 });
 
+test("a request grows only within its token's half of the room, and not after its end", () => {
+  const { admission, enter } = openAdmission();
+  const visit = enter("a");
+  visit.grow(limits.workBytes / 2 - limits.callBytes);
+  expect(() => visit.grow(1)).toThrow(expect.objectContaining({ status: 429 }));
+  visit.end();
+  expect(() => visit.grow(1)).toThrow(expect.objectContaining({ status: 408 }));
+  expect(admission.workBytes).toBe(0);
+});
+
 test("exactly the visits in progress are listed, in whatever order they end", () => {
   const { admission, enter } = openAdmission();
   const visits = Array.from({ length: 5 }, () => enter());

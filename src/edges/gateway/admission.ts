@@ -1,6 +1,7 @@
 /**
- * Decides which requests get room, before their bodies are read. What does not fit takes the room of a slow
- * reader, or is refused. Only new tokens and reports wait for their turn.
+ * Decides which requests get room, before their bodies are read. A request asks for more when its body turns out to
+ * need it. What does not fit takes the room of a slow reader, or is refused. Only new tokens and reports wait for their
+ * turn.
  *
  * Invariants:
  * - A request counts until its handler has finished and its response has left. So neither hanging up nor reading slowly
@@ -67,10 +68,15 @@ export class Visit {
     const { token, workBytes } = this.bearer;
     if (token !== null && workBytes + more > 0.75 * limits.workBytes) return false;
     if (!this.admission.makeRoom(more, 2 * limits.workBytes)) return false;
-    this.admission.workBytes += more;
-    this.bearer.workBytes += more;
-    this.weight += more;
+    this.add(more);
     return true;
+  }
+
+  /** Takes more room, by the rules for a new request. @throws {Problem} */
+  grow(bytes: number): void {
+    this.checkWanted();
+    this.admission.checkRoom(this.bearer.token, bytes);
+    this.add(bytes);
   }
 
   /** Waits for one of the few places for reports. It is free again after the visit, or by the returned function. */
@@ -94,6 +100,12 @@ export class Visit {
   disconnect(): void {
     this.response.req.socket.destroy();
     this.end();
+  }
+
+  private add(bytes: number): void {
+    this.admission.workBytes += bytes;
+    this.bearer.workBytes += bytes;
+    this.weight += bytes;
   }
 
   private release(): void {
@@ -196,14 +208,15 @@ export class Admission {
   }
 
   /** @throws {Problem} */
-  enter(token: string | null, weight: number, response: ServerResponse): Visit {
-    if (
-      token !== null &&
-      (this.bearers.get(token)?.workBytes ?? 0) + weight > limits.workBytes / 2
-    ) {
+  checkRoom(token: string | null, bytes: number): void {
+    if (token !== null && (this.bearers.get(token)?.workBytes ?? 0) + bytes > limits.workBytes / 2)
       throw tooMany("this token has too many requests in progress");
-    }
-    if (!this.makeRoom(weight, limits.workBytes)) throw overloaded("requests in progress");
+    if (!this.makeRoom(bytes, limits.workBytes)) throw overloaded("requests in progress");
+  }
+
+  /** @throws {Problem} */
+  enter(token: string | null, weight: number, response: ServerResponse): Visit {
+    this.checkRoom(token, weight);
     const bearer = this.bearers.get(token) ?? this.add(token);
     this.workBytes += weight;
     bearer.workBytes += weight;

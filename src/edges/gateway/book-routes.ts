@@ -232,7 +232,7 @@ const entryRoutes = [
       query: { strict },
       body: schemas.Bulk,
       result: schemas.BulkResults,
-      weight: 4 * limits.listBytes,
+      weightOf: ({ entries }) => entries.length * limits.entryBytes,
     },
     ({ caller, params, query, body: { entries, ...manner } }) =>
       caller.write(params.book, (books) =>

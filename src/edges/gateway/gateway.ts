@@ -7,7 +7,13 @@ import { setMaxListeners } from "node:events";
 import type { Server as HttpsServer } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
-import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from "fastify";
+import type {
+  FastifyInstance,
+  FastifyReply,
+  FastifyRequest,
+  HTTPMethods,
+  preParsingHookHandler,
+} from "fastify";
 import { assert } from "../../core/assert.ts";
 import type { Log, LogCode } from "../../core/log.ts";
 import { RequestError } from "../../core/request-error.ts";
@@ -79,6 +85,23 @@ const jsonType = "application/json; charset=utf-8";
 const methods: readonly HTTPMethods[] = ["GET", "HEAD", "PUT", "POST", "PATCH"];
 /** Node.js reads other bytes as Latin-1, and the router cuts a path at "#". Either would change a key. */
 const encodedUrl = /^[!"$-~]*$/;
+
+/** Gives each chunk of a body without a stated length its room, and ends the reading if there is none. */
+const weighChunks: preParsingHookHandler = ({ headers, visit }, reply, body, next) => {
+  if (headers["content-length"] === undefined) {
+    body.on("data", ({ length }: Buffer) => {
+      // The rest of a refused body is discarded.
+      if (reply.sent || visit!.ended) return;
+      try {
+        visit!.grow(length);
+      } catch (problem) {
+        // Fastify then drops what it has read, and answers. `destroy` would close the connection first.
+        body.emit("error", problem);
+      }
+    });
+  }
+  next();
+};
 
 export class Gateway {
   url = "";
@@ -199,6 +222,7 @@ export class Gateway {
         if (admitted instanceof Promise) admitted.then(begin).catch(next);
         else begin(admitted);
       },
+      preParsing: route.body ? weighChunks : [],
       handler: (request, reply) => {
         const visit = request.visit!;
         // The handler of a patch needs its nulls too.
@@ -213,6 +237,8 @@ export class Gateway {
           stopping,
         };
         if (!isRead(request) && !route.conditional) checkConditions(request, untagged);
+        // Before the next body is read, so that the room of a refused list is free for that one.
+        if (route.weightOf) visit.grow(route.weightOf(call.body));
         visit
           .during(() =>
             this.afterArrivals().then(() => {
@@ -276,7 +302,8 @@ export class Gateway {
     if (this.stopping.signal.aborted) {
       throw new Problem(503, "unavailable", "the gateway is stopping; repeat the request");
     }
-    const bodyBytes = route.body ? Number(headers["content-length"] ?? limits.bodyBytes) : 0;
+    // Node.js reads no more than the stated length. A body without one is weighed as it arrives.
+    const bodyBytes = route.body ? Number(headers["content-length"] ?? 0) : 0;
     if (bodyBytes > limits.bodyBytes) throw bodyTooLarge;
     return this.admission.enterInTurn(
       token,

@@ -32,6 +32,8 @@ export const limits = {
   /** A request weighs one of these, plus its body. */
   callBytes: 8 * kib,
   listBytes: 256 * kib,
+  /** Each entry of a posted list adds this, for its call and its result. */
+  entryBytes: kib,
   /** A larger answer weighs its size, up to this. */
   answerBytes: 8 * mib,
   /** Reports in progress. Each holds up to 64 MiB of rows outside the heap. */

@@ -17,7 +17,7 @@ export interface Call<Params, Query, Body> {
   readonly stopping: AbortSignal;
 }
 
-interface Declaration<Params, Query, Body> {
+interface Declaration<Params, Query, Body extends TSchema> {
   readonly id: string;
   readonly method: "GET" | "PUT" | "POST" | "PATCH";
   /** With parameters in braces. */
@@ -38,6 +38,8 @@ interface Declaration<Params, Query, Body> {
   readonly conditional?: boolean;
   /** Default: `limits.callBytes`. */
   readonly weight?: number;
+  /** What the request weighs in addition, once its body is known. */
+  weightOf?(body: Static<Body>): number;
 }
 
 export interface Route extends Declaration<TProperties, TProperties, TSchema> {
