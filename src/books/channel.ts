@@ -28,7 +28,7 @@ import {
   recordLayout,
 } from "../protocol/books/format.ts";
 import { wideAt } from "../protocol/books/integers.ts";
-import { type Position, type Query, writeQuery } from "../protocol/books/items.ts";
+import { type Position, type Query, withSharedFlag, writeQuery } from "../protocol/books/items.ts";
 import { chartAt, settingsAt, statedChartAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { noWords, type WordReader } from "../protocol/books/words.ts";
@@ -415,7 +415,9 @@ export class Channel implements LaneOwner {
   /** Afterwards, `chart` is at least as new as the page. */
   async read(query: Query, limits: CallLimits | null = null): Promise<Page> {
     const { kind, limit = 1 } = query;
-    const content = contentOf(bookLimits.entryBytes, (writer) => writeQuery(writer, query))!;
+    const content = contentOf(bookLimits.entryBytes, (writer) =>
+      writeQuery(writer, withSharedFlag(query)),
+    )!;
     const operation = Operation.readBook;
     const rows = roomMax / readsMax;
     const balanceOf = query.isBalance ? query.text : undefined;

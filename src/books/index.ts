@@ -17,7 +17,15 @@ import { Strictness } from "./warnings.ts";
 
 export { HistoryChanged, RequestError } from "../core/request-error.ts";
 export type { AccountType } from "../protocol/books/account-types.ts";
-export type { Chart, Limit, LimitPart, Rule, Settings } from "../protocol/books/chart.ts";
+export type {
+  Chart,
+  Limit,
+  LimitPart,
+  Rule,
+  Settings,
+  SharedLimits,
+  SharedRule,
+} from "../protocol/books/chart.ts";
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";
 export * from "./arithmetic.ts";

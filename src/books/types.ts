@@ -1,7 +1,7 @@
 /** The interface of the library. Every result is plain data that survives `JSON.stringify`. */
 
 import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Chart, LimitPart, Settings } from "../protocol/books/chart.ts";
+import type { Chart, LimitPart, Settings, SharedRule } from "../protocol/books/chart.ts";
 import type { RefusalCode } from "../protocol/books/refused.ts";
 import type {
   AccountName,
@@ -122,6 +122,8 @@ export interface ChartPart {
         { type?: AccountType | undefined; min?: LimitPart | undefined; max?: LimitPart | undefined }
       >
     | undefined;
+  /** Limits that a name shares with all accounts below it. Each `*` is exactly one part. A new pattern needs its `side`. */
+  shared?: Record<string, Partial<SharedRule>> | undefined;
   /** Gives a name or pattern the limits of the wider patterns, unless it states its own or `null`. It then stays on. */
   inherit?: boolean | undefined;
   /** Raise it with each change of your chart. `define` then ignores the charts of older versions of your program. */
@@ -134,7 +136,8 @@ export interface ChartPart {
 export interface NullableChart<
   Pattern extends string | number = string,
   Code extends string = string,
-> extends Nullable<Omit<ChartPart, "currencies" | "accounts">> {
+> extends Nullable<Omit<ChartPart, "currencies" | "accounts" | "shared">> {
+  shared?: Record<string, Nullable<Partial<SharedRule>>> | null | undefined;
   currencies?: Partial<Record<Code, number>> | null | undefined;
   accounts?:
     | Partial<Record<Pattern, Nullable<NonNullable<ChartPart["accounts"]>[string]>>>
@@ -143,7 +146,18 @@ export interface NullableChart<
 }
 
 export interface ChartChange {
-  field: "revision" | "zone" | "fiscalYearStart" | "inherit" | "decimals" | "type" | "min" | "max";
+  field:
+    | "revision"
+    | "zone"
+    | "fiscalYearStart"
+    | "inherit"
+    | "decimals"
+    | "type"
+    | "min"
+    | "max"
+    | "shared.side"
+    | "shared.min"
+    | "shared.max";
   /** The currency, name or pattern. */
   of?: string;
   /** `null`: none. A limit is the one in force, so it may be inherited. */

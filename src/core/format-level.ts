@@ -76,6 +76,8 @@ export interface FormatLevel {
   readonly sharesPresence: boolean;
   /** A file counts its starts and marks its progress. Pings carry both, so that peers refuse an old copy or a clone. */
   readonly countsStarts: boolean;
+  /** A chart may declare sums of branches, whose limits bind every entry. They are rows in the table of book accounts. */
+  readonly sharesLimits: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -115,6 +117,7 @@ const level1: FormatLevel = Object.freeze({
   keepsLastCopies: false,
   sharesPresence: false,
   countsStarts: false,
+  sharesLimits: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -154,6 +157,7 @@ const level2: FormatLevel = Object.freeze({
   keepsLastCopies: false,
   sharesPresence: false,
   countsStarts: false,
+  sharesLimits: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -218,6 +222,7 @@ const level8: FormatLevel = Object.freeze({
   number: 8,
   fileVersion: 8,
   countsStarts: true,
+  sharesLimits: true,
 });
 
 /** The levels that this release can run, lowest first. */
@@ -245,6 +250,8 @@ export const levelOfBundles = level6;
 export const levelOfWindows = level7;
 /** The first that `statesSides` and `countsAllHolds`. */
 export const levelOfSides = level7;
+/** The first that `sharesLimits`. */
+export const levelOfShared = level8;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

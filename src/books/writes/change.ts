@@ -13,6 +13,7 @@ import {
   limitIn,
   type Rule,
   type Settings,
+  type SharedLimits,
   settingsFault,
 } from "../../protocol/books/chart.ts";
 import { checkReply } from "../../protocol/books/content.ts";
@@ -112,6 +113,28 @@ function settingsIn(
   return settings;
 }
 
+/** The limits of a branch change one by one, as those of an account do. The ledger would keep them if the field were missing. */
+function mergedShared(
+  name: string,
+  own: Settings,
+  { shared }: Settings,
+  rules: Rules,
+): SharedLimits {
+  if (rules.shared.sideOf(name) === null) {
+    const pattern = name.replace(/(?<=:)[^:]+$/, "*");
+    throw new Refused(
+      "unknown_account",
+      `${name} has no shared limits, because no pattern in the chart's shared is in force for it; first define one, such as shared: { ${JSON.stringify(pattern)}: { side: "debit" } }`,
+      { account: name },
+    );
+  }
+  if (!isObject(shared)) return shared ?? {};
+  trimLimits(shared, rules.chart.currencies);
+  refuseFault(settingsFault({ shared }, rules.chart));
+  const limits = Object.entries({ ...own.shared, ...shared });
+  return Object.fromEntries(limits.filter(([, limit]) => limit !== null));
+}
+
 export async function update(
   channel: WriteChannel,
   account: string,
@@ -139,6 +162,7 @@ export async function updateWith(
     const { rules } = channel.chart!;
     const rule = rules.of(name);
     const written: Settings = JSON.parse(jsonOf(change(name, known, rules)));
+    if (written?.shared !== undefined) written.shared = mergedShared(name, known, written, rules);
     if (!rules.allowsSettings(name, written ?? {})) throw unknownAccount(name);
     if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
     trimLimits(written, rules.chart.currencies);

@@ -15,6 +15,7 @@ import { limitFields, rulesInForce, withoutNulls } from "../../protocol/books/in
 import { writeChart } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
+import { SharedRules } from "../../protocol/books/shared.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import { dayOf, Zone } from "../calendar.ts";
 import type { WriteChannel } from "../channel.ts";
@@ -24,9 +25,16 @@ import { trimLimits } from "../money.ts";
 import { branchesThatNeedSide } from "../traps/lost-sides.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "./change.ts";
+import {
+  checkCoversAccounts,
+  countOlderAccounts,
+  declaring,
+  mergedShared,
+} from "./define-shared.ts";
 import { DroppedLimits, type Warning } from "./dropped-limits.ts";
 import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
+import { sharedTooEarly } from "./refusals.ts";
 import { checkGroupSides } from "./turned-groups.ts";
 
 export interface DefineHooks {
@@ -82,15 +90,28 @@ export async function define(
     const after = mergedChart(before, given);
     const conflict = known?.rules.conflict(after) ?? null;
     if (conflict !== null) throw new Refused("chart_conflict", conflict);
-    const json = textOf("a chart", chartJson(after), bookLimits.chartBytes, false);
+    const json = jsonOf(after);
     const rules = new Rules(after, rulesInForce(after));
+    const gained = (known?.rules.shared ?? new SharedRules()).gainedBy(after.shared);
+    for (const pattern of gained) checkCoversAccounts(pattern, rules);
+    if (dryRun && gained.length > 0 && !channel.level.seen.sharesLimits) throw sharedTooEarly();
     const changes = changesOf(known?.rules, rules);
     const dropped = new DroppedLimits(known?.rules, rules);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
     if (dryRun && known !== null) await dropped.addNames(channel);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
-    const restates = after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts);
+    const restates =
+      (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||
+      !isDeepStrictEqual(before?.shared, after.shared);
     const writes = !dryRun && (changes.length > 0 || restates);
+    if (writes && before !== undefined && gained.length > 0) {
+      const declared = declaring(before, after, gained);
+      if (declared !== null) {
+        await store(channel, known, jsonOf(declared));
+        continue;
+      }
+      await countOlderAccounts(channel);
+    }
     if (writes && !(await store(channel, known, json))) continue;
     for (const warning of dropped.warnings(given)) warn?.(warning);
     merged?.(rules);
@@ -98,6 +119,9 @@ export async function define(
     return { changes, unlimited: dropped.added, ...(needSide.length > 0 && { needSide }) };
   }
 }
+
+const jsonOf = (chart: Chart): string =>
+  textOf("a chart", chartJson(chart), bookLimits.chartBytes, false);
 
 /** Returns false if the chart may have changed since it was read. */
 async function store(
@@ -112,6 +136,7 @@ async function store(
     known?.epoch,
   );
   if (status === BookStatus.outdated) return false;
+  if (status === BookStatus.malformed && JSON.parse(json).shared) throw sharedTooEarly();
   const { booksMax, chartsBytesMax } = channel.level.seen;
   if (status === BookStatus.tooLarge)
     throw tooLarge("the charts of all books together", chartsBytesMax);
@@ -158,13 +183,19 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
       }),
     );
   }
-  refuseFault(notedChartFault(chart));
+  const shared = mergedShared(
+    known,
+    part.shared,
+    isObject(chart.currencies) ? chart.currencies : {},
+  );
+  refuseFault(notedChartFault({ ...chart, shared }));
   new Zone(chart.zone); // The ledger cannot check it.
   const { zone, currencies, accounts, inherit, fiscalYearStart } = chart;
   return {
     zone,
     currencies,
     accounts,
+    ...(shared && { shared }),
     ...(inherit && { inherit }),
     ...(fiscalYearStart !== undefined && { fiscalYearStart }),
     ...(revision !== undefined && { revision }),
@@ -208,6 +239,16 @@ function changesOf(known: Rules | undefined, { chart: after, inForce }: Rules): 
   for (const [pattern, rule] of Object.entries(inForce)) {
     for (const field of ["type", ...limitFields] as const)
       compare({ field, of: pattern }, ruleOf(known?.inForce, pattern)?.[field], rule[field]);
+  }
+  for (const [pattern, rule] of Object.entries(after.shared ?? {})) {
+    if (rule.counting) continue;
+    const old = known?.shared.patterns.find(({ text }) => text === pattern)?.rule;
+    for (const field of ["side", ...limitFields] as const)
+      compare(
+        { field: `shared.${field}`, of: pattern },
+        old?.counting ? null : old?.[field],
+        rule[field],
+      );
   }
   return changes;
 }

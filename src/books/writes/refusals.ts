@@ -1,5 +1,10 @@
 /** Says in a sentence why the ledger refused an entry. */
-import { type FormatLevel, levelOfExtensions, levelOfSides } from "../../core/format-level.ts";
+import {
+  type FormatLevel,
+  levelOfExtensions,
+  levelOfShared,
+  levelOfSides,
+} from "../../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
@@ -32,6 +37,8 @@ export function levelTooLow(whatNeeds: string, level = levelOfExtensions): Reque
 
 export const sideTooEarly = (): RequestError =>
   levelTooLow("the side of a guard or upTo needs", levelOfSides);
+
+export const sharedTooEarly = (): RequestError => levelTooLow("shared limits need", levelOfShared);
 
 export const addSide =
   'add side: "credit" if what you owe counts as positive, or side: "debit" if what you have or are owed does';

@@ -55,6 +55,16 @@ export function writeFigures(
   u128Add(into, Figure.highest, into, Figure.posted, totals, up);
 }
 
+/** The sum of a branch is cut to ±2^126, which is beyond any single account and any limit. This is its upper word. */
+const topMax = 2 ** 30;
+
+/** @param top - The upper word of the amount at words[at], with its sign and all that exceeds 32 bits. */
+export function cutSum(words: Uint32Array, at: number, top: number): void {
+  if (top >= -topMax && top < topMax) return;
+  words.fill(0, at, at + 3);
+  words[at + 3] = Math.sign(top) * topMax;
+}
+
 const zero = new Uint32Array(4);
 const one = Uint32Array.of(1, 0, 0, 0);
 

@@ -4,13 +4,16 @@
  *
  * A row's key is its name's with the currency added to word 0. Its limits are a copy: its own from its settings, and
  * otherwise those of the chart as of `chartVersion`.
+ *
+ * From level 8, the table also has the sums of branches (shared/sums.ts). Only their keys tell them from accounts.
  */
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { defineLayout } from "../../core/layout.ts";
-import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
+import { u64ReadNumber, u128Copy, wordRange } from "../../core/u128.ts";
 import { type Limits, limitIn, type Settings } from "../../protocol/books/chart.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
 import { AccountSearch } from "../account-search.ts";
 import type { Recycler } from "../indexes/recycler.ts";
 import { RowPlaces } from "../indexes/row-places.ts";
@@ -18,7 +21,7 @@ import type { PagedTable } from "../store.ts";
 import { writeLimit } from "./amounts.ts";
 import type { Book } from "./directory.ts";
 import { type Disk, none, type Work } from "./disk.ts";
-import { keyWords } from "./keys.ts";
+import { Domain, keyWords } from "./keys.ts";
 
 /** `posting` and `tree` are a row plus one, or 0. */
 export const bookAccountLayout = defineLayout("BookAccount", 128, [
@@ -40,13 +43,33 @@ export const bookAccountLayout = defineLayout("BookAccount", 128, [
   /** See frozen-branches.ts: the book's count when the account last looked, and the length of the frozen name or 0. */
   ["freezes", 4],
   ["frozenBytes", 4],
-  ["reserved", 20],
+  /** The rows of its sums plus one, the narrowest first: the lower word of each, then a word with their fifth bytes. */
+  ["sums", 20],
 ]);
 export const bookAccountWords = bookAccountLayout.size / 4;
 const field = bookAccountLayout.word;
 
 export const BookAccountFlag = { ownMin: 1, ownMax: 2, frozen: 4 } as const;
 const { ownMin, ownMax, frozen } = BookAccountFlag;
+
+const { sharedDepths } = bookLimits;
+assert(sharedDepths === 4, "one word has the upper bytes of all sums");
+
+export const isSumKey = (words: Uint32Array, at: number): boolean =>
+  (words[at + 1]! & Domain.sum) === Domain.sum;
+
+/** The row of a sum that the account at words[at] has joined, or `none`. Free slots come last. */
+export function sumOf(words: Uint32Array, at: number, slot: number): number {
+  const upper = (words[at + field.sums + sharedDepths]! >>> (8 * slot)) & 0xff;
+  return upper * wordRange + words[at + field.sums + slot]! - 1;
+}
+
+export function pointAtSum(words: Uint32Array, at: number, slot: number, row: number): void {
+  const upperAt = at + field.sums + sharedDepths;
+  const upper = Math.floor((row + 1) / wordRange);
+  words[at + field.sums + slot] = row + 1;
+  words[upperAt] = (words[upperAt]! & ~(0xff << (8 * slot))) | (upper << (8 * slot));
+}
 
 export function writeAccountKey(
   target: Uint32Array,
@@ -136,7 +159,7 @@ export class BookAccounts {
     return u64ReadNumber(this.words(row), this.at(row) + word);
   }
 
-  /** Loads the accounts with the keys number `first` to `end` that exist, and their plain accounts. */
+  /** Loads the accounts with the keys number `first` to `end` that exist, and their parts. Keys may be those of sums. */
   *load(keys: Uint32Array, first: number, end: number): Work {
     const { search, table, disk } = this;
     const plain = disk.state.accounts;
@@ -145,9 +168,19 @@ export class BookAccounts {
     while (!search.bring(disk.onRead)) yield;
     for (let index = first; index < end; index += 1) {
       const row = this.find(keys, index * keyWords);
-      if (row !== none) plain.want(this.wide(row, field.plainRow));
+      if (row !== none && !isSumKey(keys, index * keyWords)) this.wantParts(row);
     }
     yield* disk.bring();
+  }
+
+  /** Requests the other rows that an entry on this account changes: its plain account and its sums. */
+  wantParts(row: number): void {
+    this.disk.state.accounts.want(this.wide(row, field.plainRow));
+    for (let slot = 0; slot < sharedDepths; slot += 1) {
+      const sum = sumOf(this.words(row), this.at(row), slot);
+      if (sum === none) break;
+      this.table.want(sum);
+    }
   }
 
   /** After `load` in the same request: the row, or `none`. */

@@ -39,6 +39,7 @@ import { keyWords } from "./keys.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
 import { cellsFor } from "./records.ts";
+import { DraftSums } from "./shared/draft-sums.ts";
 
 const head = recordLayout.word;
 const field = bookAccountLayout.word;
@@ -48,6 +49,8 @@ export class Booking {
   private readonly change = new Uint32Array(sumWords);
   private readonly nameKey = new Uint32Array(keyWords);
   private readonly invariants: Invariants;
+  /** It takes some megabytes, and most ledgers share no limits. */
+  private sums: DraftSums | null = null;
 
   constructor(
     private readonly parts: BookParts,
@@ -75,6 +78,14 @@ export class Booking {
     }
   }
 
+  /** Gives an applied draft its sums, if its book has any. Returns true if they must be found before they are applied. */
+  gatherSums(book: Book): boolean {
+    if (book.rules.shared.isEmpty) return false;
+    this.sums ??= new DraftSums(this.parts, this.draft);
+    this.draft.sums = this.sums;
+    return this.sums.gather(book);
+  }
+
   private keyOfName(place: number): Uint32Array {
     const { accountKeys, moves } = this.draft;
     return writeNameKey(this.nameKey, accountKeys, place * keyWords, moves.currency(place));
@@ -94,8 +105,9 @@ export class Booking {
     }
     cells += draft.late * nodeCellsMax;
     const { room } = this.parts;
-    const fits = room.fits(cells, draft.transfers, draft.count);
-    if (fits && reserves) room.reserve(cells, draft.transfers, draft.count);
+    const accounts = draft.opens + (draft.sums?.opens ?? 0);
+    const fits = room.fits(cells, draft.transfers, draft.count, accounts);
+    if (fits && reserves) room.reserve(cells, draft.transfers, draft.count, accounts);
     return fits;
   }
 
@@ -156,6 +168,7 @@ export class Booking {
       draft.field(place, field.type),
     );
     u64WriteNumber(draft.accounts, at + field.plainRow, plainRow);
+    draft.sums?.join(place);
     draft.rows[place] = accounts.append(draft.accounts, at);
     this.beginRecord(RecordKind.account, book);
     record.set(head.detail, currency);
@@ -205,6 +218,7 @@ export class Booking {
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.uses[place] !== 0) this.writePosting(place, row);
     }
+    draft.sums?.write();
     if (entry.memory.words[entry.secondsAt] !== 0) this.expectExpiry();
     draft.stage = Stage.booked;
   }

@@ -164,7 +164,7 @@ export class Books {
     const cellsMax = this.writes ? writeReplyCellsMax : roomMax;
     reply.begin(request, Math.min(envelope.rows, cellsMax, replyCellsMax));
     const book = this.parts.findBook();
-    if (operation === Operation.changeBook) yield* this.changes.run(timestamp);
+    if (operation === Operation.changeBook) yield* this.upkeep.after(this.changes.run(timestamp));
     else if (operation === Operation.readFeed) yield* this.feed.run();
     else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
     else if (book === null) this.refuseAll();

@@ -1,38 +1,43 @@
 /**
  * The accounts of one currency at and below a name, for an entry that is limited by their sum. Those that the entry names
  * are read from the draft whenever a figure is needed. The *others* cannot change meanwhile, and are added up once.
+ * If the chart shares the branch, the others are its sum without the draft's accounts.
  *
  * The branch has one side. Its figures count the holds of all its accounts, as the library's `balance` does with a stated
  * side. Below level 7, they count only the holds that would lower an account of the branch's side.
  */
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, wordRange } from "../../core/u128.ts";
-import type { Movements } from "../../protocol/books/entry.ts";
-import { bookLimits, growsByDebit } from "../../protocol/books/format.ts";
+import { type Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
+import { growsByDebit } from "../../protocol/books/format.ts";
 import { balanceWords } from "../../protocol/records.ts";
-import { Figure, heldTotal, incomingTotal, Total } from "./amounts.ts";
+import { cutSum, Figure, heldTotal, incomingTotal, Total } from "./amounts.ts";
 import { bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
 import { none } from "./disk.ts";
+import { laneOf, sumRow } from "./shared/sums.ts";
 
 const field = bookAccountLayout.word;
-
-/** A sum is cut to ±2^126, which is beyond any single account. This is its upper word. */
-const topMax = 2 ** 30;
 
 export class Branch {
   /** Of the stated side, or else of the name's rule, or else of its oldest open account. 0 if it has none of these. */
   type = 0;
+  /** It has a sum, which is in `others` and includes the draft's accounts as they were. */
+  isShared = false;
   private countsAllHolds = false;
   /** Its accounts in the draft. */
   count = 0;
-  readonly places = new Int32Array(bookLimits.branchAccounts);
-  readonly types = new Uint8Array(bookLimits.branchAccounts);
+  readonly places = new Uint16Array(movedAccountsMax);
+  readonly types = new Uint8Array(movedAccountsMax);
   private readonly others = new Float64Array(balanceWords);
   private readonly othersVersion = new Uint32Array(2);
   private readonly lanes = new Float64Array(balanceWords);
 
-  begin(type: number, countsAllHolds: boolean): void {
+  /** @param before - The totals of the draft's accounts before the entry. */
+  constructor(private readonly before: Uint32Array) {}
+
+  begin(type: number, countsAllHolds: boolean, isShared: boolean): void {
     this.type = type;
+    this.isShared = isShared;
     this.countsAllHolds = countsAllHolds;
     this.count = 0;
     this.others.fill(0);
@@ -60,6 +65,15 @@ export class Branch {
     keepNewer(this.othersVersion, account, at + field.version);
   }
 
+  addSum(words: Uint32Array, at: number): void {
+    for (let lane = 0; lane < 4; lane += 1) {
+      this.others[Total.debits + lane] = laneOf(words, at + sumRow.net, lane);
+      this.others[Total.debitsHeld + lane] = laneOf(words, at + sumRow.debitsHeld, lane);
+      this.others[Total.creditsHeld + lane] = laneOf(words, at + sumRow.creditsHeld, lane);
+    }
+    keepNewer(this.othersVersion, words, at + sumRow.version);
+  }
+
   /** Whether debits raise it. Without a type yet, it gets that of the first account that the draft opens. */
   growsByDebit(uses: Uint8Array): boolean {
     let { type } = this;
@@ -85,8 +99,12 @@ export class Branch {
   ): void {
     const { lanes } = this;
     lanes.set(this.others);
-    for (let index = 0; index < this.count; index += 1)
-      this.addTotals(lanes, this.types[index]!, totals, this.places[index]! * balanceWords);
+    for (let index = 0; index < this.count; index += 1) {
+      const from = this.places[index]! * balanceWords;
+      this.addTotals(lanes, this.types[index]!, totals, from);
+      for (let word = 0; this.isShared && word < balanceWords; word += 1)
+        lanes[word]! -= this.before[from + word]!;
+    }
     const raised = byDebit ? Total.debits : Total.credits;
     const lowered = byDebit ? Total.credits : Total.debits;
     const heldSign = figure === Figure.available ? -1 : 1;
@@ -97,9 +115,7 @@ export class Branch {
       sum = lanes[raised + word]! - lanes[lowered + word]! + heldSign * lanes[held + word]! + carry;
       into[at + word] = sum;
     }
-    if (sum >= -topMax && sum < topMax) return;
-    into.fill(0, at, at + 3);
-    into[at + 3] = Math.sign(sum) * topMax;
+    cutSum(into, at, sum);
   }
 
   /**

@@ -2,12 +2,16 @@
  * `change_book`: charts, locks and the settings of names. Each change appends a whole new version. A chart or settings
  * name the version that they replace, so two concurrent changes cannot undo each other: the second is `outdated`, and
  * its client merges again.
+ *
+ * A client from before level 8 does not see the field `shared`, and so sends a version without it. That must remove no
+ * limit, so the ledger *carries* the field over.
  */
 import {
   bookNamePattern,
   type Chart,
   chartFault,
   type Settings,
+  type SharedLimits,
   settingsFault,
 } from "../../protocol/books/chart.ts";
 import { isName } from "../../protocol/books/entry.ts";
@@ -19,8 +23,12 @@ import {
   dayMax,
   ItemKind,
   RecordKind,
+  recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { countRows } from "../../protocol/books/items.ts";
+import { settingsAt } from "../../protocol/books/records.ts";
+import { withShared } from "../../protocol/books/shared.ts";
 import { textAt, WordReader } from "../../protocol/books/words.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { applySettings, bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
@@ -32,6 +40,9 @@ import { writeTime } from "./plain-rows.ts";
 import { cellsFor } from "./records.ts";
 import { again } from "./room.ts";
 import { checkDate } from "./rules.ts";
+import { Count } from "./shared/count.ts";
+import { loadSums } from "./shared/reads.ts";
+import { applyOwnLimits } from "./shared/sums.ts";
 
 const head = recordLayout.word;
 const { ok, malformed, outdated } = BookStatus;
@@ -41,9 +52,13 @@ export class ChangeBook {
   private readonly time = new Uint32Array(2);
   private readonly keys = new Uint32Array(bookLimits.currencies * keyWords);
   private readonly cursor: IndexCursor;
+  private readonly count: Count;
+  /** The last text of the item in progress. */
+  private jsonAt = 0;
 
   constructor(private readonly parts: BookParts) {
     this.cursor = parts.disk.store.accountIndexes.createCursor();
+    this.count = new Count(parts);
   }
 
   *run(end: Uint32Array): Work {
@@ -65,15 +80,16 @@ export class ChangeBook {
     if (kind === ItemKind.chart) return yield* this.define(book);
     if (book === null) return BookStatus.unknownBook;
     if (kind === ItemKind.settings) return yield* this.update(book);
+    if (kind === ItemKind.count && this.parts.sharesLimits) return yield* this.countAccounts(book);
     return kind === ItemKind.lock ? this.lock(book) : malformed;
   }
 
   /** Reads the item's last text. Returns undefined if anything about the item is malformed. */
   private readJson(bytesMax: number): unknown {
     const { reader } = this;
-    const at = reader.text(bytesMax);
+    this.jsonAt = reader.text(bytesMax);
     if (!reader.finished) return undefined;
-    const text = textAt(reader.memory, at);
+    const text = textAt(reader.memory, this.jsonAt);
     try {
       return JSON.parse(text);
     } catch (error) {
@@ -82,15 +98,33 @@ export class ChangeBook {
     }
   }
 
-  /** Begins a record whose content is the item's from `contentAt` on. */
-  private begin(kind: number, book: number, sequence: number, contentAt: number): void {
+  /**
+   * Begins a record whose content is the item's from `contentAt` on.
+   * @param carried - Is added to its JSON as `shared`.
+   */
+  private begin(
+    kind: number,
+    book: number,
+    sequence: number,
+    contentAt: number,
+    carried?: object,
+  ): void {
     const { record, envelope } = this.parts;
-    const { words } = envelope.memory;
+    const { memory } = envelope;
+    const end = carried === undefined ? this.reader.at : this.jsonAt;
     record.begin(kind, book, this.time);
     record.set(head.sequence, sequence);
-    record.copy(words, contentAt, this.reader.at - contentAt);
+    record.copy(memory.words, contentAt, end - contentAt);
+    if (carried !== undefined) record.text(withShared(textAt(memory, this.jsonAt), carried));
     record.endContent();
-    record.copyText(words, envelope.posterAt);
+    record.copyText(memory.words, envelope.posterAt);
+  }
+
+  /** After `begin`: the size of the record's JSON. */
+  private jsonBytes(contentAt: number): number {
+    const { record } = this.parts;
+    if (record.full) return Number.POSITIVE_INFINITY;
+    return record.memory.words[recordHeadWords + this.jsonAt - contentAt]!;
   }
 
   private *define(book: Book | null): Work<number> {
@@ -100,15 +134,21 @@ export class ChangeBook {
     const chart = this.readJson(bookLimits.chartBytes) as Chart;
     if (!bookNamePattern.test(textAt(envelope.memory, envelope.bookAt))) return malformed;
     if (chartFault(chart) !== null) return malformed;
+    if (chart.shared !== undefined && !this.parts.sharesLimits) return malformed;
     if (version !== (book?.chartVersion ?? 0)) return outdated;
     // Comparing two charts can take as long as a full request of entries.
     room.spend(Number.POSITIVE_INFINITY);
-    if (book !== null && book.rules.conflict(chart) !== null) return BookStatus.chartConflict;
+    const carried = chart.shared === undefined ? book?.rules.chart.shared : undefined;
+    chart.shared ??= carried;
+    if (book !== null && !(yield* this.mayReplace(book, chart))) return BookStatus.chartConflict;
     const { booksMax, chartsBytesMax } = this.parts.disk.store.settings.level;
     if (book === null && directory.count === booksMax) return BookStatus.tooManyBooks;
-    const addedBytes = envelope.memory.words[contentAt]! - (book?.chartBytes ?? 0);
-    if (directory.chartsBytes + addedBytes > chartsBytesMax) return BookStatus.tooLarge;
-    this.begin(RecordKind.chart, book?.number ?? directory.count + 1, version + 1, contentAt);
+    const number = book?.number ?? directory.count + 1;
+    this.begin(RecordKind.chart, number, version + 1, contentAt, carried);
+    const bytes = this.jsonBytes(contentAt);
+    const othersBytes = directory.chartsBytes - (book?.chartBytes ?? 0);
+    if (bytes > bookLimits.chartBytes || othersBytes + bytes > chartsBytesMax)
+      return BookStatus.tooLarge;
     record.copyText(envelope.memory.words, envelope.bookAt);
     const currencies = Object.keys(chart.currencies).length;
     let claimed = directory.lastLedger;
@@ -119,6 +159,25 @@ export class ChangeBook {
     }
     if (!room.fits(cellsFor(record.at))) return again;
     directory.adopt(record.memory, record.append());
+    return ok;
+  }
+
+  /** A pattern comes into force only after all accounts have joined its sums. */
+  private *mayReplace(book: Book, next: Chart): Work<boolean> {
+    const { rules } = book;
+    if (rules.conflict(next) !== null) return false;
+    const gained = rules.shared.gainedBy(next.shared);
+    if (gained.length === 0) return true;
+    const wereDeclared = gained.every((text) => Object.hasOwn(rules.shared.shared, text));
+    return wereDeclared && (yield* this.count.isComplete(book));
+  }
+
+  private *countAccounts(book: Book): Work<number> {
+    const { reply, room } = this.parts;
+    const accounts = this.reader.word(bookLimits.countedAccounts);
+    if (!this.reader.finished || accounts === 0) return malformed;
+    if (reply.left === 0 || !room.fits(0, 0, 0, countRows(accounts))) return again;
+    reply.word((yield* this.count.run(book, accounts)) ? 1 : 0);
     return ok;
   }
 
@@ -166,6 +225,7 @@ export class ChangeBook {
     if (settingsFault(settings, book.rules.chart) !== null || !isName(memory, nameAt))
       return malformed;
     if (settings.frozenBelow !== undefined && !parts.extendsEntries) return malformed;
+    if (settings.shared !== undefined && !parts.sharesLimits) return malformed;
     if (!book.rules.allowsSettings(textAt(memory, nameAt), settings))
       return BookStatus.unknownAccount;
     const found = yield* loadSettings(parts, book, memory, nameAt);
@@ -173,7 +233,11 @@ export class ChangeBook {
       book.ledgers.length + (found.version === 0 ? 0 : cellsFor(parts.loaded.word(head.words))),
     );
     if (version !== found.version) return outdated;
-    this.begin(RecordKind.settings, book.number, version, nameAt);
+    const mayCarry = settings.shared === undefined && version > 0 && !book.rules.shared.isEmpty;
+    const before = (mayCarry && settingsAt(parts.loaded.memory, 0).shared) || {};
+    const carried = Object.keys(before).length > 0 ? before : undefined;
+    this.begin(RecordKind.settings, book.number, version, nameAt, carried);
+    if (this.jsonBytes(nameAt) > bookLimits.settingsBytes) return BookStatus.tooLarge;
     if (version > 0) record.setRow(head.target, found.first);
     const freezes = settings.frozenBelow === true ? 1 : 0;
     const changesFreeze = freezes !== (version === 0 ? 0 : parts.loaded.word(head.detail));
@@ -187,7 +251,16 @@ export class ChangeBook {
     record.append();
     if (changesFreeze) book.freezes += 1;
     yield* this.updateAccounts(book, nameAt, settings);
+    if (settings.shared) yield* this.updateSums(book, nameAt, settings.shared);
     return ok;
+  }
+
+  private *updateSums(book: Book, nameAt: number, limits: SharedLimits): Work {
+    const { accounts } = this.parts;
+    for (const row of yield* loadSums(this.parts, book, nameAt)) {
+      accounts.table.touch(row);
+      applyOwnLimits(accounts.words(row), accounts.at(row), book, limits);
+    }
   }
 
   private *updateAccounts(book: Book, nameAt: number, settings: Settings): Work {

@@ -16,7 +16,7 @@ import { u128Copy } from "../../core/u128.ts";
 import { EntryView, Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
 import { Action, absent } from "../../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag, linkFlags, Outcome } from "../../protocol/books/format.ts";
-import { allocateWords } from "../../protocol/books/words.ts";
+import { allocateWords, isSameText, textWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import type { LedgerState } from "../ledger-state.ts";
 import { recordConstants } from "../record-constants.ts";
@@ -29,6 +29,7 @@ import { keyWords } from "./keys.ts";
 import { KeyPlaces } from "./places.ts";
 import { moveSide } from "./plain-rows.ts";
 import { PlannedAccounts, plannedRow } from "./planned-accounts.ts";
+import type { DraftSums } from "./shared/draft-sums.ts";
 
 const field = bookAccountLayout.word;
 
@@ -89,13 +90,21 @@ export class Draft {
   opens = 0;
   late = 0;
 
+  /** Those of its accounts, once they are gathered. Null if the book shares no limits. */
+  sums: DraftSums | null = null;
+
   /** What a refusal is about: an account's place, a line, and an amount followed by its bound. */
   refusedPlace = none;
   refusedLine = none;
+  /** If a shared limit refuses: the name of the branch, which contains that account. */
+  refusedBranch: string | null = null;
   readonly refusedAmounts = new Uint32Array(8);
 
   /** The branches that limit it. Only the expectations and lines that the entry marks have a valid number here. */
-  private readonly branches = Array.from({ length: bookLimits.branches }, () => new Branch());
+  private readonly branches = Array.from(
+    { length: bookLimits.branches },
+    () => new Branch(this.before),
+  );
   private branchCount = 0;
   private readonly guardBranches = new Uint8Array(bookLimits.expectations);
   private readonly lineBranches = new Uint8Array(bookLimits.lines);
@@ -114,6 +123,8 @@ export class Draft {
     this.branchCount = 0;
     this.refusedPlace = none;
     this.refusedLine = none;
+    this.refusedBranch = null;
+    this.sums = null;
     this.places.clear(accountsMax);
     link.outcome = Outcome.none;
     link.released = 0;
@@ -163,6 +174,18 @@ export class Draft {
   /** A field of an account's copy. */
   field(place: number, word: number): number {
     return this.accounts[place * bookAccountWords + word]!;
+  }
+
+  /** Whether the entry's `force` lifts this `Past` for the account. */
+  forces(place: number, past: number): boolean {
+    const { entry, moves } = this;
+    const { words } = entry.memory;
+    const { forceAt, forceEnd } = entry.extensions;
+    for (let at = forceAt; at < forceEnd; at += 1 + textWords(words, at + 1)) {
+      if ((words[at]! & past) === 0) continue;
+      if (isSameText(words, at + 1, moves.memory.words, moves.nameAt(place))) return true;
+    }
+    return false;
   }
 
   get lineFlags(): number {

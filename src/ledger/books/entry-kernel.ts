@@ -14,7 +14,7 @@ import { BookStatus, cellWords } from "../../protocol/books/format.ts";
 import { TransferFlag } from "../../protocol/records.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { AppendTable } from "../store.ts";
-import { bookAccountLayout } from "./book-accounts.ts";
+import { bookAccountLayout, sumOf } from "./book-accounts.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
@@ -113,16 +113,19 @@ export class EntryKernel {
     }
   }
 
-  /** Leaves the items with a new account to the twin, and searches the branches that the others guard. */
-  *sift(items: number): Work {
+  /** Leaves the items with a new account or with a sum to the twin, and searches the branches that the others guard. */
+  *sift(book: Book, items: number): Work {
     const { loneTerms } = this;
+    const { accounts } = this.parts;
+    const hasSums = !book.rules.shared.isEmpty;
     const { state, itemAccount, itemPlaces, itemBranches } = this.memory;
     const { accountRows, accountKeys, accountCurrencies } = this.memory;
     for (let item = 0; item < items; item += 1) {
       const first = itemAccount[item]!;
       for (let place = 0; place < itemPlaces[item]! && this.takes(item); place += 1) {
         const account = first + place;
-        if (accountRows[account] === none) {
+        const row = accountRows[account]!;
+        if (row === none || (hasSums && sumOf(accounts.words(row), accounts.at(row), 0) !== none)) {
           state[item] = ItemState.forTwin;
         } else if (((itemBranches[item]! >>> place) & 1) !== 0) {
           const list = List.accounts + accountCurrencies[account]!;

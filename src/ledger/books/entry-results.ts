@@ -59,5 +59,6 @@ function writeRefusal({ reply, envelope }: BookParts, draft: Draft, book: Book):
   reply.set(at + refusedAccount.currency, moves.currency(refusedPlace));
   // A refusal without amounts must not show an earlier one's, which a restarted replica would lack.
   refusedAmounts.fill(0);
-  reply.copyText(moves.memory.words, moves.nameAt(refusedPlace));
+  if (draft.refusedBranch !== null) reply.text(draft.refusedBranch);
+  else reply.copyText(moves.memory.words, moves.nameAt(refusedPlace));
 }

@@ -132,11 +132,13 @@ export class ExpireHolds {
     draft.begin(movedAccountsMax);
     draft.day = 0;
     yield* links.endHold(Outcome.expired);
+    const book = directory.numbered(links.record.word(recordLayout.word.book));
     draft.apply(accounts, disk.state);
+    assert(!booking.gatherSums(book), "the accounts of a hold are open");
+    draft.sums?.apply();
     // No rule may keep a hold from expiring.
     draft.accept();
     if (!booking.fits(noPoster.length) || !(yield* booking.idsAreFree())) return false;
-    const book = directory.numbered(links.record.word(recordLayout.word.book));
     booking.write(RecordKind.expiry, book, noPoster, 0);
     return true;
   }

@@ -1,17 +1,19 @@
 /**
  * Finds the accounts of each branch (branch.ts) by which a draft is limited, before the draft is applied. The ledger does
- * this within the op, so no account can open between the search and the judgement.
+ * this within the op, so no account can open between the search and the judgement. A branch that the chart shares needs no
+ * search, because it has a sum.
  *
  * Invariant: each account of a branch counts exactly once, with its newest totals: those of the draft, or else those
  * that a list has planned, or else those of its row.
  */
 import { u128Equal } from "../../core/u128.ts";
 import { colon, expectWords, movedAccountsMax } from "../../protocol/books/entry.ts";
-import { Ask } from "../../protocol/books/extensions.ts";
+import { Ask, SideCode } from "../../protocol/books/extensions.ts";
 import {
   accountTypes,
   BookStatus,
   bookLimits,
+  ExpectFlag,
   expectLayout,
   recordHeadWords,
   recordLayout,
@@ -26,23 +28,14 @@ import { BranchAccounts } from "./branch-accounts.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
-import { keyWords } from "./keys.ts";
+import { Domain, keyWords, lengthOfParts } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
+import { sumRow, writeSumKey } from "./shared/sums.ts";
 
 const field = bookAccountLayout.word;
 const { branchAccounts: accountsMax, nameDepth } = bookLimits;
 /** A term may collide with that of another branch, whose accounts must not make the search endless. */
 const recordsMax = 2 * accountsMax + 1;
-
-/** The length in bytes of a name's first parts. */
-function lengthOf({ words, bytes }: Words, at: number, parts: number): number {
-  let length = 0;
-  for (let left = parts; length < words[at]!; length += 1) {
-    if (bytes[4 * at + 4 + length] === colon) left -= 1;
-    if (left === 0) break;
-  }
-  return length;
-}
 
 const typeOf = (book: Book, name: string): number => {
   const rule = book.rules.of(name);
@@ -56,6 +49,7 @@ export class FindBranches {
   private length = 0;
   /** Its accounts so far. */
   private accounts = 0;
+  private readonly key = new Uint32Array(keyWords);
   /** By place, or `none` until it is needed. Many branches may contain one name, and a rule is slow to find. */
   private readonly types = new Int8Array(movedAccountsMax);
 
@@ -76,7 +70,9 @@ export class FindBranches {
       const at = entry.expectationsAt + index * expectWords;
       const place = entry.memory.words[at + expectLayout.word.account]!;
       const side = entry.sideOfGuard(index);
-      if (!(yield* this.find(book, draft.addGuardBranch(index), place, nameDepth, side)))
+      const isGuessed =
+        (entry.memory.words[at + expectLayout.word.flags]! & ExpectFlag.guessed) !== 0;
+      if (!(yield* this.find(book, draft.addGuardBranch(index), place, nameDepth, side, isGuessed)))
         return this.refuse(place, none);
     }
     for (let line = 0; line < entry.moves.lines; line += 1) {
@@ -107,15 +103,23 @@ export class FindBranches {
     place: number,
     parts: number,
     side: number,
+    isGuessed = false,
   ): Work<boolean> {
     const { draft, walk } = this;
     const { moves, planned } = draft;
     const currency = moves.currency(place);
     this.nameAt = moves.nameAt(place);
-    this.length = lengthOf(moves.memory, this.nameAt, parts);
+    this.length = lengthOfParts(moves.memory, this.nameAt, parts);
     this.accounts = 0;
     const name = textAt(moves.memory, this.nameAt).split(":", parts).join(":");
-    branch.begin(typeOfSide[side] || typeOf(book, name), this.parts.countsAllHolds);
+    const shared = book.rules.shared.sideOf(name);
+    if (shared !== null) {
+      branch.begin(typeOfSide[(isGuessed ? 0 : side) || SideCode[shared]]!, true, true);
+      this.addOwn(book, branch, currency);
+      yield* this.addSum(book, branch, currency);
+      return true;
+    }
+    branch.begin(typeOfSide[side] || typeOf(book, name), this.parts.countsAllHolds, false);
     this.addOwn(book, branch, currency);
     walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
     const records = yield* walk.load(0, planned.firstCell, recordsMax);
@@ -127,6 +131,20 @@ export class FindBranches {
     const fits = this.accounts <= accountsMax && records < recordsMax;
     this.parts.room.spend(fits ? 1 + Math.max(this.accounts, records) : recordsMax);
     return fits;
+  }
+
+  private *addSum(book: Book, branch: Branch, currency: number): Work {
+    const { key } = this;
+    const { accounts, index, room } = this.parts;
+    const { moves, planned } = this.draft;
+    const nameKey = index.hash.of(book.number, Domain.name, moves.memory, this.nameAt, this.length);
+    writeSumKey(key, 0, nameKey, currency);
+    room.spend(1);
+    yield* accounts.load(key, 0, 1);
+    const slot = planned.findSum(key, 0);
+    const row = accounts.find(key, 0);
+    if (slot !== none) branch.addSum(planned.sums!.words, slot * sumRow.words);
+    else if (row !== none) branch.addSum(accounts.words(row), accounts.at(row));
   }
 
   private isInBranch(text: Words, at: number): boolean {
@@ -141,14 +159,15 @@ export class FindBranches {
 
   private addOwn(book: Book, branch: Branch, currency: number): void {
     const { moves } = this.draft;
-    for (let place = 0; place < moves.accounts && this.accounts <= accountsMax; place += 1) {
+    const most = branch.isShared ? movedAccountsMax : accountsMax;
+    for (let place = 0; place < moves.accounts && this.accounts <= most; place += 1) {
       const at = moves.nameAt(place);
       if (moves.currency(place) !== currency || !this.isInBranch(moves.memory, at)) continue;
       if (this.types[place] === none) this.types[place] = typeOf(book, textAt(moves.memory, at));
       const type = this.types[place]!;
       if (type === 0) continue;
       this.accounts += 1;
-      if (this.accounts <= accountsMax) branch.addPlace(place, type);
+      if (this.accounts <= most) branch.addPlace(place, type);
     }
   }
 

@@ -14,7 +14,7 @@ import type { Draft } from "./draft.ts";
 import { moveSide } from "./plain-rows.ts";
 
 /** The places of the accounts of those lines that the hold does not cover. It uses `link.left` as scratch memory. */
-function divertedPlaces({ entry, moves, link }: Draft): Set<number> {
+export function divertedPlaces({ entry, moves, link }: Draft): Set<number> {
   const { places, target, held, left } = link;
   const sumAt = new Map<number, number>();
   for (let line = 0; line < link.released && !entry.has(EntryFlag.hold); line += 1) {
@@ -37,12 +37,17 @@ function divertedPlaces({ entry, moves, link }: Draft): Set<number> {
 
 /** For an applied draft that ends a forced hold: the totals that its limits compare with, in place of `draft.before`. */
 export function beforeDiverting(draft: Draft): Uint32Array {
+  const diverted = divertedPlaces(draft);
+  return afterReleasing(draft, (place) => diverted.has(place));
+}
+
+/** The totals before the entry, but with the hold that it ends taken from some of the accounts. */
+export function afterReleasing(draft: Draft, isReleased: (place: number) => boolean): Uint32Array {
   const totals = draft.before.slice(0, draft.count * balanceWords);
   const { places, target, held, released } = draft.link;
-  const diverted = divertedPlaces(draft);
   const release = (account: number, side: number, line: number): void => {
     const at = places[account]! * balanceWords + side;
-    if (diverted.has(places[account]!))
+    if (isReleased(places[account]!))
       moveSide(totals, at, TransferFlag.voidPendingTransfer, held, 4 * line);
   };
   for (let line = 0; line < released; line += 1) {

@@ -9,12 +9,14 @@
  */
 import { _SHA256 } from "@noble/hashes/sha2.js";
 import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
+import { colon } from "../../protocol/books/entry.ts";
 import { bookLimits, dayBits } from "../../protocol/books/format.ts";
 import type { Words } from "../../protocol/books/words.ts";
 
 export const keyWords = 4;
 
-export const Domain = { entry: 0, name: 1, tag: 2 } as const;
+/** No text is hashed with `sum`. Such a key is a name's with these bits set. */
+export const Domain = { entry: 0, name: 1, tag: 2, sum: 3 } as const;
 export const Chain = {
   followers: 1,
   settings: 2,
@@ -113,6 +115,16 @@ export class TextHash extends _SHA256 {
     key[2] = this.C;
     key[3] = this.D | 0x8000_0000;
   }
+}
+
+/** The length in bytes of a name's first parts. */
+export function lengthOfParts({ words, bytes }: Words, at: number, parts: number): number {
+  let length = 0;
+  for (let left = parts; length < words[at]!; length += 1) {
+    if (bytes[4 * at + 4 + length] === colon) left -= 1;
+    if (left === 0) break;
+  }
+  return length;
 }
 
 /** @param owner - A record's row, or a book's number. */

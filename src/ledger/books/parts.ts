@@ -69,6 +69,10 @@ export class BookParts {
     return this.disk.store.settings.level.countsAllHolds;
   }
 
+  get sharesLimits(): boolean {
+    return this.disk.store.settings.level.sharesLimits;
+  }
+
   /** The book that the request names. */
   findBook(): Book | null {
     return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));
@@ -103,8 +107,9 @@ export function* loadSettings(
   book: Book,
   name: Words,
   nameAt: number,
+  length?: number,
 ): Work<FoundSettings> {
-  const found = yield* findSettings(parts, book, name, nameAt);
+  const found = yield* findSettings(parts, book, name, nameAt, length);
   if (found.version > 0) yield* parts.loaded.load(found.newest);
   return found;
 }

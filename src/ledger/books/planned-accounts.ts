@@ -1,5 +1,5 @@
 /**
- * The accounts as the accepted entries of a list (entry-list.ts) will leave them,. Both passes plan them, so that both find a branch in
+ * The accounts as the accepted entries of a list (entry-list.ts) will leave them. Both passes plan them, so that both find a branch in
  * the same way: among the records before the list, and here.
  *
  * Invariant: an account that is planned here has exactly the fields and totals on which a rule depends that booking those
@@ -15,6 +15,7 @@ import { none } from "./disk.ts";
 import type { Draft } from "./draft.ts";
 import { keyWords } from "./keys.ts";
 import { KeyPlaces } from "./places.ts";
+import type { SumCopies } from "./shared/sum-copies.ts";
 
 const field = bookAccountLayout.word;
 const noSlots: readonly number[] = [];
@@ -30,6 +31,8 @@ export class PlannedAccounts {
   firstCell = Number.POSITIVE_INFINITY;
   /** The tables have these accounts too, along with the rows that booking needs. */
   areBooked = false;
+  /** The sums of these accounts, until they are booked. Null until a list has had any. */
+  sums: SumCopies | null = null;
   private readonly slots = new KeyPlaces(roomMax);
   /** By currency and name: the slots of the accounts that the list opens at or below it, in their order. */
   private readonly opened = new Map<string, number[]>();
@@ -42,12 +45,19 @@ export class PlannedAccounts {
   clear(): void {
     this.firstCell = Number.POSITIVE_INFINITY;
     this.slots.clear(roomMax);
+    this.sums?.places.clear(this.sums.countMax);
     this.opened.clear();
   }
 
   /** The slot of the account with this key, or `none`. */
   find(key: Uint32Array, at: number): number {
     return this.slots.count === 0 ? none : this.slots.find(key, at);
+  }
+
+  /** The same among `sums`. */
+  findSum(key: Uint32Array, at: number): number {
+    const { sums } = this;
+    return sums === null || sums.places.count === 0 ? none : sums.places.find(key, at);
   }
 
   openedIn(branch: string, currency: number): readonly number[] {
@@ -67,6 +77,7 @@ export class PlannedAccounts {
       copy16(this.totals, slot * balanceWords, draft.after, place * balanceWords);
       if (draft.isOpened(place)) this.open(draft, place, slot);
     }
+    if (!this.areBooked) draft.sums?.plan();
   }
 
   private open({ moves }: Draft, place: number, slot: number): void {

@@ -161,6 +161,8 @@ export class PostEntries {
         draft.apply(accounts, disk.state);
         if (draft.unopened > 0) yield* booking.loadUnopened(book);
         if (hasMissedFreezes(draft, book)) yield* followFreezes(parts, draft, book);
+        if (booking.gatherSums(book)) yield* draft.sums!.find(book);
+        draft.sums?.apply();
         status = this.rules.check(book);
       }
       if (status === ok && !booking.fits(textWords(words, envelope.posterOf(at)), list.isJudging))
@@ -203,7 +205,7 @@ export class PostEntries {
     const all = kernel === null ? own : yield* kernel.settlements.plan(items, own);
     yield* accounts.load(this.accountKeys, 0, all);
     kernel?.findAccounts(all);
-    if (kernel !== null) yield* kernel.sift(items);
+    if (kernel !== null) yield* kernel.sift(book, items);
     if (this.wantNewNames(own)) yield* index.findWanted();
     if (items > 1) yield* this.readAhead(all);
     this.next.begin(this.parts.envelope);

@@ -2,13 +2,7 @@
 import { assert } from "../../core/assert.ts";
 import { levelLatest } from "../../core/format-level.ts";
 import { itemEnd, roomMax } from "../../protocol/books/envelope.ts";
-import {
-  BookStatus,
-  bookLimits,
-  cellWords,
-  ItemKind,
-  recordLayout,
-} from "../../protocol/books/format.ts";
+import { BookStatus, bookLimits, cellWords, ItemKind } from "../../protocol/books/format.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import { Domain } from "./keys.ts";
@@ -17,6 +11,7 @@ import { ListTotals } from "./list-totals.ts";
 import { Page } from "./page.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import type { LoadedRecords } from "./records.ts";
+import { writeForMerging, writeSums } from "./shared/reads.ts";
 
 /** What opening the cursors of a read costs. */
 const readWork = 64;
@@ -46,7 +41,7 @@ export class ReadBook {
     const { page } = this;
     for (let at = envelope.itemsAt; reply.results < envelope.items; at = itemEnd(words, at)) {
       const kind = words[at]!;
-      const sound = kind >= ItemKind.readBook && kind <= ItemKind.listPostings && page.open(at);
+      const sound = this.isKnown(kind) && page.open(at);
       reply.beginResult();
       if (sound) {
         yield* page.begin();
@@ -56,6 +51,11 @@ export class ReadBook {
       room.spend(readWork);
       if (!reply.endResult(sound ? BookStatus.ok : BookStatus.malformed) || page.isTired) return;
     }
+  }
+
+  private isKnown(kind: number): boolean {
+    if (kind === ItemKind.readSums) return this.parts.sharesLimits;
+    return kind >= ItemKind.readBook && kind <= ItemKind.listPostings;
   }
 
   asksForBooks(): boolean {
@@ -90,12 +90,15 @@ export class ReadBook {
     if (kind === ItemKind.readBook) {
       yield* loaded.load(book.chartRow);
       reply.word(book.lockedThrough);
-      this.writeLoaded();
+      this.writeLoaded(book);
     } else if (kind === ItemKind.readSettings) {
-      if ((yield* loadSettings(parts, book, memory, page.textAt)).version > 0) this.writeLoaded();
+      if ((yield* loadSettings(parts, book, memory, page.textAt)).version > 0)
+        this.writeLoaded(book);
     } else if (kind === ItemKind.readEntry) {
       const row = yield* index.find(index.hash.of(book.number, Domain.entry, memory, page.textAt));
       if (row !== none && row < page.cells) yield* lists.entry(row);
+    } else if (kind === ItemKind.readSums) {
+      yield* writeSums(parts, page, book);
     } else if (kind === ItemKind.listTotals) {
       yield* totals.run(book);
     } else if (kind === ItemKind.listPostings) {
@@ -106,9 +109,8 @@ export class ReadBook {
     }
   }
 
-  private writeLoaded(): void {
-    const { loaded, reply } = this.parts;
-    reply.copy(loaded.memory.words, 0, loaded.word(recordLayout.word.words));
+  private writeLoaded(book: Book): void {
+    writeForMerging(this.parts, this.page, book);
     this.page.keep();
   }
 }

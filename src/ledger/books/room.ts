@@ -20,8 +20,9 @@ export class Room {
   private cellsEnd = 0;
   private transfersEnd = 0;
   private postingsEnd = 0;
+  private accountsEnd = 0;
   private work = 0;
-  private readonly reserved = { cells: 0, transfers: 0, postings: 0 };
+  private readonly reserved = { cells: 0, transfers: 0, postings: 0, accounts: 0 };
 
   constructor(private readonly disk: Disk) {}
 
@@ -31,6 +32,7 @@ export class Room {
     this.cellsEnd = books.cells.count + rows;
     this.transfersEnd = state.transfers.count + rows;
     this.postingsEnd = books.postings.count + rows;
+    this.accountsEnd = books.accounts.count + rows;
     this.work = workPerRow * rows;
   }
 
@@ -39,27 +41,30 @@ export class Room {
     return this.rows === roomMax;
   }
 
-  /** A new account always has a posting, so this bounds accounts too. */
-  fits(cells: number, transfers = 0, postings = 0): boolean {
+  /** @param accounts - With the sums. Without sums they always fit, because a new account has a posting. */
+  fits(cells: number, transfers = 0, postings = 0, accounts = 0): boolean {
     const { reserved } = this;
     return (
       reserved.cells + cells <= this.cellsLeft &&
       reserved.transfers + transfers <= this.transfersLeft &&
-      reserved.postings + postings <= this.postingsLeft
+      reserved.postings + postings <= this.postingsLeft &&
+      reserved.accounts + accounts <= this.accountsEnd - this.disk.books.accounts.count
     );
   }
 
   /** For an entry of a list, which is booked only after the later ones were judged. Until `release`. */
-  reserve(cells: number, transfers: number, postings: number): void {
+  reserve(cells: number, transfers: number, postings: number, accounts: number): void {
     this.reserved.cells += cells;
     this.reserved.transfers += transfers;
     this.reserved.postings += postings;
+    this.reserved.accounts += accounts;
   }
 
   release(): void {
     this.reserved.cells = 0;
     this.reserved.transfers = 0;
     this.reserved.postings = 0;
+    this.reserved.accounts = 0;
   }
 
   get cellsLeft(): number {

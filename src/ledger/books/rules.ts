@@ -20,7 +20,7 @@ import {
   expectLayout,
   growsByDebit,
 } from "../../protocol/books/format.ts";
-import { isSameText, textAt, textWords } from "../../protocol/books/words.ts";
+import { textAt } from "../../protocol/books/words.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { Figure, overflows, signedCompare, typeOfSide, writeFigures } from "./amounts.ts";
 import { Backwards } from "./backwards.ts";
@@ -36,6 +36,7 @@ import { none } from "./disk.ts";
 import { type Draft, Stage, Use } from "./draft.ts";
 import { beforeDiverting } from "./forced-holds.ts";
 import type { BookParts } from "./parts.ts";
+import { SharedLimits } from "./shared/limits.ts";
 
 const field = bookAccountLayout.word;
 const expect = expectLayout.word;
@@ -70,12 +71,14 @@ export class EntryRules {
   private readonly after = new Uint32Array(16);
   private readonly version = new Uint32Array(2);
   private readonly backwards: Backwards;
+  private readonly shared: SharedLimits;
 
   constructor(
     private readonly parts: BookParts,
     private readonly draft: Draft,
   ) {
     this.backwards = new Backwards(draft);
+    this.shared = new SharedLimits(draft);
   }
 
   /** With `ok`, the draft is accepted. */
@@ -93,6 +96,7 @@ export class EntryRules {
       status = this.checkVersion(at);
     for (let place = 0; place < count && status === ok; place += 1)
       status = this.checkLimits(place, earlier);
+    if (status === ok && draft.sums !== null) status = this.shared.check(book, draft.sums);
     for (let at = expectationsAt; at < end && status === ok; at += expectWords) {
       status = this.checkBound(book, at, true);
       if (status === ok) status = this.checkBound(book, at, false);
@@ -118,7 +122,7 @@ export class EntryRules {
     const frozenBytes = accounts[at + field.frozenBytes]!;
     const frozen = frozenBytes > 0 || (accounts[at + field.flags]! & BookAccountFlag.frozen) !== 0;
     const hasLine = (draft.uses[place]! & Use.line) !== 0;
-    if (!frozen || !hasLine || this.isForced(place, Past.frozen)) return ok;
+    if (!frozen || !hasLine || draft.forces(place, Past.frozen)) return ok;
     draft.refusedAmounts[0] = frozenBytes;
     return this.refuse(BookStatus.accountFrozen, place, true);
   }
@@ -138,17 +142,6 @@ export class EntryRules {
   /** Of the expectation at this word. */
   private branchAt(at: number): Branch | null {
     return this.draft.guardBranch((at - this.draft.entry.expectationsAt) / expectWords);
-  }
-
-  private isForced(place: number, past: number): boolean {
-    const { entry, moves } = this.draft;
-    const { words } = entry.memory;
-    const { forceAt, forceEnd } = entry.extensions;
-    for (let at = forceAt; at < forceEnd; at += 1 + textWords(words, at + 1)) {
-      if ((words[at]! & past) === 0) continue;
-      if (isSameText(words, at + 1, moves.memory.words, moves.nameAt(place))) return true;
-    }
-    return false;
   }
 
   private checkAsks(): number {
@@ -204,7 +197,7 @@ export class EntryRules {
     writeFigures(after, accounts[at + field.type]!, draft.after, place * balanceWords);
     const below = signedCompare(after, available, accounts, at + field.min) < 0;
     const above = signedCompare(after, highest, accounts, at + field.max) > 0;
-    if ((!below && !above) || this.isForced(place, Past.limits)) return ok;
+    if ((!below && !above) || draft.forces(place, Past.limits)) return ok;
     writeFigures(before, accounts[at + field.type]!, earlier, place * balanceWords);
     if (below && signedCompare(after, available, before, available) < 0) {
       this.noteAmounts(available, accounts, at + field.min);
@@ -226,14 +219,15 @@ export class EntryRules {
     const boundAt = at + (isMin ? expect.min : expect.max);
     const figure = isMin || !this.parts.countsAllHolds ? Figure.available : Figure.highest;
     const ownType = draft.field(place, field.type);
-    const type =
-      typeOfSide[entry.sideOfGuard((at - entry.expectationsAt) / expectWords)] || ownType;
     const branch = this.branchAt(at);
+    const type = branch?.isShared
+      ? branch.type
+      : typeOfSide[entry.sideOfGuard((at - entry.expectationsAt) / expectWords)] || ownType;
     if (branch === null) writeFigures(after, type, draft.after, place * balanceWords);
     else branch.writeFigure(after, figure, figure, branch.growsByDebit(draft.uses), draft.after);
     const order = signedCompare(after, figure, words, boundAt);
     if (isMin ? order >= 0 : order <= 0) {
-      const mayBeTurned = branch !== null && this.parts.statesSides;
+      const mayBeTurned = branch !== null && !branch.isShared && this.parts.statesSides;
       if (!mayBeTurned || !backwards.passes(book, at, branch, isMin)) return ok;
       u128Copy(after, figure, backwards.figure, 0);
     }

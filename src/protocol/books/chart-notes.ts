@@ -102,14 +102,26 @@ export function chartJson(given: Chart): string {
   return `{"zone":${JSON.stringify([given.revision ?? 0, ...notes])},${json.slice(1)}`;
 }
 
+/** Inside a string, these quotes would be escaped. */
+const notesEnd = (json: string): number => json.search(/\],"\w+":/) + 1;
+
 function notesIn(json: string): unknown[] {
   if (!json.startsWith('{"zone":[')) return [];
   try {
-    // Inside a string, these quotes would be escaped.
-    return JSON.parse(json.slice('{"zone":'.length, json.search(/\],"\w+":/) + 1));
+    return JSON.parse(json.slice('{"zone":'.length, notesEnd(json)));
   } catch {
     return [];
   }
+}
+
+/** The JSON of a stored chart or of stored settings, as a release before level 8 can merge it. Null if it needs no change. */
+export function withoutShared(json: string): string | null {
+  if (json === "{}") return null;
+  const { shared, ...others } = JSON.parse(json);
+  if (shared === undefined) return null;
+  const fields = JSON.stringify(others);
+  if (notesIn(json).length === 0) return fields;
+  return `${json.slice(0, notesEnd(json))},${fields.slice(1)}`;
 }
 
 /** The chart in force. @param json - Its chart has passed `chartFault`. */

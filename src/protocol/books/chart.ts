@@ -7,6 +7,8 @@
 import { type AccountType, accountTypes } from "./account-types.ts";
 import { isName } from "./entry.ts";
 import { bookLimits } from "./format.ts";
+import { SharedRules } from "./shared.ts";
+import type { Side } from "./values.ts";
 import { allocateWords, WordWriter } from "./words.ts";
 
 /** A decimal number such as `"-20.00"` for all currencies, or one for each. In a chart, `"*"` is for those added later. */
@@ -27,6 +29,22 @@ export interface Rule extends Limits {
   type: AccountType;
 }
 
+/** Limits on the sum of a name and all accounts below it. */
+export interface SharedLimits {
+  /** The least available balance of the branch: what is posted, less what holds may still take. */
+  min?: LimitPart | undefined;
+  /** Its greatest balance, counting what holds may still add. */
+  max?: LimitPart | undefined;
+}
+
+/** What the chart says about each branch that a pattern matches. An absent limit is the wider pattern's, and `null` is none. */
+export interface SharedRule extends SharedLimits {
+  /** The side that counts as positive. It never changes. */
+  side: Side;
+  /** Set by `define` while it counts the older accounts. Until then, the pattern has no limits. */
+  counting?: boolean | undefined;
+}
+
 /** The chart of accounts: the names and currencies that a book allows. */
 export interface Chart {
   /** An IANA time zone, such as `"Europe/Berlin"`. It decides which day today is. */
@@ -35,6 +53,8 @@ export interface Chart {
   currencies: Record<string, number>;
   /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
   accounts: Record<string, Rule>;
+  /** Limits that a name shares with all accounts below it. Here, each `*` stands for exactly one part. */
+  shared?: Record<string, SharedRule> | undefined;
   /** A name or pattern has the limits of the wider patterns of its type, unless it states its own or `null`. */
   inherit?: boolean | undefined;
   /** The month and day on which a fiscal year begins, such as `"04-01"`. Default `"01-01"`. Only reports use it. */
@@ -57,6 +77,8 @@ export interface Settings {
   frozen?: boolean | undefined;
   /** Freezes this name and every name below it, also those that open later. */
   frozenBelow?: boolean | undefined;
+  /** For a name that the chart's `shared` matches: the limits of its whole branch. `null` returns to the chart's. */
+  shared?: SharedLimits | null | undefined;
 }
 
 type Fault = string | null;
@@ -133,12 +155,14 @@ export function limitIn(limit: LimitPart | undefined, currency: string): string 
   return Object.hasOwn(limit, currency) ? limit[currency]! : null;
 }
 
+function patternFault(what: string, pattern: string): Fault {
+  if (isNameText(pattern.replace(/(?<=^|:)\*(?=:|$)/g, "x"))) return null;
+  return `${what} must be a name of ${nameRules}; a whole part may be "*"`;
+}
+
 function ruleFault(pattern: string, rule: unknown, currencies: Record<string, unknown>): Fault {
   const what = `account ${quoted(pattern)}`;
-  if (!isNameText(pattern.replace(/(?<=^|:)\*(?=:|$)/g, "x"))) {
-    return `${what} must be a name of ${nameRules}; a whole part may be "*"`;
-  }
-  const fault = fieldsFault(what, rule, ["type", "min", "max"]);
+  const fault = patternFault(what, pattern) ?? fieldsFault(what, rule, ["type", "min", "max"]);
   if (fault !== null) return fault;
   const { type, min, max } = rule as Rule;
   if (!accountTypes.includes(type)) return `${what} needs a type: ${accountTypes.join(", ")}`;
@@ -147,13 +171,64 @@ function ruleFault(pattern: string, rule: unknown, currencies: Record<string, un
   );
 }
 
-export const chartFields = ["zone", "currencies", "accounts"];
+/** The ledger reads such a limit as it is stated, with its `null`s and its `"*"`. */
+function sharedLimitFault(
+  what: string,
+  limit: unknown,
+  currencies: Record<string, unknown>,
+): Fault {
+  if (!isObject(limit)) return limitFault(what, limit, currencies);
+  const { "*": others, ...named } = limit;
+  const amounts = Object.entries(named).map(([code, amount]) => [code, amount ?? "0"]);
+  return (
+    limitFault(what, isObject(others) ? 0 : others, currencies) ??
+    limitFault(what, Object.fromEntries(amounts), currencies)
+  );
+}
+
+function sharedLimitsFault(what: string, limits: unknown, currencies: Chart["currencies"]): Fault {
+  const { min, max } = limits as SharedLimits;
+  return (
+    sharedLimitFault(`min of ${what}`, min, currencies) ??
+    sharedLimitFault(`max of ${what}`, max, currencies)
+  );
+}
+
+function sharedRuleFault(pattern: string, rule: unknown, currencies: Chart["currencies"]): Fault {
+  const what = `${quoted(pattern)} in shared`;
+  const fault =
+    patternFault(what, pattern) ?? fieldsFault(what, rule, ["side", "min", "max", "counting"]);
+  if (fault !== null) return fault;
+  const { side, min, max, counting } = rule as SharedRule;
+  if (side !== "debit" && side !== "credit")
+    return `${what} needs a side: "credit" if what you owe counts as positive, or "debit" if what you have or are owed does`;
+  if (counting !== undefined && (counting !== true || min !== undefined || max !== undefined))
+    return `${what} can only have counting: true, and only without limits`;
+  return sharedLimitsFault(what, rule, currencies);
+}
+
+function sharedFault(shared: unknown, currencies: Chart["currencies"]): Fault {
+  if (!isObject(shared))
+    return 'shared must be an object such as { "credit:*": { side: "debit", max: "1000" } }';
+  const patterns = Object.keys(shared);
+  if (patterns.length > bookLimits.patterns)
+    return `shared may have ${bookLimits.patterns} patterns; give a single branch its limit with update`;
+  for (const pattern of patterns) {
+    const fault = sharedRuleFault(pattern, shared[pattern], currencies);
+    if (fault !== null) return fault;
+  }
+  const rules = new SharedRules(shared as Chart["shared"]);
+  if (rules.depths.length <= bookLimits.sharedDepths) return rules.clash;
+  return `the patterns in shared may have ${bookLimits.sharedDepths} different numbers of parts`;
+}
+
+export const chartFields = ["zone", "currencies", "accounts", "shared"];
 
 /** Of a chart as the ledger reads it: without chart-notes.ts. */
 export function chartFault(chart: unknown): Fault {
   const fault = fieldsFault("a chart", chart, chartFields);
   if (fault !== null) return fault;
-  const { zone, currencies, accounts } = chart as Record<string, unknown>;
+  const { zone, currencies, accounts, shared } = chart as Record<string, unknown>;
   if (typeof zone !== "string" || !/^[A-Za-z][A-Za-z0-9_+/-]{0,63}$/.test(zone)) {
     return 'zone must be the name of a time zone, such as "Europe/Berlin" or "UTC"';
   }
@@ -180,22 +255,27 @@ export function chartFault(chart: unknown): Fault {
     const fault = ruleFault(pattern, accounts[pattern], currencies);
     if (fault !== null) return fault;
   }
-  return null;
+  return shared === undefined ? null : sharedFault(shared, currencies as Chart["currencies"]);
 }
 
 const freezes = ["frozen", "frozenBelow"];
+const settingsFields = ["title", "tags", "min", "max", ...freezes, "shared"];
 
 export function settingsFault(settings: unknown, { currencies }: Chart): Fault {
-  const fault = fieldsFault("settings", settings, ["title", "tags", "min", "max", ...freezes]);
+  const fault = fieldsFault("settings", settings, settingsFields);
   if (fault !== null) return fault;
   const given = settings as Record<string, unknown>;
-  const { title, tags = {}, min, max } = given;
+  const { title, tags = {}, min, max, shared = {} } = given;
   if (typeof (title ?? "") !== "string") return "title must be a string or null";
   for (const field of freezes) {
     if (given[field] !== undefined && typeof given[field] !== "boolean")
       return `${field} must be true or false`;
   }
   return (
-    tagsFault(tags) ?? limitFault("min", min, currencies) ?? limitFault("max", max, currencies)
+    tagsFault(tags) ??
+    limitFault("min", min, currencies) ??
+    limitFault("max", max, currencies) ??
+    fieldsFault("shared", shared, ["min", "max"]) ??
+    sharedLimitsFault("shared", shared, currencies)
   );
 }

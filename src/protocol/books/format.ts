@@ -12,8 +12,12 @@ export const bookLimits = {
   currencies: 1000,
   decimals: 18,
   rules: 5000,
-  /** Of those rules, the ones with a `*`. */
+  /** Of those rules, the ones with a `*`. The patterns in `shared` have the same limit. */
   patterns: 250,
+  /** The different numbers of parts that the patterns in `shared` have, and so the sums of one account. */
+  sharedDepths: 4,
+  /** The older accounts that one item joins to their sums. */
+  countedAccounts: 256,
   bookNameBytes: 64,
   posterBytes: 256,
   nameBytes: 200,
@@ -79,6 +83,8 @@ export const ItemKind = {
   chart: 16,
   lock: 17,
   settings: 18,
+  /** From level 8: joins older accounts to the sums that the chart is `counting`. */
+  count: 19,
 
   readBook: 32,
   readEntry: 33,
@@ -90,6 +96,8 @@ export const ItemKind = {
   listPostings: 39,
   /** Only in a request that names no book. */
   listBooks: 40,
+  /** From level 8: the sums of a branch in `shared`. */
+  readSums: 41,
 } as const;
 
 /** The status of an item. Wire values: never reuse one. The library's codes are these names in snake case. */
@@ -227,6 +235,8 @@ export const posterVerified = 0x4000_0000;
 export const QueryFlag = {
   /** `listEntries`: only open holds. */
   held: 1,
+  /** `readBook`, `readSettings` and `listNames`: the reader knows the field `shared`. Others get the JSON without it. */
+  shared: 1,
   /** `listTotals`: without the names below. `listBooks`: only those that the caller may read. */
   exact: 2,
   /** `listEntries` with `changedThrough`: also the holds whose deadline the moment has reached. */

@@ -2,7 +2,7 @@
  * The contents of items and of their results, other than entries (entry.ts) and records (records.ts). The ledger and
  * the library both take their offsets from here. See docs/protocol/books.md.
  */
-import { dayMax, queryLayout } from "./format.ts";
+import { bookLimits, dayMax, ItemKind, QueryFlag, queryLayout } from "./format.ts";
 import { wordsOf } from "./integers.ts";
 import type { WordWriter } from "./words.ts";
 
@@ -60,6 +60,18 @@ export const TotalsFlag = {
   isSum: 1024,
 } as const;
 
+/** A signed number that no sum of transfers can exceed. */
+export const sumFigureWords = 5;
+
+/** An item of `readSums`. `net` is the posted debits less the posted credits. */
+export const branchSum = defineWords({
+  currency: 1,
+  version: 2,
+  net: sumFigureWords,
+  debitsHeld: sumFigureWords,
+  creditsHeld: sumFigureWords,
+});
+
 /** An item of `listPostings`, before the entry's key and memo. `change` is the debit, then the credit. */
 export const statementRow = defineWords({ day: 1, change: 8 });
 
@@ -83,6 +95,18 @@ export interface Query extends Partial<Position> {
   readonly tags?: readonly string[];
   /** Not sent. The caller learns nothing but the balances at and below `text`, not even the moment. */
   readonly isBalance?: boolean;
+}
+
+const mergedKinds: readonly number[] = [
+  ItemKind.readBook,
+  ItemKind.readSettings,
+  ItemKind.listNames,
+];
+
+/** For a reader that knows the field `shared` of charts and settings. */
+export function withSharedFlag(query: Query): Query {
+  if (!mergedKinds.includes(query.kind)) return query;
+  return { ...query, flags: (query.flags ?? 0) | QueryFlag.shared };
 }
 
 export function writeQuery(writer: WordWriter, query: Query): void {
@@ -125,4 +149,12 @@ export function writeSettings(
 export function writeLock(writer: WordWriter, day: number, reopens: boolean): void {
   writer.word(day);
   writer.word(reopens ? 1 : 0);
+}
+
+/** The rows that a count of so many accounts needs as its room: one for each sum that it may add, and one for itself. */
+export const countRows = (accounts: number): number => bookLimits.sharedDepths * accounts + 1;
+
+/** The result is one word: 1 if the count is complete, or else 0. */
+export function writeCount(writer: WordWriter, accounts: number): void {
+  writer.word(accounts);
 }

@@ -6,6 +6,7 @@
  */
 import { sideOf } from "./account-types.ts";
 import type { Chart, Rule, Settings } from "./chart.ts";
+import { SharedRules } from "./shared.ts";
 import type { Side } from "./values.ts";
 
 interface Pattern {
@@ -55,6 +56,7 @@ function covers(wide: readonly string[], narrow: readonly string[]): boolean {
 export class Rules {
   /** Entries name a currency by its position here. */
   readonly currencies: readonly string[];
+  readonly shared: SharedRules;
   private readonly patterns: readonly Pattern[];
   /** The names above those of the chart. */
   private groups: ReadonlySet<string> | null = null;
@@ -71,6 +73,7 @@ export class Rules {
     readonly inForce = chart.accounts,
   ) {
     this.currencies = Object.keys(chart.currencies);
+    this.shared = new SharedRules(chart.shared);
     this.patterns = Object.entries(inForce)
       .filter(([text]) => text.includes("*"))
       .map(patternOf)
@@ -83,10 +86,13 @@ export class Rules {
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
   }
 
-  /** A name that only groups accounts has no settings, except that it can freeze them. */
+  /** A name that only groups accounts has no settings, except that it can freeze them, and limit their sum. */
   allowsSettings(name: string, settings: Settings): boolean {
+    if (settings.shared !== undefined && this.shared.sideOf(name) === null) return false;
     if (this.of(name) !== null) return true;
-    return Object.keys(settings).join() === "frozenBelow" && this.hasBranch(name);
+    const fields = Object.keys(settings);
+    const areOfGroup = fields.every((field) => field === "frozenBelow" || field === "shared");
+    return fields.length > 0 && areOfGroup && this.hasBranch(name);
   }
 
   /** Whether the name or one below it has a rule. */
@@ -116,7 +122,7 @@ export class Rules {
 
   /** Whether the side of the name depends on which of its accounts is used first. */
   isMixed(name: string): boolean {
-    return this.of(name) === null && this.hasBothSides(name);
+    return this.of(name) === null && this.hasBothSides(name) && this.shared.sideOf(name) === null;
   }
 
   /** The longest beginning of the name that the chart spells out, and at least its first part. */
@@ -156,7 +162,7 @@ export class Rules {
       if (old === undefined) continue;
       return `${text} must have the type ${old.rule.type}, which ${old.text} has given to such names`;
     }
-    return null;
+    return this.shared.conflict(next.shared);
   }
 
   /** The other patterns that match all names of this name or pattern, the most exact first. */

@@ -1,7 +1,10 @@
-/** Compares the maintained totals of groups with their accounts, in the checkpoint of a file at rest. */
-import { Disk } from "../../ledger/books/disk.ts";
+/** Compares the maintained totals of groups and the sums of shared limits with their accounts, in the checkpoint of a file at rest. */
+import { BookAccounts } from "../../ledger/books/book-accounts.ts";
+import { Disk, type Work } from "../../ledger/books/disk.ts";
 import { defaultReadBudgets } from "../../ledger/books/read-budgets.ts";
+import { type SumsReport, VerifySums } from "../../ledger/books/shared/verify.ts";
 import { type TotalsReport, verifyTotals } from "../../ledger/books/totals/verify.ts";
+import { Recycler } from "../../ledger/indexes/recycler.ts";
 import { allocateOnHeap } from "../../ledger/indexes/slabs.ts";
 import { LedgerState } from "../../ledger/ledger-state.ts";
 import { rootSettings } from "../../storage/checkpoint/root.ts";
@@ -13,14 +16,22 @@ import { openEngine } from "./grid.ts";
 /** With a cache, pages are read only on demand. So a ledger's plain accounts take no memory. */
 const pageCache = { limitBytes: 0, memory: { allocateWords: allocateOnHeap, discard: () => {} } };
 
+export type SumsAndTotals = TotalsReport & { readonly shared: SumsReport };
+
+function* verify(disk: Disk): Work<SumsAndTotals> {
+  const totals = yield* verifyTotals(disk);
+  const accounts = new BookAccounts(disk, 0, new Recycler(allocateOnHeap), 0);
+  return { ...totals, shared: yield* new VerifySums(disk, accounts).run() };
+}
+
 /** For a grid that has passed its integrity check. Null if it has no totals, or a sentence if they cannot be read. */
 export async function checkTotals(
   file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
-): Promise<TotalsReport | string | null> {
+): Promise<SumsAndTotals | string | null> {
   if (!rootSettings(superblock.storageRoot)?.level.keepsTotals) return null;
-  let end: (result: TotalsReport | string) => void = () => {};
+  let end: (result: SumsAndTotals | string) => void = () => {};
   const onDamaged = (): void => end("a block that the totals of groups need cannot be read.");
   const engine = await openEngine(file, layout, superblock, { pageCache, onDamaged });
   if (typeof engine === "string") return engine;
@@ -36,7 +47,7 @@ export async function checkTotals(
       const step = work.next();
       if (step.done) end(step.value);
     };
-    const work = verifyTotals(new Disk(state, engine, engine.books, resume, defaultReadBudgets));
+    const work = verify(new Disk(state, engine, engine.books, resume, defaultReadBudgets));
     resume();
   });
 }

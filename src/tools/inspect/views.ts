@@ -9,10 +9,10 @@ import {
   formatTable,
 } from "../../formats/terminal/output.ts";
 import { memberText } from "../../formats/terminal/values.ts";
-import type { TotalsReport } from "../../ledger/books/totals/verify.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { releaseText } from "../../protocol/release.ts";
 import type { GridContent } from "../../server/at-rest/grid.ts";
+import type { SumsAndTotals } from "../../server/at-rest/totals.ts";
 import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
@@ -405,7 +405,7 @@ export function integrityView(
   grid: IntegrityReport,
   damaged: readonly Damage[],
   missing: readonly Damage[],
-  totals: TotalsReport | string | null = null,
+  totals: SumsAndTotals | string | null = null,
   doubt: string | null = null,
 ): View & { readonly intact: boolean } {
   const problems = isSyncing(superblock) ? [] : [...grid.problems, ...totalsProblems(totals)];
@@ -449,21 +449,31 @@ export function integrityView(
   };
 }
 
-function totalsFacts(totals: TotalsReport | string | null): [string, string][] {
+function totalsFacts(totals: SumsAndTotals | string | null): [string, string][] {
   if (totals === null || typeof totals === "string") return [];
-  const { complete, groups, accounts } = totals;
+  const { complete, groups, accounts, shared } = totals;
   const compared = `${formatCount(groups)} groups compared with their ${formatCount(accounts)} accounts`;
-  return [
+  const facts: [string, string][] = [
     ["totals", complete ? compared : "not compared; they were still being built at the checkpoint"],
   ];
+  if (shared.sums > 0)
+    facts.push(["shared limits", `${formatCount(shared.sums)} sums compared with their accounts`]);
+  return facts;
 }
 
-function totalsProblems(totals: TotalsReport | string | null): string[] {
+function totalsProblems(totals: SumsAndTotals | string | null): string[] {
   if (totals === null || typeof totals === "string") return totals === null ? [] : [totals];
-  return totals.wrong.map(
+  const bug = "this is a bug; keep a copy of the data file.";
+  const ofGroups = totals.wrong.map(
     ({ book, currency, prefix }) =>
-      `the totals of ${JSON.stringify(prefix)} (book ${book}, currency ${currency + 1}) differ from its accounts: this is a bug; keep a copy of the data file.`,
+      `the totals of ${JSON.stringify(prefix)} (book ${book}, currency ${currency + 1}) differ from its accounts: ${bug}`,
   );
+  const ofSums = totals.shared.wrong.map(({ book, branch }) =>
+    branch === ""
+      ? `the sum of a shared limit has amounts, but no accounts: ${bug}`
+      : `the sum of ${JSON.stringify(branch)} (book ${book}) differs from its accounts: ${bug}`,
+  );
+  return [...ofGroups, ...ofSums];
 }
 
 /** What damage means where no other replica can repair it. */

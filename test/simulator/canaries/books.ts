@@ -153,7 +153,7 @@ export const bookCanaries: readonly Canary[] = [
   ),
   bookCanary("force-spreads", "force passes all settings of all accounts of its entry", (books) => {
     const posts = books["posts"];
-    posts["rules"]["isForced"] = () => posts["draft"].entry.has(EntryFlag.forces);
+    posts["draft"].forces = () => posts["draft"].entry.has(EntryFlag.forces);
   }),
   bookCanary(
     "start-forgets-freezes",

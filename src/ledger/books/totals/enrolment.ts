@@ -9,7 +9,7 @@ import { assert } from "../../../core/assert.ts";
 import { u64WriteNumber, u128Copy } from "../../../core/u128.ts";
 import { bookLimits, recordHeadWords, recordLayout } from "../../../protocol/books/format.ts";
 import { textAt } from "../../../protocol/books/words.ts";
-import { bookAccountLayout } from "../book-accounts.ts";
+import { bookAccountLayout, isSumKey } from "../book-accounts.ts";
 import { none, type Work } from "../disk.ts";
 import { keyWords } from "../keys.ts";
 import type { BookParts } from "../parts.ts";
@@ -32,35 +32,44 @@ export class Enrolment {
   /** Enrols the next accounts, at most so many. */
   *run(countMax: number): Work {
     const { members } = this.groups;
-    const end = Math.min(this.parts.accounts.table.count, members.count + countMax);
-    while (members.count < end) {
-      const count = Math.min(chunkRecords, end - members.count);
-      yield* this.loadNames(members.count, count);
-      for (let item = 0; item < count; item += 1) this.enrol(item);
+    const { accounts } = this.parts;
+    const last = Math.min(accounts.table.count, members.count + countMax);
+    while (members.count < last) {
+      const end = Math.min(last, members.count + chunkRecords);
+      yield* this.loadNames(members.count, end);
+      for (let item = 0; members.count < end; ) {
+        const row = members.append();
+        // The row of a sum has a member too, which nothing reads.
+        if (isSumKey(accounts.words(row), accounts.at(row))) continue;
+        this.enrol(row, item);
+        item += 1;
+      }
     }
   }
 
   /** An account's key leads to the first settings of its name, which have the name and the book. */
-  private *loadNames(first: number, count: number): Work {
+  private *loadNames(first: number, end: number): Work {
     const { keys, rows } = this;
     const { accounts, index, loaded, disk } = this.parts;
-    accounts.table.wantRange(first, first + count);
+    accounts.table.wantRange(first, end);
     yield* disk.bring();
-    for (let item = 0; item < count; item += 1) {
-      const words = accounts.words(first + item);
-      const at = accounts.at(first + item);
-      u128Copy(keys, item * keyWords, words, at);
-      keys[item * keyWords]! -= words[at + field.currency]!;
+    let count = 0;
+    for (let row = first; row < end; row += 1) {
+      const words = accounts.words(row);
+      const at = accounts.at(row);
+      if (isSumKey(words, at)) continue;
+      u128Copy(keys, count * keyWords, words, at);
+      keys[count * keyWords]! -= words[at + field.currency]!;
+      count += 1;
     }
     yield* index.findAll(keys, count, rows);
     assert(!rows.subarray(0, count).includes(none), "each account's name has settings");
     assert((yield* loaded.loadAll(rows, count, nameCells)) === count, "the names fit");
   }
 
-  private enrol(item: number): void {
+  private enrol(row: number, item: number): void {
     const { groups } = this;
     const { accounts, loaded, directory } = this.parts;
-    const row = groups.members.append();
     const book = loaded.word(recordLayout.word.book, item);
     const name = textAt(loaded.memory, loaded.at[item]! + recordHeadWords);
     const prefix = directory.numbered(book).rules.prefixOf(name);

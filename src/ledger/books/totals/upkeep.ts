@@ -53,7 +53,7 @@ export class Upkeep {
     return !groups.isComplete || rollups.last.postings < lastBorder(disk.books.postings.count);
   }
 
-  /** Runs a request that posts or an expiry step, and then does its share. */
+  /** Runs a request that writes or an expiry step, and then does its share. */
   *after(request: Work): Work {
     const { accounts, postings } = this.parts.disk.books;
     const accountsBefore = accounts.count;

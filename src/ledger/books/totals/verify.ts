@@ -7,7 +7,7 @@ import { u64CompareAt, u64ReadNumber } from "../../../core/u128.ts";
 import { dayMax } from "../../../protocol/books/format.ts";
 import { recordConstants } from "../../record-constants.ts";
 import { heldTotal, incomingTotal, Total } from "../amounts.ts";
-import { bookAccountLayout, bookAccountWords } from "../book-accounts.ts";
+import { bookAccountLayout, bookAccountWords, isSumKey } from "../book-accounts.ts";
 import type { Disk, Work } from "../disk.ts";
 import type { Group } from "./book-groups.ts";
 import { GroupSums, groupSum, type Sums } from "./group-sums.ts";
@@ -61,7 +61,7 @@ export function* verifyTotals(disk: Disk): Work<TotalsReport> {
         .every((word, index) => word === found.words[at + index]);
     if (!isRight) wrong.add(group);
   }
-  return { ...counts, complete: true, wrong: [...wrong] };
+  return { ...counts, accounts: found.count, complete: true, wrong: [...wrong] };
 }
 
 /** @param wrong - Receives the groups that have a member of another currency or type. */
@@ -70,7 +70,7 @@ function* sumAccounts(
   groups: Groups,
   all: readonly Group[],
   wrong: Set<Group>,
-): Work<Sums> {
+): Work<Sums & { count: number }> {
   const { state } = disk;
   const { accounts } = disk.books;
   const words = new Uint32Array(all.length * groupSum.words);
@@ -81,16 +81,20 @@ function* sumAccounts(
     const at = (row % slabRows) * bookAccountWords;
     return accounts.slabWords[Math.floor(row / slabRows)]!.subarray(at, at + bookAccountWords);
   };
+  let count = 0;
   for (let first = 0; first < accounts.count; first += chunkAccounts) {
     const end = Math.min(accounts.count, first + chunkAccounts);
     disk.store.release();
     accounts.wantRange(first, end);
     groups.members.wantRange(first, end);
     yield* disk.bring();
-    for (let row = first; row < end; row += 1)
-      state.accounts.want(u64ReadNumber(rowOf(row), field.plainRow));
+    const rows = Array.from({ length: end - first }, (_, index) => first + index).filter(
+      (row) => !isSumKey(rowOf(row), 0),
+    );
+    count += rows.length;
+    for (const row of rows) state.accounts.want(u64ReadNumber(rowOf(row), field.plainRow));
     yield* disk.bring();
-    for (let row = first; row < end; row += 1) {
+    for (const row of rows) {
       const account = rowOf(row);
       const group = all[groups.numberOf(row)]!;
       const type = account[field.type]!;
@@ -108,5 +112,5 @@ function* sumAccounts(
         copyWords(versions, 2 * group.number, account, field.version, 2);
     }
   }
-  return { words, versions };
+  return { words, versions, count };
 }

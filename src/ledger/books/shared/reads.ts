@@ -1,0 +1,77 @@
+/** What reads show of shared limits: the sums of a branch, and for earlier clients charts and settings without them. */
+import { withoutShared } from "../../../protocol/books/chart-notes.ts";
+import {
+  QueryFlag,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../../protocol/books/format.ts";
+import { branchSum } from "../../../protocol/books/items.ts";
+import { textAt, textWords } from "../../../protocol/books/words.ts";
+import type { Book } from "../directory.ts";
+import { none, type Work } from "../disk.ts";
+import { Domain, keyWords } from "../keys.ts";
+import type { Page } from "../page.ts";
+import type { BookParts } from "../parts.ts";
+import { sumRow, writeSumKey } from "./sums.ts";
+
+const head = recordLayout.word;
+
+/** Loads the sums of the name at this word of the request. Returns their rows, for each currency that has one. */
+export function* loadSums(parts: BookParts, book: Book, nameAt: number): Work<number[]> {
+  const { accounts, index, envelope } = parts;
+  const currencies = book.ledgers.length;
+  const keys = new Uint32Array(currencies * keyWords);
+  const nameKey = index.hash.of(book.number, Domain.name, envelope.memory, nameAt);
+  for (let currency = 0; currency < currencies; currency += 1)
+    writeSumKey(keys, currency * keyWords, nameKey, currency);
+  yield* accounts.load(keys, 0, currencies);
+  const rows: number[] = [];
+  for (let currency = 0; currency < currencies; currency += 1) {
+    const row = accounts.find(keys, currency * keyWords);
+    if (row !== none && accounts.words(row)[accounts.at(row) + sumRow.currency] === currency)
+      rows.push(row);
+  }
+  return rows;
+}
+
+/** `readSums`. All are on one page, whatever its limit. */
+export function* writeSums(parts: BookParts, page: Page, book: Book): Work {
+  const { accounts, reply, envelope, room } = parts;
+  if (book.rules.shared.sideOf(textAt(envelope.memory, page.textAt)) === null) return;
+  const rows = yield* loadSums(parts, book, page.textAt);
+  room.spend(book.ledgers.length);
+  for (const row of rows) {
+    reply.word(accounts.words(row)[accounts.at(row) + sumRow.currency]!);
+    reply.copy(accounts.words(row), accounts.at(row) + sumRow.version, branchSum.words - 1);
+  }
+  page.count = rows.length;
+}
+
+/** Writes a loaded chart or settings for a reader that may merge them, and would refuse a field that it does not know. */
+export function writeForMerging(
+  { loaded, reply }: BookParts,
+  page: Page,
+  book: Book,
+  item = 0,
+): void {
+  const { words } = loaded.memory;
+  const at = loaded.at[item]!;
+  const end = at + words[at + head.words]!;
+  const contentAt = at + recordHeadWords;
+  const hasName = words[at + head.kind] === RecordKind.settings;
+  const jsonAt = contentAt + (hasName ? textWords(words, contentAt) : 0);
+  const hides = (page.flags & QueryFlag.shared) === 0 && !book.rules.shared.isEmpty;
+  const json = hides ? withoutShared(textAt(loaded.memory, jsonAt)) : null;
+  if (json === null) {
+    reply.copy(words, at, end - at);
+    return;
+  }
+  const to = reply.at;
+  const restAt = jsonAt + textWords(words, jsonAt);
+  reply.copy(words, at, jsonAt - at);
+  reply.text(json);
+  reply.set(to + head.contentWords, reply.at - to - recordHeadWords);
+  reply.copy(words, restAt, end - restAt);
+  reply.set(to + head.words, reply.at - to);
+}
