@@ -49,7 +49,8 @@ export async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
 export async function watchedBooks(ledger: object) {
   const world = { ledger, sent: [] as number[] };
   const send: SendRequest = (request, onQueued) => {
-    world.sent.push(request.operation);
+    // Looks for traps come by the clock, and traps.test.ts counts them.
+    if (!request.scope?.book.startsWith("beside ")) world.sent.push(request.operation);
     return senderOf(world.ledger)!(request, onQueued);
   };
   const { levelSeen } = senderOf(ledger)!;

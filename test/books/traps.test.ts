@@ -1,6 +1,6 @@
 /** A valid call that does less than it seems to keeps its result, and warns once. Correct programs hear nothing. */
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { openBook } from "../../src/books/book.ts";
+import { channelOf, openBook } from "../../src/books/book.ts";
 import {
   type Books,
   type ChartPart,
@@ -309,6 +309,18 @@ test("ordinary entries and replays cause no look, and many doubts share one requ
   expect(world.aside).toBe(0);
   await expectWarning(books, null);
   expect(world.aside).toBe(1);
+});
+
+test("a look gives way to open calls, but not for ever", async () => {
+  const { books, world } = await open();
+  await books.post("trap", misspelt);
+  await channelOf(books).calls.during(async () => {
+    vi.advanceTimersByTime(5000);
+    await books.chart();
+    expect(world.aside).toBe(0);
+    await lookNow(books);
+    expect(warnings).toEqual([expect.stringMatching(onNothing)]);
+  });
 });
 
 test("a client stops looking when its budget is spent", async () => {

@@ -1,7 +1,7 @@
 /**
  * Warns about the traps of one open book (doubts.ts).
  *
- *     a call succeeds ─▶ its doubts wait ─▶ a timer, or `close` ─▶ one round of looks (aside.ts) ─▶ a warning
+ *     a call succeeds ─▶ its doubts wait ─▶ a quiet moment, or `close` ─▶ one round of looks (aside.ts) ─▶ a warning
  *
  * Invariants:
  * - No call waits for a look, or hears of its failure. An entry without doubts causes no read and no timer.
@@ -20,6 +20,8 @@ import { LimitedParents } from "./parent-limits.ts";
 
 /** The doubts of this long share their requests. */
 const gatherMs = 100;
+/** A round waits so many times more for a moment without calls. A busy service may never have one. */
+const deferralsMax = 50;
 /** For each code. A round takes as many as one request has reads. */
 const [waitingMax, roundMax] = [1024, 256];
 /** A client earns a millisecond with each that passes. So in the long run, it makes at most 100 reads a second. */
@@ -90,10 +92,15 @@ export class Watch {
     this.schedule();
   }
 
-  private schedule(): void {
+  private schedule(deferrals = 0): void {
     if (this.timer !== null || this.isClosed) return;
     if (![...this.waiting.values()].some((waiting) => waiting?.size)) return;
     this.timer = setTimeout(() => {
+      if (!this.channel.calls.isIdle && deferrals < deferralsMax) {
+        this.timer = null;
+        this.schedule(deferrals + 1);
+        return;
+      }
       this.running = this.round().then(() => {
         this.timer = null;
         this.schedule();
