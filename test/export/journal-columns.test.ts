@@ -100,6 +100,18 @@ test("a voucher that was not posted is left out with its continuation rows, and 
   expect(await bank()).toBe("5.00 EUR");
 });
 
+test("a DATEV batch is read below its title, with the sides and dates that it has", async () => {
+  const text =
+    '"EXTF";700;21;"Buchungsstapel";13;;20250101;4;20250901;20250930 / Umsatz;Kz;Konto;Gegenkonto;Belegdatum / ' +
+    "100,00;S;bank;sales;0109 / 30,00;H;bank;sales;1509";
+  await load(text, "amount=#1,side=#2,debit=#3,credit=#4", { year: "2025" });
+  expect((await all(books.entries())).map(({ date }) => date)).toEqual([
+    "2025-09-01",
+    "2025-09-15",
+  ]);
+  expect(await bank()).toBe("70.00 EUR");
+});
+
 test("the memo that the user names is not replaced", async () => {
   await load(withColumn("Narration,Memo", "a,x", "b,y"), "memo=Narration");
   expect((await all(books.entries())).map(({ memo }) => memo)).toEqual(["a", "b"]);
@@ -123,16 +135,14 @@ test("a voucher without a number whose date was corrected names its earlier entr
   await load(header + row("2025-01-05", 5, "Rent") + row("2025-01-06", 6, "Sale") + kept);
   const [rent, sale] = await all(books.entries());
   const naming = (key: string) => ({
-    code: "similar",
+    code: "changed",
     message: expect.stringContaining(`reverse ${key} --date=2025-01-0`),
   });
-  const noticesOf = async (rows: string) =>
-    (await load(header + rows, "", { dryRun: true })).notices;
-  expect(await noticesOf(row("2025-05-01", 5, "Rent"))).toEqual([
-    expect.objectContaining(naming(rent!.key)),
-  ]);
-  expect(await noticesOf(kept + row("2025-04-05", 5, "Rent"))).toMatchObject([naming(rent!.key)]);
-  expect(await noticesOf(row("2025-06-01", 7, "Sale"))).toEqual([]);
+  const problemsOf = async (rows: string) =>
+    (await load(header + rows, "", { dryRun: true })).problems;
+  for (const rows of [row("2025-05-01", 5, "Rent"), kept + row("2025-04-05", 5, "Rent")])
+    expect(await problemsOf(rows)).toMatchObject([naming(rent!.key)]);
+  expect(await problemsOf(row("2025-06-01", 7, "Sale"))).toEqual([]);
   const sales = row("2025-03-11", 7, "Sale") + row("2025-03-12", 8, "Sale");
   expect(await load(header + kept + sales, "", { dryRun: true })).toMatchObject({ problems: [] });
 
@@ -143,7 +153,7 @@ test("a voucher without a number whose date was corrected names its earlier entr
   ] as const) {
     expect(await load(header + kept + corrected), corrected).toMatchObject({
       booked: 0,
-      problems: [{ ...naming(key), code: "changed" }],
+      problems: [naming(key)],
     });
   }
   await books.post("back", { reverses: rent!.key, date: rent!.date });

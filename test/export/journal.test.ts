@@ -53,6 +53,8 @@ test("every spelling of a file has the same entries", async () => {
     [spelt("1. veljače 2024.", "29. veljače 2024.", "1234", "3,5")],
     [spelt("2024. február 1.", "2024. febr. 29.", "1234", "3,5"), { dateLanguage: "hu" }],
     [spelt("01/02", "29/02", "1234 dolar", "Dolar 3,5"), { year: "2024", words: ["USD=dolar"] }],
+    [spelt("0102", "2902", "1234", "3,5"), { year: "2024" }],
+    [spelt("102", "2902", "1234", "3,5"), { year: "2024" }],
     [spelt("Feb 1", "Feb 29", "1234", "3,5"), { year: "2023-12" }],
     [
       sample.replace(/^(?=\d)/gm, "Wn,").replace("date", "way,date"),
@@ -84,7 +86,11 @@ test("a file that has grown books its new rows, and one that was edited says so"
   const edited = header + wire.replace("1234", "1243");
   // With another key, a later version would book every file again.
   const key = "csv-9UTa7LSqYFjsoph542tL-1";
-  expect(await load(books, edited)).toMatchObject({ booked: 1, absent: [key] });
+  expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [key] });
+  expect(await load(books, edited, { bookSimilar: true })).toMatchObject({
+    booked: 1,
+    absent: [key],
+  });
   await books.post("correction", { reverses: key });
   expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [] });
 });
@@ -109,6 +115,12 @@ test("what is unclear is named, and nothing is booked", async () => {
     [date("2023-02-29"), "no valid date"],
     [date("3. listopada 2024."), "--date-language=hr for Croatian"],
     [date("17/02"), "--year=YYYY"],
+    [date("1702"), "no valid date", { year: "2024" }],
+    [spelt("0102", "2902", "1", "1"), "'0102' has no year"],
+    [spelt("0102", "0302", "1", "1"), "--date-order", { year: "2024" }],
+    [spelt("0124", "0224", "1", "1"), "a month and its year", { year: "2024" }],
+    [spelt("3012", "1501", "1", "1"), "may cross New Year", { year: "2024" }],
+    [`0102,bank,${bob},1,\n${header}2902,bank,${bob},1,`, "move the header", { year: "2024" }],
     ["date,account,amount\n17 Agustus 2024,,\n,bank,5\n,fees,-5", "--date-language=id"],
     ["date,account,amount\nOct 17,,\n,bank,5\n,fees,-5", "--year=YYYY"],
     [date("45323"), "count of days"],

@@ -1,4 +1,4 @@
-/** A file is never booked a second time because it is read in another way, and payments that recur are still booked. */
+/** A file is never booked a second time because it is read in another way, and the user decides about payments that recur. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
@@ -61,6 +61,7 @@ const rereads: [string, ImportOptions, string, ImportOptions, string][] = [
   ["3 lis 2025;5;a", { dateLanguage: "hr" }, "", { dateLanguage: "pl" }, "5.00"],
   ["01/03/2025;5;a|02/03/2025;5;a", mdy, "", dmy, "10.00"],
   ["01/03/2025;5;a|02/03/2025;6;b", mdy, `01/03/2025;5;a|02/03/2025;6;b${later}`, {}, "14.00"],
+  ["0103;5;a", { ...mdy, year: "2021" }, "", { ...dmy, year: "2025" }, "5.00"],
   ["25/03/14;5;a", dmy, "", { dateOrder: "ymd" }, "5.00"],
   ["17/10;5;a|18/10;6;b", { year: "2021" }, "", { year: "2025" }, "11.00"],
   ["2025-03-14;1.200;a", { decimalMark: "point" }, "", { decimalMark: "comma" }, "1200.00"],
@@ -117,33 +118,31 @@ test("a whole file is not booked again although its payment recurs", async () =>
   expect(await load(file, mdy)).toMatchObject({ booked: 0, problems: [{ line: 2 }, { line: 3 }] });
 });
 
-test.each<[string, string[], ImportOptions]>([
-  ["a monthly rent", ["02/01/2025;5;Rent|15/01/2025;1;a", "01/02/2025;5;Rent|15/02/2025;2;b"], dmy],
-  ["a weekly fee", ["03/02/2025;5;Fee", "17/02/2025;5;Fee", "02/03/2025;5;Fee"], dmy],
-  ["a growing file", ["02/01/2025;5;Rent", "02/01/2025;5;Rent|01/02/2025;5;Rent"], dmy],
-  [
-    "a Polish rent",
-    ["3 paź 2025;5;Rent|4 paź 2025;1;a", "3 lis 2025;5;Rent|4 lis 2025;2;b"],
-    { dateLanguage: "pl" },
-  ],
-  ["an English rent", ["3 Jun 2025;5;Rent", "3 Jan 2025;5;Rent"], {}],
-  [
-    "sales of one day",
-    ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale"],
-    {},
-  ],
-  ...[{}, { words: ["INR=x"] }].map((words): [string, string[], ImportOptions] => [
-    "a sale that no other reading gives",
-    ["2025-03-14;100.00;Sale|2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale|2025-03-14;10;Sale"],
-    { decimalMark: "point", ...words },
-  ]),
-  ["a sale in rupees", ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale"], {}],
-  ["February after March", ["02/03/2025;5;Fee", "03/02/2025;5;Fee|17/02/2025;5;Fee"], dmy],
-  [
-    "a monthly fee of February after March",
-    [`02/03/2025;5;Fee${later}`, "03/02/2025;5;Fee|20/02/2025;2;f"],
-    {},
-  ],
-])("%s is booked", async (_, files, options) => {
-  for (const file of files) expect(await load(file, options), file).toMatchObject({ problems: [] });
+test("a file that grows by a payment that recurs is booked", async () => {
+  await load("02/01/2025;5;Rent", dmy);
+  expect(await load("02/01/2025;5;Rent|01/02/2025;5;Rent", dmy)).toMatchObject({ booked: 1 });
 });
+
+const point = { decimalMark: "point" } as const;
+
+test.each<[string, string, ImportOptions, boolean]>([
+  ["02/01/2025;5;Rent|15/01/2025;1;a", "01/02/2025;5;Rent|15/02/2025;2;b", dmy, true],
+  ["3 paź 2025;5;Rent", "3 lis 2025;5;Rent|4 lis 2025;2;b", { dateLanguage: "pl" }, true],
+  [`02/03/2025;5;Fee${later}`, "03/02/2025;5;Fee|20/02/2025;2;f", {}, true],
+  ["03/02/2025;5;Fee", "17/02/2025;5;Fee", dmy, false],
+  ["3 Jun 2025;5;Rent", "3 Jan 2025;5;Rent", {}, false],
+  ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale", {}, false],
+  ["2025-03-14;100.00;Sale", "2025-03-14;1,000;Sale", point, false],
+  ["2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale", { ...point, words: ["INR=x"] }, false],
+  ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale", {}, false],
+])(
+  "after %s, %s needs --book-similar, and is called another reading only if it could be one",
+  async (first, second, options, isReading) => {
+    await load(first, options);
+    const { booked, problems } = await load(second, options);
+    expect([booked, problems[0]!.message.includes("another reading")]).toEqual([0, isReading]);
+    expect(await load(second, { ...options, bookSimilar: true })).toMatchObject({
+      booked: second.split("|").length,
+    });
+  },
+);

@@ -262,7 +262,9 @@ test("a number finds its voucher in another month, but may begin again next year
   expect(await load(books, header + sale("2023-03-31", "A-7", 5))).toMatchObject({
     problems: [saying("'7' instead of 'A-7'")],
   });
-  expect(await load(books, header + sale("2023-03-31", "8", 5, "Next"))).toMatchObject({
+  const next = sale("2023-03-31", "8", 5, "Next");
+  expect(await load(books, header + next)).toMatchObject({ booked: 0 });
+  expect(await load(books, header + sale("2023-03-31", "7", 5) + next)).toMatchObject({
     booked: 2,
   });
   expect(await load(books, header + sale("2024-03-20", "7", 6))).toMatchObject({ booked: 2 });
@@ -309,11 +311,90 @@ test("a voucher whose reversal was reversed counts as booked", async () => {
   expect((await books.balance("sales", "USD")).posted).toBe("6.00 USD");
 });
 
-test("a monthly payment in overlapping files is no correction", async () => {
+test("a monthly payment is booked at once only if the file has its earlier ones", async () => {
   const books = await newBook();
   const [january, february, march] = [1, 2, 3].map((month) => sale(`2024-0${month}-28`, "", 5));
   await load(books, header + january + february);
-  expect(await load(books, header + february + march)).toMatchObject({ existing: 2, booked: 2 });
+  for (const rows of [march, february! + march])
+    expect(await load(books, header + rows)).toMatchObject({
+      booked: 0,
+      problems: [saying("--book-similar")],
+    });
+  expect(await load(books, header + january + february + march)).toMatchObject({ booked: 2 });
+});
+
+const pairHeader = "date,voucher,memo,debit,credit,amount\n";
+const pair = (date: string, number: string, amount: number, memo = "Sale", to = "bank") =>
+  `${date},${number},${memo},${to},sales,${amount}\n`;
+
+test.each([
+  ["one account", header, sale],
+  ["two accounts", pairHeader, pair],
+])("nothing new is booked while a file with %s in a row lacks an entry", async (_, head, row) => {
+  const books = await newBook();
+  const file = (to: string) =>
+    head + row("2024-03-01", "", 1, "A", to) + row("2024-03-09", "", 2, "B", to);
+  await load(books, file("bank") + row("2024-03-05", "", 3, "C"));
+  const keys = (await all(books.entries())).map(({ key }) => key);
+  expect(await load(books, file("till"))).toMatchObject({
+    booked: 0,
+    problems: [saying(keys[0]!), saying(keys[2]!)],
+  });
+  expect(await load(books, file("bank"))).toMatchObject({ problems: [], absent: [keys[1]] });
+  const unlike =
+    file("bank") + row("2024-03-06", "", 7, "D", "till") + row("2024-03-20", "9", 8, "E");
+  const lines = head === header ? "lines 6, 8" : "lines 4, 5";
+  expect(await load(books, unlike)).toMatchObject({
+    booked: 0,
+    problems: [{ message: expect.stringMatching(`${lines}.*reverse ${keys[1]}.*--book-similar`) }],
+  });
+  expect(await load(books, unlike, { bookSimilar: true })).toMatchObject({
+    problems: [],
+    entries: 2,
+  });
+  expect((await books.balance("sales", "USD")).posted).toBe("21.00 USD");
+});
+
+const seven = sale("2024-03-01", "7", 5);
+const [five, six] = [pair("2024-03-01", "7", 5), pair("2024-03-01", "7", 6)];
+
+test.each([
+  ["directly after it", header + seven + seven, "lines 2, 3 is repeated in lines 4, 5"],
+  ["twice", header + seven.repeat(3), "lines 2, 3 is repeated in lines 4, 5, 6, 7"],
+  ["sorted", header + seven.replace(/.*\n/g, "$&$&"), "lines 2, 4 is repeated in lines 3, 5"],
+  ["in hledger's columns", hledger + hledger.replace(/.*\n/, ""), "is repeated in lines 8, 10, 12"],
+  [
+    "in rows with two accounts",
+    pairHeader + (five + six).repeat(2),
+    "2, 3 is repeated in lines 4, 5",
+  ],
+])("a voucher with its own copy %s stops the import", async (_, content, text) => {
+  const books = await newBook();
+  expect(await load(books, content)).toMatchObject({
+    booked: 0,
+    problems: [
+      { code: "repeated", message: expect.stringMatching(`'7'.*${text};.*--book-similar`) },
+    ],
+  });
+  const { rows, booked } = await load(books, content, { bookSimilar: true });
+  expect(booked).toBe(rows);
+  expect(await load(books, content)).toMatchObject({ existing: rows, problems: [] });
+});
+
+test("a copy of a booked row stops the import", async () => {
+  const books = await newBook();
+  await load(books, pairHeader + five);
+  expect(await load(books, pairHeader + five + five)).toMatchObject({
+    problems: [{ line: 3, code: "repeated" }],
+  });
+});
+
+test.each([
+  ["beside another", header + seven + seven + sale("2024-03-01", "7", 6)],
+  ["beside another row with two accounts", pairHeader + five + five + six],
+  ["with their own memos", header + seven + sale("2024-03-01", "7", 5, "Second")],
+])("equal items of a voucher %s are no copy", async (_, content) => {
+  expect(await load(await newBook(), content)).toMatchObject({ problems: [] });
 });
 
 test("a word in the place of a number does not make two payments one", async () => {

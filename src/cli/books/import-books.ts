@@ -96,7 +96,7 @@ function* remarks(
   const unknown = columns.filter(({ role }) => role === "unknown").map(({ name }) => shown(name));
   if (unknown.length > 0) yield `left out the values in ${unknown.join(", ")}.`;
   // Each kind has its own list, so that many changed memos do not hide one reversal.
-  const kinds = [...new Set(notices.map(({ code }) => code))].filter((code) => code !== "similar");
+  const kinds = [...new Set(notices.map(({ code }) => code))];
   for (const list of [
     ...kinds.map((kind) => notices.filter(({ code }) => code === kind)),
     problems,
@@ -105,10 +105,6 @@ function* remarks(
       yield `'${path}', line ${line}: ${forCommand(message)}`;
     if (list.length > listedMax) yield `${moreText(list)}.`;
   }
-  // Payments that recur look the same, so they get only one line.
-  const [similar, ...more] = notices.filter(({ code }) => code === "similar");
-  if (similar !== undefined && problems.length === 0)
-    yield `'${path}', line ${similar.line}: ${similar.message}${more.length === 0 ? "" : ` --json lists ${formatCount(more.length)} more like it.`}`;
   if (absent.length > 0 && problems.length === 0)
     yield `the file lacks ${formatCount(absent.length)} of the entries imported earlier for its dates, such as ${absent[0]}; if you deleted or changed their rows, take them back with 'pacioli books reverse'.`;
 }
@@ -118,13 +114,14 @@ function refusal(result: ImportResult): CommandError {
   const { length } = problems;
   const what =
     layout === "two-accounts"
-      ? `refused ${rowsText(length, result)}`
+      ? `refused ${rowsText(new Set(problems.map(({ line }) => line)).size, result)}`
       : `found ${formatCount(length)} problem${length === 1 ? "" : "s"}`;
   const hint = problems.some(({ code }) => code === "unknown_account")
     ? " --write-chart=chart.json proposes the missing accounts."
     : "";
+  const areDoubts = problems.every(({ code }) => /^(?:changed|memo_changed|repeated)$/.test(code));
   return new CommandError(
-    `${what} and booked ${booked === 0 ? "nothing" : rowsText(booked, result)}; correct that and import the file again.${hint}`,
+    `${what} and booked ${booked === 0 ? "nothing" : rowsText(booked, result)}; correct that and import the file again${areDoubts ? ", or add --book-similar to book the rows anyway" : ""}.${hint}`,
   );
 }
 

@@ -12,7 +12,9 @@ export const importOptions = {
     help: "Import nothing, and write the currencies and accounts that the chart lacks to this new file",
     valueName: "FILE",
   }),
-  "book-similar": flag("Also import vouchers that look like corrections of imported entries"),
+  "book-similar": flag(
+    "Also import vouchers that may be copies, or corrections of imported entries",
+  ),
 } as const;
 
 export const importHelp = {

@@ -9,7 +9,7 @@ import type { UserError } from "../../core/user-error.ts";
 import { textOf } from "../tables/cells.ts";
 import { errorAt, type RawRow, shown, type Table } from "../tables/table.ts";
 import { delimiters } from "../tables/text-tables.ts";
-import type { DateRules } from "./file-dates.ts";
+import { compactDate, type DateRules } from "./file-dates.ts";
 import { plain, type Start } from "./find-start.ts";
 import type { Words } from "./words.ts";
 
@@ -83,11 +83,13 @@ export class ColumnFile<Role extends string> {
 
   /** The cells of the first rows that have a date. */
   get sample(): Start["sample"] {
-    const at = this.columns.findIndex(({ role }) => role === "date");
-    // Only its column tells the date `03.10` from an amount.
-    return this.start.sample.filter(
-      (cells) => cells.some(this.isDate) || /^\d\d?\.\d\d(?: |$)/.test(cells[at] ?? ""),
-    );
+    return this.start.sample.filter((cells) => cells.some(this.isDate) || this.hasDate(cells));
+  }
+
+  /** In the column of dates. Only that place tells the dates `03.10` and `0310` from amounts. */
+  hasDate(cells: readonly string[]): boolean {
+    const cell = cells[this.columns.findIndex(({ role }) => role === "date")] ?? "";
+    return this.isDate(cell) || /^\d\d?\.\d\d(?: |$)/.test(cell) || compactDate.test(cell);
   }
 
   get isDate(): Start["isDate"] {

@@ -25,7 +25,7 @@ export class WrittenDates {
 
   add(text: string): void {
     if (text === this.inOrder.at(-1)) return;
-    if (this.distinct.has(text) && /\d{4}|\d[-/.]\d+[-/.]\d/.test(text)) return;
+    if (this.distinct.has(text) && /.\d{4}|\d{4}.|\d[-/.]\d+[-/.]\d/.test(text)) return;
     this.distinct.add(text);
     this.inOrder.push(text);
   }
@@ -59,6 +59,16 @@ const isoDate = /^(?:19|20)\d\d-\d\d-\d\d(?:$|[T ]\d)/;
 /** `3.1` is none, because a spreadsheet makes that of `3.10`. */
 const dayAndMonth = /^(?!\d+\.\d$)(\d\d?)[-/.] ?(\d\d?)\.?$/;
 
+/** DATEV writes 1 September as `0109`, and a spreadsheet makes `109` of that. */
+export const compactDate = /^(\d\d?)(\d\d)$/;
+const separated = (text: string): string => text.replace(compactDate, "$1/$2");
+
+/** Among other dates, such a number is rather a year or an account. */
+function areCompact(written: readonly string[]): boolean {
+  const dates = new Set(written.filter((text) => /\d/.test(text)));
+  return 2 * [...dates].filter((text) => compactDate.test(text)).length > dates.size;
+}
+
 /** For `readDay`. A date without a year has a leap year for now. */
 interface Spelled {
   readonly text: string;
@@ -91,7 +101,8 @@ export function dateReader(
   rules: DateRules,
 ): (date: string) => Day {
   const zone = readZone(chart.zone);
-  const open = written.filter((text) => !isoDate.test(text));
+  const usual = areCompact(written) ? separated : String;
+  const open = written.filter((text) => !isoDate.test(text)).map(usual);
   const texts = [...new Set(open)];
   const spelling = new DateSpelling(rules.dateLanguage, texts);
   const fits = (text: string, dateOrder?: Order): boolean =>
@@ -160,7 +171,7 @@ export function dateReader(
     return lacksYear ? readDay(withYear(day.slice(5), orThrow(first)) + time, { zone }) : day;
   });
   return (date) => {
-    const day = read(date);
+    const day = read(usual(date));
     if (typeof day === "string") return day;
     const fault =
       day instanceof UnknownWords ? `${day.message}; ${spelling.adviceFor(date)}` : day.message;
@@ -185,7 +196,7 @@ export function* otherDaysOf(
     const id = text.replace(/\d\d?:\d\d(?::[\d.]+)?/, "");
     if (read === undefined || seen.has(id)) continue;
     seen.add(id);
-    for (const date of spelling.allReadings(text)) {
+    for (const date of spelling.allReadings(separated(text))) {
       const whole = inLeapYear(date);
       for (const dateOrder of ["dmy", "mdy", "ymd"] as const) {
         const day = attempt(() => readDay(whole, { zone, dateOrder }));

@@ -36,6 +36,8 @@ const columnsMax = 1000;
 const sampleMax = 300;
 /** Lines. */
 const recordMax = 10;
+/** The first line of a DATEV batch. It has whole dates, unlike the rows, so it would be taken for the only row. */
+const datevTitle = /^"?(?:EXTF|DTVF)"?[;,\t]"?\d{3}\b.*/;
 
 /** Programs differ in the spaces, line ends and accents that they save. */
 export const plain = (text: string): string => text.replace(/\s+/g, " ").trim().normalize();
@@ -127,7 +129,7 @@ function headerAbove(lines: readonly Line[], isDate: IsDate): Line | undefined {
 
 /** Undefined if the text has neither a header nor a row with a date. */
 export function findStart(head: string, judge: Judge, isOtherDate: IsDate): Start | undefined {
-  const texts = head.split(lineEnd);
+  const texts = head.replace(datevTitle, "").split(lineEnd);
   const splits = delimiters
     .filter((delimiter) => head.includes(delimiter))
     .map((delimiter) => {

@@ -143,12 +143,9 @@ function assignRoles<Role extends string>(
 
 /** Sorting a sheet moves its header down. */
 function refuseRowsAbove(file: ColumnFile<string>, { titles, line }: Start): void {
-  const date = file.column("date");
   const figures = file.columns.filter(({ role }) => /^(?:amount|debit|credit)$/.test(role ?? ""));
   const row = titles.find(
-    ({ cells }) =>
-      file.isDate(cells[date?.at ?? -1] ?? "") &&
-      figures.some(({ at }) => isFigureLike(cells[at] ?? "")),
+    ({ cells }) => file.hasDate(cells) && figures.some(({ at }) => isFigureLike(cells[at] ?? "")),
   );
   if (row === undefined) return;
   throw file.errorAt(

@@ -1,43 +1,72 @@
 /**
- * Finds numbered vouchers that a file has twice, as when overlapping exports were pasted together. Both copies balance,
- * so no other check would notice them.
+ * Finds vouchers that consist of their own copy, as when overlapping exports were pasted together. Both copies balance,
+ * so no other check would notice them. The order of the rows does not count, because the file may have been sorted.
  */
-import { shown } from "../../formats/tables/table.ts";
 import type { JournalFile } from "./journal-file.ts";
-import { isNumber, type Problem, postingsOf, type Voucher } from "./voucher.ts";
+import type { Posting } from "./posting.ts";
+import {
+  append,
+  isNumber,
+  labelOf,
+  linesText,
+  type Problem,
+  placeOf,
+  postingsOf,
+  type Voucher,
+} from "./voucher.ts";
 
-/** The line at which a copy begins. */
-function copyIn(voucher: Voucher): number | undefined {
-  // With continuation rows, a copy is a voucher of its own, and its key counts it.
-  if (!voucher.key.endsWith("-1")) return voucher.line;
-  if (voucher.rows < 4) return undefined;
-  const postings = postingsOf(voucher);
-  let sum = 0n;
-  for (const [size, { line, units }] of postings.entries()) {
-    // Adjacent equal rows are equal items of one voucher.
-    if (size > 0 && sum === 0n && line > postings[size - 1]!.line + 1) {
-      const repeats = postings.every((each, at) => {
-        const first = postings[at % size]!;
-        return (
-          each.account === first.account && each.units === first.units && each.memo === first.memo
-        );
-      });
-      if (repeats) return line;
-    }
-    sum += units;
-  }
-  return undefined;
+const divisorOf = (a: number, b: number): number => (b === 0 ? a : divisorOf(b, a % b));
+
+/** If all items occur twice, or all three times and so on, those that repeat the others. */
+function repeatsAmong<Item>(items: readonly Item[], idOf: (item: Item) => string): Set<Item> {
+  const lists = new Map<string, Item[]>();
+  for (const item of items) append(lists, idOf(item), item);
+  const times = [...lists.values()].reduce((divisor, { length }) => divisorOf(divisor, length), 0);
+  return new Set([...lists.values()].flatMap((list) => list.slice(list.length / times)));
+}
+
+const postingId = ({ account, units, memo }: Posting): string =>
+  [account.name, account.currency.code, units, memo].join("\n");
+const hashOf = ({ key }: Voucher): string => key.slice(0, key.lastIndexOf("-"));
+const rowId = (row: Voucher): string =>
+  [hashOf(row), postingsOf(row)[0]!.memo, row.details.comment, ...row.details.tags].join("\n");
+
+function problemOf(voucher: Voucher, all: Posting[], copies: Set<Posting>, line: number): Problem {
+  const originals = all.filter((posting) => !copies.has(posting));
+  const lines = all.filter((posting) => copies.has(posting)).map((posting) => posting.line);
+  const message = `${placeOf(voucher, originals)} is repeated in ${linesText(lines)}; delete the copy, or add --book-similar to book both.`;
+  return { line, code: "repeated", message };
 }
 
 /** @param vouchers - They have keys. */
-export function* copiesIn(file: JournalFile, vouchers: readonly Voucher[]): Generator<Problem> {
-  // In these files, a number is not what makes a voucher.
-  if (file.isPaired || file.by.group || file.by.key) return;
+export function* copiesIn(
+  { isPaired }: JournalFile,
+  vouchers: readonly Voucher[],
+  booked: ReadonlySet<Voucher>,
+): Generator<Problem> {
+  // With continuation rows or two accounts in a row, a copy is a voucher of its own, and its key counts it.
+  const idOf = (voucher: Voucher): string => {
+    const { journal, number } = voucher.details;
+    return isPaired ? voucher.date + labelOf({ journal, voucher: number }) : hashOf(voucher);
+  };
+  const groups = new Map<string, Voucher[]>();
   for (const voucher of vouchers) {
-    const { number } = voucher.details;
-    const line = isNumber(number) ? copyIn(voucher) : undefined;
-    if (line === undefined) continue;
-    const message = `the file has voucher ${shown(number)} of ${voucher.date} a second time; delete the copy, or add --book-similar to book both.`;
-    yield { line, code: "repeated", message };
+    if (booked.has(voucher)) continue;
+    if (isNumber(voucher.details.number) && !voucher.key.endsWith("-1")) {
+      groups.set(idOf(voucher), []);
+    } else if (voucher.rows >= 4) {
+      const postings = postingsOf(voucher);
+      const copies = repeatsAmong(postings, postingId);
+      const first = postings.find((posting) => copies.has(posting));
+      if (first !== undefined) yield problemOf(voucher, postings, copies, first.line);
+    }
+  }
+  for (const voucher of groups.size === 0 ? [] : vouchers) groups.get(idOf(voucher))?.push(voucher);
+  for (const group of groups.values()) {
+    const copies = repeatsAmong(group, isPaired ? rowId : hashOf);
+    const first = group.find((voucher) => copies.has(voucher) && !booked.has(voucher));
+    if (first === undefined || first.last === null) continue;
+    const repeated = new Set([...copies].flatMap(postingsOf));
+    yield problemOf(first, group.flatMap(postingsOf), repeated, first.line);
   }
 }

@@ -2,7 +2,7 @@
  * Books a journal's CSV file: one entry for each voucher, by date and then in the file's order. All vouchers are checked
  * before the first is booked, and a dry run is that check alone.
  *
- * The steps are read-journal.ts, earlier-imports.ts and rehearsal.ts. voucher.ts has the keys that make it safe to repeat.
+ * The steps are read-journal.ts, earlier-imports.ts, copies.ts and rehearsal.ts. voucher.ts has the keys that make it safe to repeat.
  */
 import type { Books } from "../../books/types.ts";
 import { ErrorCodes } from "../../core/request-error.ts";
@@ -28,7 +28,7 @@ export interface ImportOptions extends FileRules, ReadRules {
   /** Equal vouchers of different sources are different entries. It is the value of their tag `import`. Default "csv". */
   readonly source?: string | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Books vouchers that look like corrections of imported entries, or like copies. */
+  /** Books vouchers that may be corrections of imported entries, or copies. Otherwise they stop the import. */
   readonly bookSimilar?: boolean | undefined;
   /** `share` goes from 0 to 1 in each step. */
   readonly onProgress?: ((step: Step, share: number) => void) | undefined;
@@ -210,7 +210,9 @@ export async function importJournal(
     const { fresh, existing } = earlier;
     result.existing = existing;
     result.entries = fresh.length;
-    if (!options.bookSimilar) for (const copy of copiesIn(file, fresh)) result.problems.push(copy);
+    const refused = new Set(result.problems.map(({ line }) => line));
+    for (const copy of options.bookSimilar ? [] : copiesIn(file, journal.vouchers, earlier.booked))
+      if (!refused.has(copy.line)) result.problems.push(copy);
     await rehearse(books, maker, fresh, result, reporter(options, "checking"));
     if (!options.dryRun && result.problems.length === 0)
       await book(books, maker, fresh, result, reporter(options, "booking"));

@@ -4,14 +4,14 @@
  * with the same memo, number and accounts, on another day that its date could be, or with its decimal mark or its sides
  * elsewhere.
  *
- * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. `copiesAmong` tells the two apart.
+ * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. Only the user can tell the two apart.
  */
 import { createHash } from "node:crypto";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
 import type { Day } from "../../protocol/books/values.ts";
 import { differences, type Facts, factsOf } from "./likeness.ts";
 import type { Standing } from "./standing.ts";
-import { type EntryMaker, type ImportedEntry, labelOf, type Voucher } from "./voucher.ts";
+import { append, type EntryMaker, type ImportedEntry, labelOf, type Voucher } from "./voucher.ts";
 
 /** What the text of a file leaves open. */
 export interface Doubts {
@@ -23,7 +23,7 @@ export interface Doubts {
   readonly hasOpenSides: boolean;
 }
 
-/** The imported entries that no voucher of the file accounts for. */
+/** The unreversed imported entries that no voucher of the file accounts for. */
 export interface Unclaimed {
   /** The dates of the first and the last imported entry. */
   readonly from: Day;
@@ -38,10 +38,6 @@ export interface Twin {
   readonly toReverse: string | undefined;
   /** See `differences`. */
   readonly difference: string;
-  readonly isReversed: boolean;
-  readonly id: number;
-  /** Chance hardly explains it: it has another decimal mark, or lies whole months ahead of its voucher. */
-  readonly isSure: boolean;
 }
 
 /** What every reading of a row has in common. It is a number, because a million may be in memory. */
@@ -56,11 +52,6 @@ function idOf({ memo = "", tags = {}, lines }: ImportedEntry): number {
 
 const sizeOf = ({ figures }: Facts): number => Math.max(...figures.split(",").map(Number));
 
-function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
-  if (lists.has(key)) lists.get(key)!.push(value);
-  else lists.set(key, [value]);
-}
-
 const monthOf = (day: Day): string => day.slice(0, 7);
 
 function lastDayOf(month: string): Day {
@@ -70,12 +61,12 @@ function lastDayOf(month: string): Day {
 
 export class OtherReadings {
   private readonly byDay = new Map<Day, Voucher[]>();
-  /** For each day that has been asked for, its vouchers that have no unreversed twin yet. */
+  /** For each day that has been asked for, its vouchers that have no twin yet. */
   private readonly indexes = new Map<Day, Map<number, Voucher[]>>();
 
   /** @param fresh - The vouchers that are not booked. */
   constructor(
-    private readonly fresh: readonly Voucher[],
+    fresh: readonly Voucher[],
     private readonly doubts: Doubts,
     private readonly maker: EntryMaker,
     private readonly book: Unclaimed,
@@ -95,33 +86,7 @@ export class OtherReadings {
         if (twin !== undefined) twins.push(twin);
       }
     }
-    return (await this.copiesAmong(twins)).filter(({ isReversed }) => !isReversed);
-  }
-
-  /**
-   * Chance makes a few twins among many other vouchers and entries. A misread file makes most of the new vouchers, or if
-   * it has grown since, several entries that are most of those in their months. Reversed twins count, so that reversing
-   * some hides no others.
-   */
-  private async copiesAmong(all: Twin[]): Promise<Twin[]> {
-    // Any payment that recurs may give a file of one day all its twins.
-    if (all.length >= this.fresh.length && this.byDay.size > 1) return all;
-    const keys = new Set(all.map(({ key }) => key));
-    const recurring = new Set<string>();
-    let neighbors = 0;
-    for (const month of new Set(all.map(({ date }) => monthOf(date)))) {
-      for await (const entry of this.book.between(`${month}-01`, lastDayOf(month))) {
-        if (keys.has(entry.key) || entry.state === "reversed") continue;
-        neighbors += 1;
-        // Its day and month cannot be exchanged, so it proves that an equal payment recurs within the month.
-        if (entry.date > `${month}-12`) recurring.add(month + idOf(entry));
-      }
-    }
-    const twins = all.filter(
-      ({ date, voucher, id }) => date === voucher.date || !recurring.has(monthOf(date) + id),
-    );
-    const isMost = twins.length > Math.min(this.fresh.length / 2, Math.max(1, neighbors));
-    return isMost || twins.some(({ isSure }) => isSure) ? twins : [];
+    return twins;
   }
 
   /** For each day on which a twin may be, the days of its vouchers. */
@@ -150,18 +115,15 @@ export class OtherReadings {
   private twinOf(entry: Standing, days: readonly Day[]): Twin | undefined {
     if (days.length === 0) return undefined;
     const { key, date, toReverse } = entry;
-    const [id, isReversed] = [idOf(entry), entry.state === "reversed"];
+    const id = idOf(entry);
     for (const day of days) {
       const equal = this.indexOf(day).get(id) ?? [];
       const voucher = equal.at(-1);
       if (voucher === undefined) continue;
       const [old, written] = [factsOf(entry), factsOf(this.maker.entryOf(voucher))];
       if (!this.mayMean(voucher, written, old)) continue;
-      if (!isReversed) equal.pop();
-      const isSure =
-        old.figures !== written.figures || (date > day && date.slice(8) === day.slice(8));
-      const difference = differences(old, written);
-      return { voucher, key, date, toReverse, difference, isReversed, id, isSure };
+      equal.pop();
+      return { voucher, key, date, toReverse, difference: differences(old, written) };
     }
     return undefined;
   }

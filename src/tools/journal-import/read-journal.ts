@@ -6,7 +6,6 @@
 
 import { dateReader, otherDaysOf, WrittenDates } from "../../formats/columns/file-dates.ts";
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
-import { shown } from "../../formats/tables/table.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
@@ -16,7 +15,7 @@ import type { Doubts } from "./other-readings.ts";
 import { pairUp } from "./pairing.ts";
 import type { FileCurrency, Posting } from "./posting.ts";
 import { RowAmounts } from "./row-amounts.ts";
-import { type Notice, type Problem, postingsOf, type Voucher } from "./voucher.ts";
+import { type Notice, type Problem, placeOf, postingsOf, type Voucher } from "./voucher.ts";
 
 export interface Journal {
   /** Without totals and notes. */
@@ -31,8 +30,6 @@ export interface Journal {
 export interface ReadRules extends ValueRules {
   readonly skipUnknownColumns?: boolean | undefined;
 }
-
-const linesListedMax = 12;
 
 async function group(
   file: JournalFile,
@@ -74,13 +71,6 @@ async function group(
     hasOpenSides: !file.words.isEmpty || file.by.side !== undefined,
   };
   return { grouping, doubts };
-}
-
-function placeOf({ details }: Voucher, postings: readonly Posting[]): string {
-  const lines = [...new Set(postings.map(({ line }) => line))];
-  const more = lines.length > linesListedMax ? ` and others up to ${lines.at(-1)}` : "";
-  const name = details.number === "" ? "the voucher" : `voucher ${shown(details.number)}`;
-  return `${name} in line${lines.length > 1 ? "s" : ""} ${lines.slice(0, linesListedMax).join(", ")}${more}`;
 }
 
 function imbalanceOf(postings: readonly Posting[]): string | null {

@@ -7,6 +7,7 @@
  */
 import { createHash } from "node:crypto";
 import type { PostRefusal } from "../../books/types.ts";
+import { shown } from "../../formats/tables/table.ts";
 import { tagsFault } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
@@ -61,7 +62,7 @@ export interface Problem {
 /** What the user should know, although it does not stop the import. */
 export interface Notice {
   readonly line: number;
-  readonly code: "reversed" | "text_changed" | "netted" | "skipped" | "similar";
+  readonly code: "reversed" | "text_changed" | "netted" | "skipped";
   /** A sentence. */
   readonly message: string;
 }
@@ -73,6 +74,26 @@ export function postingsOf({ last }: Voucher): Posting[] {
   const postings: Posting[] = [];
   for (let posting = last; posting !== null; posting = posting.before) postings.push(posting);
   return postings.reverse();
+}
+
+export function append<Key, Value>(lists: Map<Key, Value[]>, key: Key, value: Value): void {
+  if (lists.has(key)) lists.get(key)!.push(value);
+  else lists.set(key, [value]);
+}
+
+const linesListedMax = 12;
+
+/** Such as `lines 4, 5`. @param all - In ascending order. */
+export function linesText(all: readonly number[]): string {
+  const lines = [...new Set(all)];
+  const more = lines.length > linesListedMax ? ` and others up to ${lines.at(-1)}` : "";
+  return `line${lines.length > 1 ? "s" : ""} ${lines.slice(0, linesListedMax).join(", ")}${more}`;
+}
+
+/** Such as `voucher '7' in lines 4, 5`. */
+export function placeOf({ details }: Voucher, rows: readonly { line: number }[]): string {
+  const name = details.number === "" ? "the voucher" : `voucher ${shown(details.number)}`;
+  return `${name} in ${linesText(rows.map(({ line }) => line))}`;
 }
 
 /** `name:value` up to the next comma, as in hledger. An address such as `https://…` is no tag. */
