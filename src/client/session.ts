@@ -19,7 +19,7 @@
 import { assert } from "../core/assert.ts";
 import { copyWords } from "../core/copy-words.ts";
 import { levelOfWindows } from "../core/format-level.ts";
-import { headerSize } from "../core/limits.ts";
+import { headerSize, viewsMissedMax } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
@@ -388,13 +388,20 @@ export class Session implements LinkOwner {
           this.courier.passOver(link);
           break;
         }
-        if (words[frame.word.view]! < this.peers.view) break;
+        if (this.isOutdated(memory)) break;
         if (!u128Equal(words, evictionHeader.word.client, this.fields.client, 0)) break;
         if (this.adoptRelease(memory)) break;
         this.evict(bytes[evictionHeader.at.reason]!);
         break;
       default: // Nothing else is for clients.
     }
+  }
+
+  /** A view far behind is that of another restore, which will never answer a session that it lacks. */
+  private isOutdated({ bytes, words }: Memory): boolean {
+    const behind = this.peers.view - words[frame.word.view]!;
+    const isLost = bytes[evictionHeader.at.reason] === EvictionReason.noSession;
+    return behind > 0 && !(isLost && behind > viewsMissedMax);
   }
 
   /** The ledger was restored under a release without windows, which ignores their requests and so never evicts. */

@@ -64,6 +64,23 @@ test("a read that was sent is repeated, also where the view is lower now", async
   expect(sessions(replica)).toBe(2);
 });
 
+test.each([
+  ["an older view is ignored", 1000, 1],
+  ["another restore counts", 70_000, 2],
+])("an eviction from %s", async (_, view, count) => {
+  const replica = await start();
+  replica.view = view;
+  const client = connect([replica], { reconnect: true });
+  await inTime(client.lookupAccounts([1n]));
+  replica.view = 0;
+  replica.onRequest = (received) => {
+    replica.onRequest = (next) => next.reply();
+    received.evict(EvictionReason.noSession);
+  };
+  await inTime(client.lookupAccounts([1n]));
+  expect(sessions(replica)).toBe(count);
+});
+
 test("an evicted client takes no session until a call needs one", async () => {
   const { replica, client } = await aboutToEvict();
   await expect(inTime(client.createTransfers([transfer(1n)]))).rejects.toThrow("evicted");

@@ -207,6 +207,20 @@ test.each([
   for (const eviction of cluster.evictions) expect(eviction.view).toBeGreaterThan(view);
 });
 
+test.each([2000, 2 ** 21])(
+  "a client of another restore, %i views ahead, loses the session that both have",
+  (viewsAhead) => {
+    const { cluster, copy } = outlived(3, 2);
+    for (const node of cluster.nodes) restore(node, copy);
+    for (const node of cluster.nodes) node.start();
+    expect(cluster.until(() => cluster.primary !== null)).toBe(true);
+    const { client } = cluster;
+    client.view = cluster.primary!.replica.view + viewsAhead;
+    cluster.primary!.receive(client.request(Operation.lookupAccounts, lookUp), fromReplica);
+    expect(cluster.evictions).toMatchObject([{ reason: EvictionReason.noSession }]);
+  },
+);
+
 test("a client of one restore is evicted by another, whichever has the higher view", () => {
   const { cluster, copy, later } = outlived(3, 4);
   const restoreAll = (source: MemoryFileIo): void => {

@@ -72,13 +72,18 @@ const registerSize = headerSize + registerBodySize;
 /** @param request - A request whose frame and header rules hold (wire/frame-check.ts). */
 export function judgeAtPrimary(request: Message, context: RequestContext): number {
   const words = request.words;
-  const knowsNewerView = words[frame.word.view]! > context.view;
-  if (words[frame.word.view]! - context.view > viewsLostMax) return Verdict.drop;
+  const operation = request.bytes[requestHeader.at.operation]!;
+  const viewsAhead = words[frame.word.view]! - context.view;
+  const knowsNewerView = viewsAhead > 0;
+  const wasRestored = context.restoredOp > 0 || context.sessionsEndedOp > 0;
+  // It comes from another restore. Even if this one has its session, it may lack the session's requests.
+  if (wasRestored && viewsAhead > viewsMissedMax && operation !== Operation.register)
+    return sessionEnded;
+  if (viewsAhead > viewsLostMax) return Verdict.drop;
   const fault = evictionBeforeSession(request, context);
   if (fault !== 0) return Verdict.evict + fault;
 
   const clientAt = requestHeader.word.client;
-  const operation = request.bytes[requestHeader.at.operation]!;
   const slot = context.sessions.find(words, clientAt);
   if (slot === -1) {
     if (context.inFlight(words, clientAt)) return Verdict.drop;
@@ -86,8 +91,6 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
     // The session's number is that of the op which began it.
     const began = u64ReadNumber(words, requestHeader.word.session);
     const mayBeKnownElsewhere = knowsNewerView && context.replicaCount > 1;
-    const wasRestored = context.restoredOp > 0 || context.sessionsEndedOp > 0;
-    if (wasRestored && words[frame.word.view]! - context.view > viewsMissedMax) return sessionEnded;
     if (mayBeKnownElsewhere && began > context.commitMin) return Verdict.drop;
     return sessionEnded;
   }
