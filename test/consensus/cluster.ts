@@ -6,6 +6,7 @@
 
 import { type Connection, Peer } from "../../src/bus/connection.ts";
 import type { Message } from "../../src/bus/message-pool.ts";
+import type { Sender } from "../../src/bus/sender.ts";
 import type { LevelOptions } from "../../src/consensus/levels/level-options.ts";
 import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { type Replica, Status } from "../../src/consensus/replica.ts";
@@ -145,8 +146,10 @@ export class Node {
       superblock,
       createBus: () => ({
         sendToReplica: (to, message) => this.cluster.send(this.index, to, message),
-        sendToClient: (_words, _at, message) => this.cluster.onReply(message),
-        sendOn: () => false,
+        sendToClient: (words, at, message) =>
+          this.cluster.clients?.sendToClient(this.index, words[at]!, message) ??
+          this.cluster.onReply(message),
+        sendOn: (sender, message) => this.cluster.clients?.sendOn(sender, message) ?? false,
         relieve: () => {},
         ...(connected && {
           isClientConnected: (words: Uint32Array, at: number) => connected.has(words[at]!),
@@ -262,7 +265,15 @@ export interface ClusterOptions {
   readonly stopped?: boolean;
 }
 
+/** Connections of real clients, which a test has in place of the cluster's own client. */
+export interface ClientNetwork {
+  /** @param client - The lowest word of its id. */
+  sendToClient(from: number, client: number, message: Message): boolean;
+  sendOn(sender: Sender, message: Message): boolean;
+}
+
 export class Cluster {
+  clients: ClientNetwork | null = null;
   readonly nodes: readonly Node[];
   readonly time = new TestTime();
   readonly client = new TestClient(1);

@@ -1,0 +1,59 @@
+/** Bugs that the client has had, or nearly. Each replaces a method until the returned function is called. */
+import { Lane } from "../../../src/books/lane.ts";
+import { History } from "../../../src/client/history.ts";
+
+export interface Canary {
+  readonly what: string;
+  /** The rule of the checker that must object. */
+  readonly objection: RegExp;
+  /** The first seed that finds it, which is tried first. */
+  readonly likelySeed: number;
+  install(): () => void;
+}
+
+function replace<T extends object>(target: T, methods: object): () => void {
+  const originals = Object.keys(methods).map((name) => [name, target[name as keyof T]]);
+  Object.assign(target, methods);
+  return () => Object.assign(target, Object.fromEntries(originals));
+}
+
+const listForgetsEviction: Canary = {
+  what: "a list takes its own entry for one that was booked before",
+  objection: /^none:/,
+  likelySeed: 4,
+  install() {
+    const { answer } = Lane.prototype as unknown as { answer: Lane["answer"] };
+    return replace(Lane.prototype, {
+      answer(this: Lane, ...given: Parameters<Lane["answer"]>) {
+        const [waiters, , answered] = given;
+        for (const index of answered) waiters[index]!.eviction = null;
+        return answer.apply(this, given);
+      },
+    });
+  },
+};
+
+const electionIsRestore: Canary = {
+  what: "an election counts as a restore",
+  objection: /^sent read, write:/,
+  likelySeed: 1,
+  install: () =>
+    replace(History.prototype, {
+      isFarAhead(this: History, view: number) {
+        return this["view"] !== null && view > this["view"];
+      },
+    }),
+};
+
+const restoreGoesUnseen: Canary = {
+  what: "a restore goes unseen",
+  objection: /^(restore|amounts|balance):/,
+  likelySeed: 1,
+  install: () => replace(History.prototype, { onReply: () => {} }),
+};
+
+export const canaries: readonly Canary[] = [
+  listForgetsEviction,
+  electionIsRestore,
+  restoreGoesUnseen,
+];

@@ -1,0 +1,87 @@
+/**
+ * The invariants at the heads of the client's files, as far as they concern a state. They hold whenever no promise is
+ * left to run. They are here, and not methods, so that no application loads them. checker.ts has those about order.
+ */
+import type { Channel } from "../../../src/books/channel.ts";
+import type { Lane } from "../../../src/books/lane.ts";
+import { membersOf } from "../../../src/client/bundle.ts";
+import { isAwaited, isWrite, unblocked } from "../../../src/client/order.ts";
+import type { Queue } from "../../../src/client/queue.ts";
+import type { Session } from "../../../src/client/session.ts";
+import { assert } from "../../../src/core/assert.ts";
+import { lanesMax } from "../../../src/wire/window.ts";
+
+const rises = (numbers: readonly number[]): boolean =>
+  numbers.every((number, index) => index === 0 || numbers[index - 1]! <= number);
+
+export function checkQueue(queue: Queue): void {
+  const { session } = queue;
+  const [waiting, sent] = [queue["batches"], queue["sent"]];
+  assert(rises(waiting.map(({ turn }) => turn)), "batches wait in the order of their turns");
+  const newest = new Map(waiting.map((batch) => [batch.operation, batch]));
+  assert(newest.size === queue["newest"].size, "only operations that wait have a newest batch");
+  for (const [operation, batch] of newest)
+    assert(
+      queue["newest"].get(operation) === batch,
+      "the newest batch is the last of its operation",
+    );
+  const waitingCalls = waiting.flatMap(({ calls }) => calls);
+  const sentCalls = sent.flatMap(({ calls }) => calls);
+  assert(!waitingCalls.some(({ isSent }) => isSent), "a call that waits is not sent");
+  assert(waiting.every(isAwaited), "no batch waits for calls that have ended");
+  assert(
+    sentCalls.every(({ isSent }) => isSent),
+    "a call in flight is sent",
+  );
+  const open = [...waitingCalls, ...sentCalls].filter(({ settled }) => !settled);
+  assert(open.length === queue["open"], "each open call either waits or is in flight");
+  assert(
+    sent.every((request) => session.carries(request)),
+    "the session has each request in flight",
+  );
+  assert(queue["filling"] === 0, "no batch is being written");
+  if (queue["ready"] && sent.length === 0 && queue["bookLevel"].reached)
+    assert(waiting.length === 0 || queue["alarm"] !== null, "an idle session gets what waits");
+  for (const writes of [false, true]) {
+    const count = sent.filter((request) => isWrite(request) === writes).length;
+    assert(count <= (session.hasWindow ? lanesMax : 1), "the session has room for its requests");
+  }
+  if (session.hasWindow && queue["isStuck"][1]) {
+    const free = unblocked(waiting, sent.flatMap(membersOf), queue["readRule"]);
+    assert(sent.length > 0 || !free.some(isWrite), "writes are stuck only behind a request");
+  }
+  checkSession(session);
+}
+
+function checkSession(session: Session): void {
+  const { all, writes } = session["flights"];
+  assert(rises(all.map(({ number }) => number)), "flights are in the order of their numbers");
+  for (const [index, { after }] of all.entries())
+    assert(
+      after.every((earlier) => all.slice(0, index).includes(earlier)),
+      "a flight waits only for earlier ones",
+    );
+  for (const [index, { after }] of writes.entries())
+    assert(after[0] === writes[index - 1], "a write waits for the write before it");
+}
+
+export function checkChannel(channel: Channel): void {
+  for (const lane of [channel["writes"], channel["reads"], channel["probes"]]) checkLane(lane);
+  if (channel.calls.isIdle)
+    assert(!channel["writes"]["waiters"].some(({ ended }) => !ended), "only a call has a write");
+}
+
+function checkLane(lane: Lane): void {
+  const isOpen = ({ ended }: { ended: boolean }): boolean => !ended;
+  const waiting = lane["waiters"].slice(lane["first"]).filter(isOpen);
+  const flights = lane["flights"];
+  const all = [...waiting, ...flights.flatMap(({ waiters }) => waiters.filter(isOpen))];
+  assert(new Set(all).size === all.length, "an item is in one place");
+  assert(
+    waiting.every(({ flight }) => flight === null),
+    "an item that waits is in no request",
+  );
+  assert(waiting.length === 0 || lane.isBusy, "an idle lane has supplied its items");
+  assert(!flights.at(-1)?.hasEnded, "items wait outside the lane only for later requests");
+  assert(lane["skipped"] === null || lane.isBusy, "an idle lane keeps no turn");
+}
