@@ -4,6 +4,15 @@ import type { Money } from "../src/protocol/books/values.ts";
 /** Answers have exactly the currency's decimals. */
 export const unitsOf = (money: Money): bigint => BigInt(money.split(" ")[0]!.replace(".", ""));
 
+/** A limit for all currencies may have more decimals than this one. Then it allows no part of the smallest unit. */
+export function limitUnits(limit: string, decimals: number, bound: "min" | "max"): bigint {
+  const [whole, fraction = ""] = limit.split(".");
+  const units = BigInt(whole + fraction.padEnd(decimals, "0").slice(0, decimals));
+  if (!/[1-9]/.test(fraction.slice(decimals))) return units;
+  if (limit.startsWith("-")) return bound === "max" ? units - 1n : units;
+  return bound === "min" ? units + 1n : units;
+}
+
 export const currencyOf = (money: Money): string => money.split(" ")[1]!;
 
 export const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((a, b) => a + b, 0n);

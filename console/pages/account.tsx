@@ -1,6 +1,7 @@
 /** One name: an account with its statement, a group of accounts, or both. */
 import { useState } from "preact/hooks";
-import { unitsOf } from "../amounts.ts";
+import { limitIn } from "../../src/protocol/books/chart.ts";
+import { limitUnits, unitsOf } from "../amounts.ts";
 import type {
   Balance,
   Get,
@@ -156,11 +157,38 @@ function Settings({ book, account }: { book: Book; account: NamedAccount }) {
   ) : null;
 }
 
-/** The highest name above this one that has `frozenBelow`. The API shows no settings of a name without a rule. */
+/** Each limit stands beside the figure that it bounds. Both are the present ones, whatever the period. */
+function SharedLimit({ book, account }: { book: Book; account: NamedAccount }) {
+  const { shared, balances } = account;
+  const { posted = "0", available = "0", incoming = "0" } = balances?.[book.currency] ?? {};
+  const limit = (side: "min" | "max") => {
+    const amount = limitIn(shared?.[side], book.currency);
+    return amount === null ? "None" : book.figure(limitUnits(amount, book.decimals, side));
+  };
+  return (
+    <Card title={`Present shared limits in ${book.currency}`}>
+      <Facts
+        facts={{
+          Available: book.figure(unitsOf(available)),
+          "Shared minimum": limit("min"),
+          "Posted and incoming": book.figure(unitsOf(posted) + unitsOf(incoming)),
+          "Shared maximum": limit("max"),
+          "Counts as positive": `${capital(shared?.side ?? "")}s`,
+        }}
+      />
+    </Card>
+  );
+}
+
+/** The API shows no settings of any other name. */
+const hasSettings = ({ rules }: Book, name: string): boolean =>
+  rules.of(name) !== null || (rules.shared.sideOf(name) !== null && rules.hasBelow(name));
+
+/** The highest name above this one that has `frozenBelow`. */
 async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
   const above = await Promise.all(
     Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index))
-      .filter((each) => book.rules.of(each) !== null)
+      .filter((each) => hasSettings(book, each))
       .map((each) => get<NamedAccount>(book.path("accounts", each))),
   );
   return above.find(({ frozenBelow }) => frozenBelow)?.name;
@@ -173,7 +201,7 @@ export function Account({ book }: { book: Book }) {
   const about = useLoad(async (get) => {
     const [names, account, frozenBy] = await Promise.all([
       get<Page<NamedAccount>>(book.path("accounts"), { under: name, limit: 2 }),
-      rule && get<NamedAccount>(book.path("accounts", name)),
+      hasSettings(book, name) ? get<NamedAccount>(book.path("accounts", name)) : null,
       frozenAbove(get, book, name),
     ]);
     return {
@@ -258,6 +286,7 @@ export function Account({ book }: { book: Book }) {
               <Stat label="Incoming" unit={currency} figure={book.figure(incoming)} />
             )}
           </div>
+          {account?.shared && <SharedLimit book={book} account={account} />}
           {charted && history.value !== null && (
             <Card title={stepDays === 1 ? "Daily balance" : `Balance every ${stepDays} days`}>
               <div class="chart">
@@ -299,7 +328,11 @@ export function NameTable({ accounts }: { accounts: readonly Named[] }) {
         ["Account", ({ name = "" }) => accountLink(name)],
         ["Title", ({ title }) => title, "wide"],
         ["Tags", ({ tags }) => tagLinks(tags), "wide"],
-        ["Type", ({ type }) => capital(type ?? "group"), "tight"],
+        [
+          "Type",
+          ({ type, groupOnly }) => capital(groupOnly ? "group" : (type ?? "group")),
+          "tight",
+        ],
       ]}
       empty={<Empty title="No accounts" />}
     />

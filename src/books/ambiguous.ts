@@ -7,12 +7,12 @@
  *
  * Invariant: the table's type comes from `Books`, so a new method or optional field does not compile until it is decided.
  */
-import { isObject, type Rule, type Settings } from "../protocol/books/chart.ts";
+import { isObject, type Rule, type Settings, type SharedRule } from "../protocol/books/chart.ts";
 import { bookLimits } from "../protocol/books/format.ts";
 import type { Refused } from "../protocol/books/refused.ts";
 import type { Expectation, NewEntry, NewLine } from "../protocol/books/values.ts";
 import { wordsOf } from "./matchers.ts";
-import type { Books, ChartPart, PageOptions } from "./types.ts";
+import type { Books, ChartPart, PageOptions, SharedInForce } from "./types.ts";
 import { type Notice, Strictness } from "./warnings.ts";
 
 /** An argument, or an object in one. Nothing has checked it yet. */
@@ -103,6 +103,8 @@ type Table = { readonly [Method in keyof Books]: Decisions<LastOf<Parameters<Boo
   readonly "an expectation": Decisions<Expectation>;
   readonly "a chart": Decisions<ChartPart>;
   readonly "a rule": Decisions<Partial<Rule>>;
+  readonly "a shared rule": Decisions<Partial<SharedRule>>;
+  readonly "the shared limits": Decisions<SharedInForce>;
   readonly "the settings": Decisions<Settings>;
   readonly "a lock": Decisions<Parameters<Books["lock"]>[0]>;
 };
@@ -180,6 +182,8 @@ export const decisions: Table = {
     lockedThrough: isKept,
   },
   "a rule": { type: isDerived, min: isRemoval, max: isRemoval },
+  "a shared rule": { side: isDerived, min: isRemoval, max: isRemoval, counting: isAsOmitted },
+  "the shared limits": { side: isAsOmitted, min: isRemoval, max: isRemoval },
   "the settings": {
     min: isRemoval,
     max: isRemoval,

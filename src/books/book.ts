@@ -13,7 +13,7 @@ import { backUp } from "./backup.ts";
 import { balance, balanceFields } from "./balance.ts";
 import { balances } from "./balances.ts";
 import { CallLimits, hasLimits, plainOptions } from "./call-limits.ts";
-import { Channel, type ReadChannel, readSettings, type WriteChannel } from "./channel.ts";
+import { Channel, type ReadChannel, type WriteChannel } from "./channel.ts";
 import { completeEntries, findEntry } from "./entries.ts";
 import { bookEvents, eventFields } from "./events.ts";
 import { findAccounts, findEntries } from "./find.ts";
@@ -35,11 +35,11 @@ import {
   entryFilterFields,
   entrySource,
   listOf,
-  namedAccount,
   type OpenSource,
   readPage,
   recordSource,
 } from "./lists.ts";
+import { readAccount } from "./named-account.ts";
 import { generalLedgerFields, generalLedgerSource } from "./reports/general-ledger.ts";
 import { type Question, questionOf } from "./reports/question.ts";
 import { report, streamReport } from "./reports/report.ts";
@@ -213,7 +213,7 @@ function readsOver(channel: ReadChannel): Reads {
     entries: (filter) => list(filter, entryFilterFields, (copy) => entrySource(channel, copy)),
     findEntries: (search) => findEntries(channel, plainOptions(search)),
     findAccounts: (search) => findAccounts(channel, plainOptions(search)),
-    account: (name) => read(name, [], () => accountOf(channel, name)),
+    account: (name) => read(name, [], () => readAccount(channel, name)),
     accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
     balance: (account, currency, at) =>
       read(at, balanceFields, (copy) => balance(channel, account, currency, copy)),
@@ -247,12 +247,6 @@ async function entryOf(
   const entry = await findEntry(channel, keyOf("the key", key), periodOf(at).knownAt);
   if (entry !== undefined) await completeEntries(channel, [entry]);
   return entry;
-}
-
-async function accountOf(channel: ReadChannel, given: string): ReturnType<Books["account"]> {
-  const name = nameOf("the account", given);
-  const { settings } = await readSettings(channel, name);
-  return namedAccount(name, settings, channel.chart!.rules) ?? undefined;
 }
 
 async function locate(

@@ -1,12 +1,6 @@
 /** Lists of entries, names and records. Each page is a call of its own: see cursor.ts. */
 
-import {
-  isObject,
-  type Limit,
-  type LimitPart,
-  limitIn,
-  type Settings,
-} from "../protocol/books/chart.ts";
+import type { Settings } from "../protocol/books/chart.ts";
 import { readEntry, recordAt, skipRecord } from "../protocol/books/decode.ts";
 import { dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
 import type { Position, Query } from "../protocol/books/items.ts";
@@ -20,6 +14,7 @@ import { type Cursor, checkCursor, cursorText, listChanged, parseCursor } from "
 import { completeEntries, endIfDue } from "./entries.ts";
 import { checkFields, copyOf, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
+import { namedAccount } from "./named-account.ts";
 import { checkBranch, periodFields, periodOf } from "./totals.ts";
 import type {
   AccountFilter,
@@ -170,27 +165,6 @@ function skipListed(reader: WordReader): number {
   const at = skipRecord(reader);
   reader.word(0);
   return at;
-}
-
-function limitInForce(own: Limit | undefined, ofRule: LimitPart | undefined, rules: Rules): Limit {
-  const limit = own ?? ofRule ?? null;
-  if (!isObject(limit)) return limit;
-  const limits = rules.currencies.map((code) => [
-    code,
-    limitIn(own, code) ?? limitIn(ofRule, code),
-  ]);
-  return Object.fromEntries(limits.filter(([, amount]) => amount !== null));
-}
-
-export function namedAccount(name: string, settings: Settings, rules: Rules): NamedAccount | null {
-  const rule = rules.of(name);
-  if (rule === null) return null;
-  const account: NamedAccount = { name, type: rule.type, ...settings };
-  for (const side of ["min", "max"] as const) {
-    const limit = limitInForce(settings[side], rule[side], rules);
-    if (limit !== null) account[side] = limit;
-  }
-  return account;
 }
 
 export async function accountSource(

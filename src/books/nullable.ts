@@ -21,7 +21,7 @@ export interface NullableEntry<N extends Names = Names>
   tags?: Record<string, string | null> | null | undefined;
 }
 
-/** `Settings` in which `null` leaves a field or tag unset, except that it removes a `title`, `min` or `max`. */
+/** `Settings` in which `null` leaves a field or tag unset, except that it removes a `title`, `min`, `max` or `shared`. */
 export interface NullableSettings extends Nullable<Omit<Settings, "tags">> {
   tags?: NullableEntry["tags"];
 }

@@ -1,7 +1,13 @@
 /** The interface of the library. Every result is plain data that survives `JSON.stringify`. */
 
 import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Chart, LimitPart, Settings, SharedRule } from "../protocol/books/chart.ts";
+import type {
+  Chart,
+  LimitPart,
+  Settings,
+  SharedLimits,
+  SharedRule,
+} from "../protocol/books/chart.ts";
 import type { RefusalCode } from "../protocol/books/refused.ts";
 import type {
   AccountName,
@@ -101,10 +107,21 @@ export interface AccountFilter<N extends Names = Names> {
   tags?: Tags | undefined;
 }
 
+/** The limits that a branch shares: its own, or else the chart's. */
+export interface SharedInForce extends SharedLimits {
+  /** The side that counts as positive. Results always have it. */
+  side?: Side | undefined;
+}
+
 /** `min` and `max` are those in force: the name's own, or else the chart's. */
 export type NamedAccount<N extends Names = Names> = Settings & {
   name: AccountName<N>;
   type: AccountType;
+  /** A shared branch whose own name no line may use. Its `type` only tells the sign of its sum. */
+  groupOnly?: boolean;
+  shared?: SharedInForce | null | undefined;
+  /** Of a shared branch, only from `account`: its balance on the shared side, in each currency that it has used. */
+  balances?: Record<string, Balance<N>>;
 };
 
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
@@ -181,6 +198,10 @@ export interface Defined {
   unlimited: Unlimited[];
   /** In a dry run: up to 100 branches that would newly allow both sides, so that their guards and `upTo` need a `side`. */
   needSide?: string[];
+  /** The patterns in `shared` whose branches lose a limit. */
+  sharedRemoved?: string[];
+  /** The new patterns in `shared` that give a guard or `upTo` without `side` the other side than before. */
+  guardsTurned?: string[];
   /** The book's revision, if the given chart was ignored because its own is lower. */
   newerRevision?: number;
 }
@@ -303,6 +324,7 @@ export interface Books<N extends Names = Names> {
   /**
    * Creates the book from a whole chart, or merges a part into it. It changes no type and no number of decimals, and
    * removes only a limit that is given as `null`. It warns if a pattern drops the limit of a wider one without `null`.
+   * For a new pattern in `shared`, it first counts the existing accounts. If that is interrupted, repeat the call.
    */
   define(chart: NullableChart, options?: Nullable<WriteOptions>): Promise<Defined>;
   /** The chart as it was defined, without inherited limits, and the last locked day. Undefined until the book is defined. */
@@ -348,7 +370,7 @@ export interface Books<N extends Names = Names> {
   findEntries(search?: Nullable<EntrySearch<N> & CallOptions>): Scan<Entry<N>>;
   /** Scans the names that `accounts` lists. */
   findAccounts(search?: Nullable<AccountSearch<N> & CallOptions>): Scan<NamedAccount<N>>;
-  /** The type and settings of a name. Undefined if the chart does not allow the name. */
+  /** The type and settings of a name. Undefined if the chart allows it neither as an account nor as a shared branch. */
   account(
     name: GroupName<N>,
     options?: Nullable<CallOptions>,

@@ -45,7 +45,18 @@ const calls: Record<Exclude<Place, "openBooks" | "close" | "backup">, Call> = {
   "a chart": (books, given) => books.define(given),
   "a rule": (books, given: object) =>
     books.define({ accounts: { bank: { type: "asset", ...given } } }, { dryRun }),
-  "the settings": (books, given) => books.update(bob, given, { dryRun }),
+  "a shared rule": (books, given: object) =>
+    books
+      .define({ shared: { wallets: { side: "credit" } } })
+      .then(() => books.define({ shared: { wallets: given } })),
+  "the shared limits": (books, shared) =>
+    books
+      .define({ shared: { wallets: { side: "credit" } } })
+      .then(() => books.update("wallets", { shared })),
+  "the settings": (books, given) =>
+    books
+      .define({ shared: { [bob]: { side: "credit" } } })
+      .then(() => books.update(bob, given, { dryRun })),
   "a lock": (books, given: object) => books.lock({ through: "2020-01-01", ...given }),
   define: (books, given) => books.define({}, given),
   post: (books, given) => books.post(`${Object.keys(given)}`, { lines }, given).then(() => {}),

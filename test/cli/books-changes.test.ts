@@ -236,3 +236,34 @@ test("each action has a help page, with its own options and examples that it acc
     }
   }
 });
+
+test("a shared limit is defined, changed, and shown beside its balance", async () => {
+  const pockets = Array.from({ length: 300 }, (_, at) => line("bank", `${ada}:${at}`, 1));
+  await books.post("pockets", { lines: pockets });
+  const file = join(folder, "shared.json");
+  const define = (text: string, options = "") => {
+    writeFileSync(file, text);
+    return command(`define '${file}' ${options}`);
+  };
+  const declared = await define('{"shared": {"wallets:*": {"side": "credit", "max": "1000"}}}');
+  expect(declared).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/repeat the command/),
+  });
+  expect(await change(`update ${ada} --shared-min=0 --shared-max=500`)).toContain(
+    'shared.max: "1000" -> "500"',
+  );
+  await change(`update ${ada} --shared-max='600 USD' --unset=shared-min`);
+  expect((await command(`account ${ada}`)).stdout).toMatch(
+    /shared side: credit\n\n.*shared max\nJPY +500\nUSD +390.00 +30.00 +360.00 +0.00 +600\n$/,
+  );
+  const shown = JSON.parse((await command(`account ${ada} --json`)).stdout);
+  expect(shown).toEqual(await books.account(ada));
+  expect((await command("account wallets")).stderr).toContain("neither an account nor");
+  const { stdout } = await command("chart");
+  expect(JSON.parse(stdout)).toEqual(await books.chart());
+  expect((await define(stdout, "--dry-run")).stdout).toContain("would not change");
+  expect((await define('{"shared": {"wallets:*": {"max": null}}}', "--dry-run")).stderr).toContain(
+    "removes a limit from the branches of wallets:*",
+  );
+});

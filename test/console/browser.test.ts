@@ -254,6 +254,16 @@ test("parts of holds, force and frozen branches show", async () => {
   expect(await follow("wallets:cold")).toContain("Frozen with all below");
 });
 
+test("a branch shows its shared limit beside its balance, also if its name is no account", async () => {
+  await odd.define({
+    accounts: { "credit:*:card": { type: "asset" } },
+    shared: { "credit:*": { side: "debit", max: "1000" } },
+  });
+  expect(await open("account?book=odd&name=credit:acme&currency=USD")).toContain(
+    "Posted and incoming 0.00 Shared maximum 1,000.00",
+  );
+});
+
 nightlyTest("each figure of the reports leads to entries that add up to it", async () => {
   const figures = new Map<string, string>();
   for (const report of ["trial-balance", "balance-sheet", "income"]) {

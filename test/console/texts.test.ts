@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { typedAmount } from "../../console/amounts.ts";
+import { limitUnits, typedAmount } from "../../console/amounts.ts";
 import { spanText, usualPeriods } from "../../console/days.ts";
 
 test("an amount can be typed or pasted as statements print it", () => {
@@ -43,4 +43,9 @@ test("the usual quarters and years are fiscal", () => {
     ["This year", "2023-04-06", "2024-04-05"],
     ["Last year", "2022-04-06", "2023-04-05"],
   ]);
+});
+
+test("a limit with too many decimals rounds to the stricter side, as in the ledger", () => {
+  const both = (limit: string) => [limitUnits(limit, 1, "min"), limitUnits(limit, 1, "max")];
+  expect(["2", "2.55", "-0.05"].flatMap(both)).toEqual([20n, 20n, 26n, 25n, 0n, -1n]);
 });

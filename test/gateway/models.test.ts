@@ -43,7 +43,9 @@ async function check(
   const { port, direct } = await startBook();
   const { api, url } = await startNginx(port);
   const account = `${book}/accounts/${ada}`;
-  const settings = { title: "Ada", tags: { tier: "gold" }, max: "50" };
+  const shared = { "wallets:*": { side: "credit", max: "70" } };
+  await direct.put(`${book}/chart`, { shared });
+  const settings = { title: "Ada", tags: { tier: "gold" }, max: "50", shared: { max: "60" } };
   await direct.send("PATCH", account, settings);
   const folder = await generate(lang, (await api.get("/ledger/openapi.json")).body.components);
   await use(
@@ -60,7 +62,7 @@ async function check(
   const balance = (await direct.get(`${account}/balance?currency=USD`)).body;
   expect(balance).toMatchObject({ posted: "4.50 USD", incoming: "0.00 USD" });
   expect((await direct.get(account)).body).toMatchObject({ ...settings, frozen: true });
-  expect((await direct.get(`${book}/chart`)).body).toEqual(chart);
+  expect((await direct.get(`${book}/chart`)).body).toEqual({ ...chart, shared });
 }
 
 test("Go models post, capture and release, and their unset fields remove no limit", () =>

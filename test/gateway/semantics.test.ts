@@ -1,9 +1,11 @@
 /** What HTTP clients of other languages send and expect: their spellings, and RFC 9110. */
 import { once } from "node:events";
+import { Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import type { GatewayOptions } from "../../src/edges/gateway/gateway.ts";
+import { limits } from "../../src/edges/gateway/limits.ts";
 import { ada, bob, chart, line, openShop } from "../books/shop.ts";
 import { until } from "../support/processes/cluster.ts";
 import { putHead, startGateway } from "./http.ts";
@@ -365,4 +367,66 @@ test("with strict, an ambiguous null is refused unless its entry is booked", asy
     expect((await api.get(`${book}/${query}`)).outcome).toBe("400 malformed");
   expect((await api.get(`${book}/entries?account=null`)).body.code).toBe("unknown_account");
   expect((await api.get(`${book}/search/entries?text=&tags=%7B%7D`)).outcome).toBe("200");
+});
+
+const shared = { "wallets:*": { side: "credit", max: "1000" } } as const;
+
+test("a conditional PUT adds a shared limit, and its connection is not idle during the count", async () => {
+  const { api, books } = await shop();
+  const pockets = Array.from({ length: 900 }, (_, at) => line("bank", `${ada}:${at}`, 1));
+  await books.post("pockets", { lines: pockets });
+  const { headers } = await api.get(`${book}/chart`);
+  const timers = vi.spyOn(Socket.prototype, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
+  const defining = api.with({ "if-match": headers.etag! });
+  expect((await defining.put(`${book}/chart`, { shared })).status).toBe(204);
+  expect(timers.mock.calls.filter(([ms]) => ms === limits.idleMs).length).toBeGreaterThan(2);
+  expect((await api.get(`${book}/chart`)).body.shared).toEqual(shared);
+  const lifting = { shared: { "wallets:*": { max: null } } };
+  expect((await api.put(`${book}/chart?dryRun=true`, lifting)).body).toMatchObject({
+    changes: [{ field: "shared.max", to: null }],
+    sharedRemoved: ["wallets:*"],
+  });
+  const refused = await api.put(`${book}/entries/more`, { lines: pockets.slice(0, 1) });
+  expect(refused.body).toMatchObject({ code: "above_maximum", account: ada });
+});
+
+test("an entry renews a shared branch's ETag for reads, and fails no conditional PATCH", async () => {
+  const { api, books } = await shop();
+  await books.define({ shared });
+  const { body, headers } = await api.get(account);
+  expect(body).toMatchObject({ shared: { max: "1000" }, balances: { USD: { held: "0.00 USD" } } });
+  const reread = async () =>
+    (await api.with({ "if-none-match": headers.etag! }).get(account)).status;
+  expect(await reread()).toBe(304);
+  await books.post("order", { lines });
+  expect(await reread()).toBe(200);
+  const patch = async (sent: object) =>
+    (await api.with({ "if-match": headers.etag! }).send("PATCH", account, sent)).status;
+  expect(await patch({ ...body, shared: { ...body.shared, min: "5" } })).toBe(204);
+  expect(await patch(body)).toBe(412);
+  await books.define({ shared: { "wallets:*": { max: "2000" } } });
+  expect((await api.get(account)).body.shared).toEqual({ side: "credit", min: "5", max: "2000" });
+});
+
+test("a shared limit is merged, replaced and removed, but not by an encoder's unset fields", async () => {
+  const { api, books } = await shop();
+  await books.define({ shared });
+  const merging = api.with({ "content-type": "application/merge-patch+json" });
+  const after = async (sender: typeof api, patch: object) => {
+    expect((await sender.send("PATCH", account, patch)).status).toBe(204);
+    return (await books.account(ada))!.shared!.max;
+  };
+  expect(await after(api, { shared: { max: "500" } })).toBe("500");
+  for (const sender of [api, merging]) {
+    expect(await after(sender, nulls("name type title min max shared"))).toBe("500");
+    expect(await after(sender, { shared: nulls("side min max") })).toBe("500");
+  }
+  expect(await after(merging, { shared: { max: { USD: "7" } } })).toEqual({ USD: "7", JPY: "500" });
+  const removal = { shared: { max: { JPY: null } } };
+  expect((await api.send("PATCH", account, removal)).status).toBe(400);
+  expect(await after(merging, removal)).toEqual({ USD: "7", JPY: "1000" });
+  expect(await after(api, { shared: { max: null } })).toBe("1000");
+  await after(api, { shared: { max: "500" } });
+  expect(await after(api, { shared: null })).toBe("1000");
 });

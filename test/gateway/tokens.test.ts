@@ -228,3 +228,21 @@ nightlyTest("neither does one of the release before", async () => {
     () => old.log,
   );
 });
+
+test("only an administrator of the book changes a shared limit", async () => {
+  const { as } = await start();
+  await grant(identity("forcer", { books: { limited: "force" } }));
+  const root = "/v1/books/limited";
+  const shared = { "wallets:*": { side: "credit", max: "10" } };
+  await as("owner").put(`${root}/chart`, { ...chart, shared });
+  const changes = async (token: string) => [
+    (await as(token).put(`${root}/chart`, { shared: { "wallets:*": { max: "20" } } })).status,
+    (await as(token).put(`${root}/chart`, { shared: { wallets: { side: "credit" } } })).status,
+    (await as(token).send("PATCH", `${root}/accounts/${ada}`, { shared: { max: "30" } })).status,
+  ];
+  for (const token of ["reader", "forcer"]) {
+    expect(await changes(token)).toEqual([403, 403, 403]);
+    expect((await as(token).get(`${root}/accounts/${ada}`)).body.shared.max).toBe("10");
+  }
+  expect(await changes("owner")).toEqual([204, 204, 204]);
+});

@@ -13,6 +13,7 @@ import { type ReadChannel, readSettings } from "../channel.ts";
 import { none } from "../input.ts";
 import type { KnownChart } from "../known-chart.ts";
 import { namesSource } from "../lists.ts";
+import { sharedInForce } from "../named-account.ts";
 import type { Doubt } from "./doubts.ts";
 
 type Limits = Pick<Settings, "min" | "max">;
@@ -91,8 +92,11 @@ export async function limitOnParent(
   const { rules = stored } = planned;
   const rule: Rule | null = rules.of(name);
   if (rule === null) return null;
+  // Beside a shared limit, the name's own is meant for the account alone.
+  const shared = sharedInForce(name, own.shared, rules);
   const fields = limitFields.filter(
-    (field) => own[field] != null || isStatedFor(rules, name, below, field),
+    (field) =>
+      shared?.[field] == null && (own[field] != null || isStatedFor(rules, name, below, field)),
   );
   const limited = currencies.filter(({ code }) =>
     fields.some((field) => limitIn(own[field] ?? rule[field], code) !== null),
@@ -101,7 +105,11 @@ export async function limitOnParent(
   const query = { kind: ItemKind.listTotals, text: name, flags: QueryFlag.exact };
   const pages = limited.map(({ number }) => channel.read({ ...query, currency: number }));
   if ((await Promise.all(pages)).some(({ count }) => count > 0)) return null;
-  return `the ${fields.join(" and ")} of ${name} ${fields.length > 1 ? "bind" : "binds"} nothing, because that name has no postings, and its limits do not cover accounts below it such as ${below}; to limit their sum, declare the branch in the chart's \`shared\`, and move the limit there or to \`shared\` in update`;
+  const declare =
+    shared === null
+      ? "declare the branch in the chart's `shared`, and move the limit there"
+      : "move the limit to the chart's `shared`";
+  return `the ${fields.join(" and ")} of ${name} ${fields.length > 1 ? "bind" : "binds"} nothing, because that name has no postings, and its limits do not cover accounts below it such as ${below}; to limit their sum, ${declare} or to \`shared\` in update`;
 }
 
 /** For the accounts that exist already. Returns the first warning, or null. @param rules - They may be a dry run's. */

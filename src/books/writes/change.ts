@@ -8,10 +8,6 @@
 
 import {
   isObject,
-  type Limit,
-  type LimitPart,
-  limitIn,
-  type Rule,
   type Settings,
   type SharedLimits,
   settingsFault,
@@ -38,16 +34,17 @@ import {
 } from "../input.ts";
 import { contentOf } from "../lane.ts";
 import { trimLimits } from "../money.ts";
-import type { Books, NamedAccount, NullableSettings } from "../types.ts";
+import type { Books, NullableSettings } from "../types.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
 import { futureDate, levelTooLow } from "./refusals.ts";
+import { settingsIn } from "./shown-settings.ts";
 
 /** No settings ever have this version, and no lock this day. */
 const noVersion = 0xffff_ffff;
 const noDay = 0;
 
 /** `null` cannot remove these, so it leaves them as they are. */
-const unremovable = ["tags", "frozen", "frozenBelow", "name", "type"];
+const unremovable = ["tags", "frozen", "frozenBelow", "name", "type", "groupOnly"];
 
 type ChangeOptions = Parameters<Books["lock"]>[1];
 
@@ -74,45 +71,6 @@ export async function sendChange(
 const jsonOf = (settings: unknown): string =>
   canonicalJson("settings", settings, bookLimits.settingsBytes);
 
-/** Of what `account()` returned: the limit without the parts that it only shows for the chart. */
-function ownPart(
-  shown: Limit | undefined,
-  own: Limit | undefined,
-  ofRule: LimitPart | undefined,
-): Limit | undefined {
-  if (!isObject(shown)) return !own && shown === ofRule ? undefined : shown;
-  const kept = Object.entries(shown).filter(
-    ([code, amount]) => limitIn(own, code) !== null || amount !== limitIn(ofRule, code),
-  );
-  return kept.length === 0 && !own ? undefined : Object.fromEntries(kept);
-}
-
-/** `account()` adds the name and the type, and fills in the chart's limits. */
-function settingsIn(
-  given: Partial<NamedAccount>,
-  account: string,
-  own: Settings,
-  rule: Rule,
-): Settings {
-  if (!isObject(given) || (given.name === undefined && given.type === undefined)) return given;
-  const { name = account, type = rule.type, ...settings }: Partial<NamedAccount> = given;
-  if (nameOf("name", name) !== account)
-    throw new Refused(
-      "malformed",
-      `the settings of ${name} cannot be given to ${account}; leave out name and type`,
-    );
-  if (type !== rule.type)
-    throw new Refused(
-      "chart_conflict",
-      `${account} has the type ${rule.type}, which cannot change`,
-    );
-  for (const side of ["min", "max"] as const) {
-    settings[side] = ownPart(settings[side], own[side], rule[side]);
-    if (settings[side] === undefined) delete settings[side];
-  }
-  return settings;
-}
-
 /** The limits of a branch change one by one, as those of an account do. The ledger would keep them if the field were missing. */
 function mergedShared(
   name: string,
@@ -135,13 +93,20 @@ function mergedShared(
   return Object.fromEntries(limits.filter(([, limit]) => limit !== null));
 }
 
+/** Those of many currencies would not fit into settings. */
+export function withoutBalances<T>(settings: T): T {
+  if (!isObject(settings) || settings["balances"] === undefined) return settings;
+  const { balances: _, ...rest } = settings;
+  return rest as T;
+}
+
 export async function update(
   channel: WriteChannel,
   account: string,
   settings: NullableSettings,
   options?: ChangeOptions,
 ): Promise<void> {
-  const written: Settings = JSON.parse(jsonOf(settings));
+  const written: Settings = JSON.parse(jsonOf(withoutBalances(settings)));
   if (written?.tags) written.tags = tagsToStore(written.tags);
   for (const field of unremovable)
     if (isObject(written) && written[field] === null) delete written[field];
@@ -160,13 +125,15 @@ export async function updateWith(
     const { version, settings: known, epoch } = await readSettings(channel, name);
     // The read has brought the chart up to date.
     const { rules } = channel.chart!;
-    const rule = rules.of(name);
     const written: Settings = JSON.parse(jsonOf(change(name, known, rules)));
-    if (written?.shared !== undefined) written.shared = mergedShared(name, known, written, rules);
-    if (!rules.allowsSettings(name, written ?? {})) throw unknownAccount(name);
-    if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
     trimLimits(written, rules.chart.currencies);
-    const given = rule === null ? written : settingsIn(written, name, known, rule);
+    const given = settingsIn(written, name, known, rules);
+    if (given?.shared !== undefined) given.shared = mergedShared(name, known, given, rules);
+    const isSharedGroup = rules.of(name) === null && rules.shared.sideOf(name) !== null;
+    // The ledger stores no empty settings for a group.
+    if (isSharedGroup && rules.hasBelow(name) && jsonOf(given) === "{}") return;
+    if (!rules.allowsSettings(name, given ?? {})) throw unknownAccount(name);
+    if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
     refuseFault(settingsFault(given, rules.chart));
     if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);

@@ -5,6 +5,7 @@
  * Invariant: nothing else of the wanted chart applies before its shared limits do. The first step adds only the declaration
  * to the old chart. So a call that is interrupted has loosened nothing, and its repetition goes on where it stopped.
  */
+import { RequestError } from "../../core/request-error.ts";
 import {
   type Chart,
   isObject,
@@ -24,7 +25,7 @@ import { contentOf } from "../lane.ts";
 import { trimLimits } from "../money.ts";
 import type { ChartPart } from "../types.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
-import { sharedTooEarly } from "./refusals.ts";
+import { isRequestError, sharedTooEarly } from "./refusals.ts";
 
 type Shared = Chart["shared"];
 
@@ -91,8 +92,11 @@ export function declaring(before: Chart, after: Chart, patterns: readonly string
   return { ...before, shared: { ...before.shared, ...Object.fromEntries(added) } };
 }
 
-/** The second step. Each count is a short op of its own, so entries go on between them. */
-export async function countOlderAccounts(channel: WriteChannel): Promise<void> {
+/** The second step. Each count is a short op of its own, so entries go on between them, and a client's timeout applies to each. */
+export async function countOlderAccounts(
+  channel: WriteChannel,
+  afterStep: () => void,
+): Promise<void> {
   const { countedAccounts } = bookLimits;
   const rows = countRows(countedAccounts);
   for (let isComplete = false; !isComplete; ) {
@@ -109,5 +113,15 @@ export async function countOlderAccounts(channel: WriteChannel): Promise<void> {
     const reader = readerOf(result);
     isComplete = reader.word(1) === 1;
     checkReply(result.status === BookStatus.ok && reader.finished);
+    if (!isComplete) afterStep();
   }
+}
+
+/** For a failure after the first step. The call has changed the book by then, whatever became of its last request. */
+export function interrupted(error: unknown): unknown {
+  if (!isRequestError(error)) return error;
+  const { code, reason } = error;
+  const options = "cause" in error ? { cause: error.cause, reason } : { reason };
+  const message = `${error.message} The new shared limits may not be in force yet; repeat define, which goes on where it stopped.`;
+  return Object.assign(new RequestError(code, "unknown", "", options), { message });
 }

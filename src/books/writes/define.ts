@@ -23,12 +23,14 @@ import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } fro
 import type { KnownChart } from "../known-chart.ts";
 import { trimLimits } from "../money.ts";
 import { branchesThatNeedSide } from "../traps/lost-sides.ts";
+import { sharedChanges, sharedWarnings } from "../traps/shared-changes.ts";
 import type { ChartChange, ChartPart, Defined, NullableChart } from "../types.ts";
 import { sendChange } from "./change.ts";
 import {
   checkCoversAccounts,
   countOlderAccounts,
   declaring,
+  interrupted,
   mergedShared,
 } from "./define-shared.ts";
 import { DroppedLimits, type Warning } from "./dropped-limits.ts";
@@ -40,7 +42,9 @@ import { checkGroupSides } from "./turned-groups.ts";
 export interface DefineHooks {
   /** Sees each chart that the part is about to be merged into, and may throw. */
   check?(known: KnownChart | null): void;
-  /** Called at the end, for each pattern that drops a limit without saying `null`. */
+  /** Called after each step of a count that is not yet complete. */
+  counted?(): void;
+  /** Called at the end, for each pattern that drops a limit or turns guards round. */
   warn?(warning: Warning): void;
   /** Called at the end, with the merged chart. */
   merged?(rules: Rules): void;
@@ -48,11 +52,33 @@ export interface DefineHooks {
 
 const partFields = [...chartFields, "inherit", "fiscalYearStart", "revision", "lockedThrough"];
 
+/** What one call has done towards new patterns in `shared`. */
+interface Progress {
+  /** The version of the chart with which it has declared them. */
+  declaredVersion: number | null;
+  hasCounted: boolean;
+}
+
 export async function define(
   channel: WriteChannel,
   part: NullableChart,
   options: { dryRun?: boolean | undefined } = {},
-  { check, warn, merged }: DefineHooks = {},
+  hooks: DefineHooks = {},
+): Promise<Defined> {
+  const progress: Progress = { declaredVersion: null, hasCounted: false };
+  try {
+    return await merge(channel, part, options, hooks, progress);
+  } catch (error) {
+    throw progress.declaredVersion !== null || progress.hasCounted ? interrupted(error) : error;
+  }
+}
+
+async function merge(
+  channel: WriteChannel,
+  part: NullableChart,
+  options: { dryRun?: boolean | undefined },
+  { check, counted, warn, merged }: DefineHooks,
+  progress: Progress,
 ): Promise<Defined> {
   checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options.dryRun);
@@ -65,7 +91,8 @@ export async function define(
   const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
   for (;;) {
     const known = await channel.findChart();
-    check?.(known);
+    // The call's own declaration is no change that its caller has missed.
+    if (known?.version !== progress.declaredVersion) check?.(known);
     const before = known?.rules.chart;
     if (given.revision !== undefined && given.revision < (before?.revision ?? 0))
       return { changes: [], unlimited: [], newerRevision: before!.revision! };
@@ -99,6 +126,7 @@ export async function define(
     const dropped = new DroppedLimits(known?.rules, rules);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
     if (dryRun && known !== null) await dropped.addNames(channel);
+    const ofShared = known === null ? {} : await sharedChanges(channel, known.rules, rules);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
     const restates =
       (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||
@@ -107,16 +135,26 @@ export async function define(
     if (writes && before !== undefined && gained.length > 0) {
       const declared = declaring(before, after, gained);
       if (declared !== null) {
-        await store(channel, known, jsonOf(declared));
+        if (await store(channel, known, jsonOf(declared)))
+          progress.declaredVersion = known!.version + 1;
         continue;
       }
-      await countOlderAccounts(channel);
+      await countOlderAccounts(channel, () => {
+        progress.hasCounted = true;
+        counted?.();
+      });
     }
     if (writes && !(await store(channel, known, json))) continue;
-    for (const warning of dropped.warnings(given)) warn?.(warning);
+    for (const warning of [...dropped.warnings(given), ...sharedWarnings(ofShared, rules)])
+      warn?.(warning);
     merged?.(rules);
     const needSide = dryRun && known !== null ? branchesThatNeedSide(known.rules, rules) : [];
-    return { changes, unlimited: dropped.added, ...(needSide.length > 0 && { needSide }) };
+    return {
+      changes,
+      unlimited: dropped.added,
+      ...(needSide.length > 0 && { needSide }),
+      ...ofShared,
+    };
   }
 }
 

@@ -9,13 +9,14 @@ import { fixedPrefixOf, type Rules } from "../../protocol/books/rules.ts";
 import type { ReadChannel } from "../channel.ts";
 import { namesSource, pagesOf } from "../lists.ts";
 import type { ChartPart, Unlimited } from "../types.ts";
-import { warn, warnOnce } from "../warnings.ts";
+import { type Notice, warn, warnOnce } from "../warnings.ts";
 
 /** The names that a dry run shows for one pattern. */
 const namesShownMax = 100;
 
 /** About one pattern. */
 export interface Warning {
+  readonly code: Notice["code"];
   readonly text: string;
   /** False if the book's chart had dropped these limits already. */
   readonly isNew: boolean;
@@ -86,6 +87,7 @@ export class DroppedLimits {
       if (!codes.every(isMeant)) byPattern.set(pattern, [...(byPattern.get(pattern) ?? []), each]);
     }
     return [...byPattern].map(([pattern, dropped]) => ({
+      code: "PACIOLI_LIMIT_DROPPED",
       text: this.textOf(pattern, dropped),
       isNew: dropped.some((each) => added.has(each)),
     }));
@@ -105,6 +107,6 @@ export class DroppedLimits {
 }
 
 /** A program that defines its chart again and again gets each warning once. */
-export function warnOfLimits(book: string, { text, isNew }: Warning): void {
-  (isNew ? warn : warnOnce)({ code: "PACIOLI_LIMIT_DROPPED", text: `book ${book}: ${text}` });
+export function warnOfLimits(book: string, { code, text, isNew }: Warning): void {
+  (isNew ? warn : warnOnce)({ code, text: `book ${book}: ${text}` });
 }

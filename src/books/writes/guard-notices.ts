@@ -25,11 +25,12 @@ const cannotBind = (kind: string, fault: string): Notice => ({
 
 /** @param entry - It was encoded as `encoded`. Warns, or returns the refusal of a strict book. */
 export function judgeGuards(
-  { strictness, level }: WriteChannel,
+  { strictness, level, chart }: WriteChannel,
   entry: NullableEntry,
-  { guards, branchLines, chart: { rules } }: EncodedEntry,
+  { guards, branchLines }: EncodedEntry,
 ): Error | null {
   if (entry.expect == null && branchLines === 0) return null;
+  const { rules } = chart!;
   if (level.missesHolds) {
     const notice = holdsPast(entry, rules);
     if (notice !== null) strictness.warn(notice);

@@ -73,10 +73,15 @@ export function prepareLater(
     );
     return Object.assign(encoded, { source: { entry, booked } });
   };
-  const check = (encoded: EncodedEntry): EncodedEntry | Promise<EncodedEntry> =>
-    booked === undefined
-      ? checkEntry(channel, entry, encoded, refusal ?? judgeGuards(channel, entry, encoded))
-      : encoded;
+  const check = (encoded: EncodedEntry): EncodedEntry | Promise<EncodedEntry> => {
+    if (booked !== undefined) return encoded;
+    if (refusal !== null || judgeGuards(channel, entry, encoded) === null)
+      return checkEntry(channel, entry, encoded, refusal);
+    // Another program may have given the branch a side in `shared` since the chart was read.
+    return channel
+      .readChart()
+      .then(() => checkEntry(channel, entry, encoded, judgeGuards(channel, entry, encoded)));
+  };
   return channel.inOneHistory(async () => {
     const marked = await encode(true);
     const hasOneForm = !marked.isMarked || marked.marksSides || how.isInList;

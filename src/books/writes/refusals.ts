@@ -7,7 +7,8 @@ import {
 } from "../../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { sideOf } from "../../protocol/books/account-types.ts";
-import { checkReply, readerOf } from "../../protocol/books/content.ts";
+import { type Content, checkReply, readerOf } from "../../protocol/books/content.ts";
+import { EntryView } from "../../protocol/books/entry.ts";
 import { BookStatus, bookLimits, EntryFlag } from "../../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../../protocol/books/integers.ts";
 import { refusalHead, refusedAccount } from "../../protocol/books/items.ts";
@@ -82,7 +83,13 @@ type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 /** @param way - Ends the sentence about a reversal that wants more than is left: see bounces.ts. */
 export function refusalOf(
   result: Result,
-  { key, link, flags, marked }: Pick<EntryItem, "key" | "link" | "flags" | "marked">,
+  {
+    key,
+    link,
+    flags,
+    marked,
+    content,
+  }: Pick<EntryItem, "key" | "link" | "flags" | "marked" | "content">,
   chart: KnownChart,
   way = "",
 ): Refused {
@@ -142,12 +149,46 @@ export function refusalOf(
     target,
     chart,
     marked,
+    content,
     way,
   );
-  const isSetting = ["account_frozen", "below_minimum", "above_maximum"].includes(refusal.code);
-  if (isSetting && (flags & EntryFlag.forces) !== 0)
-    refusal.message += `; to pass that, force must name ${refusal.account} itself`;
+  if ((flags & EntryFlag.forces) === 0) return refusal;
+  const { code, account = "" } = refusal;
+  const isLimit = code === "below_minimum" || code === "above_maximum";
+  if (isLimit && chart.rules.shared.sideOf(account) !== null)
+    refusal.message += `; to pass that, force must name each account within ${account} that the entry moves`;
+  else if (isLimit || code === "account_frozen")
+    refusal.message += `; to pass that, force must name ${account} itself`;
   return refusal;
+}
+
+const entry = new EntryView();
+
+/** An entry without lines moves the accounts of its target, which are not known here. */
+function mayMove({ memory, at, end }: Content, account: string): boolean {
+  if (!entry.open(memory, at, end) || entry.moves.lines === 0) return true;
+  const { moves } = entry;
+  const is = (place: number): boolean => textAt(memory, moves.nameAt(place)) === account;
+  for (let line = 0; line < moves.lines; line += 1)
+    if (is(moves.debit(line)) || is(moves.credit(line))) return true;
+  return false;
+}
+
+/**
+ * The ledger refuses with the same status for an account's own limit and for a shared one. So it is unclear which it was
+ * if the entry moves the very account that names a shared branch.
+ */
+function limitText(
+  account: string,
+  would: string,
+  limit: string,
+  content: Content,
+  { rules }: KnownChart,
+): string {
+  if (rules.shared.sideOf(account) === null) return `${account} would ${would}, but its ${limit}`;
+  return rules.of(account) !== null && mayMove(content, account)
+    ? `${account}, alone or with the accounts below it, would ${would}, but its own or shared ${limit}`
+    : `${account} and the accounts below it would ${would}, but their shared ${limit}`;
 }
 
 function accountRefusal(
@@ -156,6 +197,7 @@ function accountRefusal(
   target: string,
   chart: KnownChart,
   marked: EncodedEntry | null,
+  content: Content,
   way: string,
 ): Refused {
   const reader = readerOf(result);
@@ -179,13 +221,14 @@ function accountRefusal(
   );
   const unclear =
     lacksSide && chart.rules.isMixed(account) ? `; their types have both sides, so ${addSide}` : "";
-  const tooMany = `has more than ${bookLimits.branchAccounts} accounts in ${currency.code}, which is too many for a limit over a branch`;
+  const tooMany = `has more than ${bookLimits.branchAccounts} accounts in ${currency.code}, which is too many for a guard or upTo`;
+  const declare = "declare it in the chart's shared, which has no such limit";
   const sentences: Sentences = {
     [BookStatus.accountsBelow]: [
       "accounts_below",
       lineBranch === null
-        ? `${account} ${tooMany} (empty ones count, and so does its own name if the chart allows it); guard a smaller branch, or ${guardAlone(account)}`
-        : `${lineBranch.name} ${tooMany}; name a smaller branch or ${account} in upTo`,
+        ? `${account} ${tooMany} (empty ones count, and so does its own name if the chart allows it); ${declare}, or ${guardAlone(account)}`
+        : `${lineBranch.name} ${tooMany}; ${declare}, or name ${account} in upTo`,
     ],
     [BookStatus.exceedsOriginal]: [
       "exceeds_original",
@@ -221,11 +264,11 @@ function accountRefusal(
     ],
     [BookStatus.belowMinimum]: [
       "below_minimum",
-      `${account} would have ${amount} available, but its minimum is ${bound}`,
+      limitText(account, `have ${amount} available`, `minimum is ${bound}`, content, chart),
     ],
     [BookStatus.aboveMaximum]: [
       "above_maximum",
-      `${account} would reach ${amount}, but its maximum is ${bound}`,
+      limitText(account, `reach ${amount}`, `maximum is ${bound}`, content, chart),
     ],
     [BookStatus.expectationFailed]: [
       "expectation_failed",

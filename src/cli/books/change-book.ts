@@ -3,8 +3,8 @@
  * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
 import { channelOf } from "../../books/book.ts";
-import type { Limit, NamedAccount, Settings } from "../../books/index.ts";
-import { namedAccount } from "../../books/lists.ts";
+import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
+import { namedAccount } from "../../books/named-account.ts";
 import { hasLimit, limitOnParent } from "../../books/traps/parent-limits.ts";
 import { updateWith } from "../../books/writes/change.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
@@ -45,7 +45,7 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
   const fields = Object.keys(settings) as (keyof Settings)[];
   if (fields.length === 0)
     throw new CommandError("books update needs a setting, such as --title, --min or --frozen=on.");
-  // Undefined for a name that only groups accounts. It can still have `frozenBelow`.
+  // Undefined for a group without shared limits. It can still have `frozenBelow`.
   let before: NamedAccount | undefined;
   let after: NamedAccount | undefined;
   await updateWith(
@@ -54,7 +54,10 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
     (name, own, rules) => {
       settings = settingsOf({ ...run, chart: rules.chart }, own);
       before = namedAccount(name, own, rules) ?? undefined;
-      after = namedAccount(name, { ...own, ...settings }, rules) ?? undefined;
+      const shared = { ...own.shared, ...settings.shared };
+      after =
+        namedAccount(name, { ...own, ...settings, ...(settings.shared && { shared }) }, rules) ??
+        undefined;
       return settings;
     },
     dryRun,
@@ -66,7 +69,13 @@ export async function updateAccount(run: BookRun, account: string): Promise<void
     if (trap !== null) terminal.error(`pacioli: ${oneLine(trap)}\n`);
   }
   if (values.json) return terminal.out(`${jsonLine({ account, before, settings, dryRun })}\n`);
-  for (const field of fields) {
+  for (const side of Object.keys(settings.shared ?? {}) as ("min" | "max")[]) {
+    const [from, to] = [before, after].map(
+      (each) => JSON.stringify(each?.shared?.[side]) ?? "none",
+    );
+    terminal.out(`${oneLine(`shared.${side}: ${from} -> ${to}`)}\n`);
+  }
+  for (const field of fields.filter((each) => each !== "shared")) {
     const from = before === undefined ? "" : `${JSON.stringify(before[field]) ?? "none"} -> `;
     const unset = field === "title" ? "none" : "as in the chart";
     const to = settings[field] === null ? unset : JSON.stringify((after ?? settings)[field]);
@@ -85,43 +94,73 @@ function settingsOf(run: BookRun, own: Settings): Settings {
     ...(frozen !== undefined && { frozen: frozen === "on" }),
     ...(frozenBelow !== undefined && { frozenBelow: frozenBelow === "on" }),
   };
-  for (const side of ["min", "max"] as const)
+  for (const side of ["min", "max"] as const) {
     if (run.values[side].length > 0) settings[side] = limitOf(run, side, own[side]);
+    if (run.values[`shared-${side}`].length > 0)
+      settings.shared = {
+        ...settings.shared,
+        [side]: sharedLimitOf(run, side, own.shared?.[side]),
+      };
+  }
   for (const field of new Set(unset)) {
     const name = field.slice("tag:".length).normalize();
     if ((field === "title" || field === "min" || field === "max") && !(field in settings)) {
       settings[field] = null;
+    } else if (
+      (field === "shared-min" || field === "shared-max") &&
+      run.values[field].length === 0
+    ) {
+      settings.shared = { ...settings.shared, [field.slice("shared-".length)]: null };
     } else if (field.startsWith("tag:") && !Object.hasOwn(tags, name)) {
       settings.tags ??= { ...own.tags };
       delete settings.tags[name];
     } else {
       throw new CommandError(
-        `--unset must be title, min, max or tag:NAME, and nothing that another option sets, not '${field}'.`,
+        `--unset must be title, min, max, shared-min, shared-max or tag:NAME, and nothing that another option sets, not '${field}'.`,
       );
     }
   }
   return settings;
 }
 
-/** The library replaces a whole limit, so the currencies that are not named are filled in. */
-function limitOf(
-  { chart, values }: BookRun,
-  side: "min" | "max",
-  before: Limit | undefined,
-): Limit {
-  const written = values[side];
+/** One number for all currencies, or one for each that the option names. */
+function limitGiven(
+  { values }: BookRun,
+  option: "min" | "max" | "shared-min" | "shared-max",
+): string | Map<string, string> {
+  const written = values[option];
   if (written.length === 1 && limitPattern.test(written[0]!)) return written[0]!;
   const limits = new Map<string, string>();
   for (const limit of written) {
     const [figure, code, stray] = limit.split(" ");
     if (!limitPattern.test(figure!) || !code || stray !== undefined || limits.has(code)) {
       throw new CommandError(
-        `--${side} must be one number for all currencies, or like '-20.00 USD' once for each, not '${limit}'.`,
+        `--${option} must be one number for all currencies, or like '-20.00 USD' once for each, not '${limit}'.`,
       );
     }
     limits.set(code, figure!);
   }
-  for (const code of Object.keys(chart.currencies)) {
+  return limits;
+}
+
+function sharedLimitOf(
+  run: BookRun,
+  side: "min" | "max",
+  before: LimitPart | undefined,
+): LimitPart {
+  const limits = limitGiven(run, `shared-${side}`);
+  if (typeof limits === "string") return limits;
+  return {
+    ...(typeof before === "string" ? { "*": before } : before),
+    ...Object.fromEntries(limits),
+  };
+}
+
+/** The library replaces a whole limit, so the currencies that are not named are filled in. */
+function limitOf(run: BookRun, side: "min" | "max", before: Limit | undefined): Limit {
+  const limits = limitGiven(run, side);
+  if (typeof limits === "string") return limits;
+  for (const code of Object.keys(run.chart.currencies)) {
     const kept = limitIn(before, code);
     if (kept === null || limits.has(code)) continue;
     // The account's own "500.00" for all currencies has too many decimals as a limit in JPY alone.

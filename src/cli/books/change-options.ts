@@ -19,10 +19,15 @@ export const changeOptions = {
     valueName: "AMOUNT",
   }),
   max: texts({ help: "The greatest balance, written like --min", valueName: "AMOUNT" }),
+  "shared-min": texts({
+    help: "Like --min, for the sum of a branch in the chart's shared",
+    valueName: "AMOUNT",
+  }),
+  "shared-max": texts({ help: "Like --max, for that sum", valueName: "AMOUNT" }),
   frozen: choice(["on", "off"], { help: "Refuse new lines on this account" }),
   "frozen-below": choice(["on", "off"], { help: "Refuse them also on all names below it" }),
   unset: texts({
-    help: "Remove the title or a tag, or return a limit to the chart's; may be repeated",
-    valueName: "title|min|max|tag:NAME",
+    help: "Remove the title or tag:NAME, or return min, max, shared-min or shared-max to the chart's; may be repeated",
+    valueName: "SETTING",
   }),
 } as const;

@@ -16,6 +16,21 @@ export async function readChart(path: string, encoding: string | undefined): Pro
   return (await readJson(path, encoding, "a chart", advice)) as ChartPart;
 }
 
+/** With a line for each currency and pattern. */
+export function chartText(chart: object): string {
+  const block = (value: object, indent: string): string => {
+    const fields = Object.entries(value).map(([name, field]) => {
+      const isBlock = indent === "" && typeof field === "object";
+      return `${indent}  ${jsonLine(name)}: ${isBlock ? block(field, "  ") : jsonLine(field)}`;
+    });
+    return `{\n${fields.join(",\n")}\n${indent}}`;
+  };
+  return block(chart, "");
+}
+
+const countingNote =
+  "pacioli: counting the existing accounts for the new shared limits; if this is interrupted, repeat the command\n";
+
 export async function defineChart(
   books: Books,
   file: ChartPart,
@@ -29,7 +44,17 @@ export async function defineChart(
     void warnings.push(`pacioli: ${oneLine(text)}\n`);
   const channel = channelOf(books);
   let rules: Rules | undefined;
-  const merged = await define(channel, chart, { dryRun }, { warn, merged: (all) => (rules = all) });
+  let steps = 0;
+  const counted = (): void => {
+    steps += 1;
+    if (steps === 1) terminal.error(countingNote);
+  };
+  const merged = await define(
+    channel,
+    chart,
+    { dryRun },
+    { warn, counted, merged: (all) => (rules = all) },
+  );
   // The chart may be stored by now, so a failed read must not fail the command.
   const trap = rules && (await limitOnParentIn(channel, rules).catch(() => null));
   if (trap) warn({ text: trap });

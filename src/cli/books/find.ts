@@ -11,7 +11,7 @@ import { Progress } from "../progress.ts";
 export const accountSheet: Sheet<NamedAccount> = {
   columns: ["account", "type", "title"],
   figures: [],
-  rowsOf: ({ name, type, title }) => [[name, type, title ?? ""]],
+  rowsOf: ({ name, type, title, groupOnly }) => [[name, groupOnly ? "group" : type, title ?? ""]],
 };
 
 /** Rewrites 1,250.50, 1.250,50 and 12,50. It leaves 1,250 for the library to refuse, because that has two meanings. */

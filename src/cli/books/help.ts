@@ -19,7 +19,7 @@ const ofNewEntry = {
 
 const details: Partial<Record<Action, Details>> = {
   define: {
-    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. With "inherit": true, a narrower pattern keeps the limits of a wider one.',
+    text: 'CHART is one object with "zone", "currencies" and "accounts". What it omits keeps its value. With "inherit": true, a narrower pattern keeps the limits of a wider one. A new pattern in "shared" counts the existing accounts first; if that is interrupted, repeat the command.',
     examples: ["--file=shop.pacioli chart.json", "--dry-run chart.json"],
   },
   post: {
@@ -63,9 +63,15 @@ const details: Partial<Record<Action, Details>> = {
   },
   update: {
     text: "What you do not name keeps its value, also the other tags and the limits in other currencies.",
-    examples: ["bank --title='Operating account'", "wallets:ada --min='-20.00 USD' --frozen=off"],
+    examples: [
+      "bank --title='Operating account'",
+      "wallets:ada --min='-20.00 USD' --frozen=off",
+      "credit:acme --shared-max='5000 USD'",
+    ],
     options: { tag: "Set this tag; may be repeated" },
   },
+  chart: { examples: ["--book=shop"], options: { json: "Print it on one line" } },
+  account: { examples: ["wallets:ada", "credit:acme --json"] },
   balances: { examples: ["--depth=1", "wallets --through=2026-03-31 --format=csv"] },
   balance: {
     text: "Give --side for a group with accounts of both sides. The holds of all its accounts then count.",

@@ -24,7 +24,16 @@ export async function printBooks(
   run: BookRun,
   action: Exclude<
     Action,
-    "define" | "import" | "post" | "reverse" | "settle" | "lock" | "update" | "reconcile"
+    | "define"
+    | "import"
+    | "post"
+    | "reverse"
+    | "settle"
+    | "lock"
+    | "update"
+    | "reconcile"
+    | "account"
+    | "chart"
   >,
   name: string | undefined,
 ): Promise<void> {

@@ -1,12 +1,14 @@
 /** Runs an action of `pacioli books`. Those that only read are in print-books.ts. */
 
+import { jsonLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { CommandError } from "../command-error.ts";
 import { userPath } from "../paths.ts";
 import { lockPeriod, updateAccount } from "./change-book.ts";
-import { defineChart, readChart } from "./define-chart.ts";
+import { chartText, defineChart, readChart } from "./define-chart.ts";
 import { importBooks } from "./import-books.ts";
 import { postEntry, reverseEntry, settleHold } from "./post-entry.ts";
+import { printAccount } from "./print-account.ts";
 import { printBooks } from "./print-books.ts";
 import { reconcileAccount } from "./reconcile-account.ts";
 import type { Action, BooksValues } from "./syntax.ts";
@@ -37,6 +39,9 @@ export async function runBooks(
     if (action === "reconcile") return reconcileAccount(run, argument!, file!);
     if (action === "lock") return lockPeriod(run);
     if (action === "update") return updateAccount(run, argument!);
+    if (action === "account") return printAccount(run, argument!);
+    if (action === "chart")
+      return terminal.out(`${values.json ? jsonLine(chart) : chartText(chart)}\n`);
     return printBooks(run, action, argument);
   });
 }

@@ -137,7 +137,8 @@ const chartRoutes = [
       tag: "Books",
       summary: "Create a book, or add to its chart",
       description:
-        "An omitted field keeps its value, and `null` removes a limit. No type or decimals can change.",
+        "An omitted field keeps its value, and `null` removes a limit. No type or decimals can change. " +
+        "A new pattern in `shared` counts the existing accounts first. If that is interrupted, repeat the request.",
       params: { book },
       query: { dryRun: optional(schemas.flag("Only shows what would change.")) },
       body: schemas.ChartPart,
@@ -322,6 +323,7 @@ const accountRoutes = [
       path: "/v1/books/{book}/accounts/{name}",
       tag: "Accounts",
       summary: "Read an account's type and settings",
+      description: "A shared branch also has its limits in force, and its balances.",
       params: { book, name },
       result: schemas.NamedAccount,
       conditional: true,

@@ -6,14 +6,14 @@
  */
 import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
-import { namedAccount } from "../../books/lists.ts";
+import { namedAccount } from "../../books/named-account.ts";
 import { hasLimit } from "../../books/traps/parent-limits.ts";
 import { watchOf } from "../../books/traps/watch.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
-import { updateWith } from "../../books/writes/change.ts";
+import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
 import { warnOfLimits } from "../../books/writes/dropped-limits.ts";
-import { isObject, type Settings } from "../../protocol/books/chart.ts";
+import { isObject, type Settings, type SharedLimits } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
 import { malformed } from "./problem.ts";
@@ -28,9 +28,12 @@ export async function defineChart(
   options: { dryRun?: boolean },
 ): Promise<Defined> {
   const channel = channelOf(books);
+  const { socket } = request.raw;
   const defined = await channel.calls.during(() =>
     define(channel, part, options, {
       check: (known) => checkState(request, shownChart(known)),
+      // While older accounts are counted, the connection is silent, but not idle.
+      counted: () => void socket.setTimeout(socket.timeout ?? 0),
       warn: (warning) => options.dryRun || warnOfLimits(channel.book, warning),
     }),
   );
@@ -42,6 +45,17 @@ function mergedMap(known: object | undefined, patch: object): Record<string, str
   const changes = Object.entries(patch).map(([name, value]) => [name.normalize(), value]);
   const merged = Object.entries<string | null>({ ...known, ...Object.fromEntries(changes) });
   return Object.fromEntries(merged.filter((pair): pair is [string, string] => pair[1] !== null));
+}
+
+/** `update` keeps the limit that is not named, but would replace all currencies of the other. */
+function mergedShared(own: Settings["shared"], patch: SharedLimits): SharedLimits {
+  const limits = { ...patch };
+  for (const side of sides) {
+    const [known, part] = [own?.[side], patch[side]];
+    if (isObject(part))
+      limits[side] = { ...(typeof known === "string" ? { "*": known } : known), ...part };
+  }
+  return limits;
 }
 
 /** RFC 7396, as the settings to replace. @param patch - As it was sent. `checked` lacks some of its nulls. */
@@ -60,11 +74,13 @@ function merged(
     const spread = () => Object.fromEntries(Object.keys(decimals).map((code) => [code, known]));
     settings[side] = mergedMap(typeof known === "string" ? spread() : known, part);
   }
+  if (checked.shared) settings.shared = mergedShared(own.shared, checked.shared);
   // These cannot be removed, so this encoder writes `null` for what is unset.
   if (patch["name"] === null || patch["type"] === null) return settings;
   if (patch["tags"] === null && own.tags) settings.tags = {};
   for (const field of ["title", ...sides] as const)
     if (patch[field] === null) settings[field] = null;
+  if (patch["shared"] === null && own.shared) settings.shared = null;
   for (const field of ["frozen", "frozenBelow"] as const)
     if (patch[field] === null && own[field]) settings[field] = false;
   return settings;
@@ -74,7 +90,9 @@ function merged(
 function refuseRemovalOfParts(patch: Record<string, unknown>): void {
   for (const [field, setting] of Object.entries(patch)) {
     const parts = isObject(setting) ? Object.values(setting) : [];
-    if (parts.length > 0 && parts.every((part) => part === null))
+    // Its limits are replaced one by one.
+    if (field === "shared" && isObject(setting)) refuseRemovalOfParts(setting);
+    else if (parts.length > 0 && parts.every((part) => part === null))
       throw malformed(`to remove a part of ${field}, send 'Content-Type: ${mergePatchType}'`);
   }
 }
@@ -83,8 +101,9 @@ export async function updateAccount(
   books: Books,
   request: FastifyRequest,
   account: string,
-  given: Settings,
+  body: Settings,
 ): Promise<void> {
+  const given = withoutBalances(body);
   const patch = request.body as Record<string, unknown>;
   if (!isMergePatch(request)) refuseRemovalOfParts(patch);
   const channel = channelOf(books);

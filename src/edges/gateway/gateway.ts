@@ -26,7 +26,7 @@ import type { Credentials } from "../../wire/credentials.ts";
 import { Admission, type Visit } from "./admission.ts";
 import type { ClusterOptions } from "./bearer.ts";
 import { Caller } from "./caller.ts";
-import { checkConditions, etagOf, isRead, untagged } from "./conditions.ts";
+import { checkConditions, etagOfAnswer, isRead, untagged } from "./conditions.ts";
 import { Connections } from "./connections.ts";
 import { sendConsoleFile } from "./console-files.ts";
 import { tickToKeep } from "./fast-ticks.ts";
@@ -272,7 +272,7 @@ export class Gateway {
     if (reply.sent) return;
     if (result === undefined) return void reply.code(204).send();
     if (isRead(request)) {
-      const etag = route.conditional ? etagOf(text) : untagged;
+      const etag = route.conditional ? etagOfAnswer(result, text) : untagged;
       if (route.conditional) reply.header("etag", etag);
       checkConditions(request, etag);
     }

@@ -72,15 +72,15 @@ export const Problem = object(
   "Problem",
 );
 
-const limit = (description: string) =>
+const limitOf = <Amount extends TSchema>(description: string, amount: Amount) =>
   optional(
-    Type.Union([text("For all currencies.", "0"), mapOf(text(), "By currency."), Type.Null()], {
+    Type.Union([text("For all currencies.", "0"), mapOf(amount, "By currency."), Type.Null()], {
       description,
     }),
   );
 const least = "The least available balance.";
 const greatest = "The greatest balance, counting what holds may add.";
-const bounds = { min: limit(least), max: limit(greatest) };
+const bounds = { min: limitOf(least, text()), max: limitOf(greatest, text()) };
 
 const zone = text("It decides which day today is.", "Europe/Berlin");
 const fiscalYearStart = optional(text("The month and day on which a fiscal year begins.", "04-01"));
@@ -109,6 +109,21 @@ const accounts = mapOf(
   "By name, or by a pattern with `*`.",
 );
 const RulePart = object({ type: optional(type), ...ruleBounds }, "RulePart");
+const sharedSide = oneOf(
+  ["debit", "credit"],
+  "The side that counts as positive. It never changes.",
+);
+const sharedRule = {
+  ...ruleBounds,
+  counting: optional(flag("Its older accounts are still being counted, so it has no limits yet.")),
+};
+const sharedBy = <Rule extends TSchema>(rule: Rule) =>
+  optional(
+    mapOf(
+      rule,
+      "Limits that a name shares with all accounts below it. Each `*` is exactly one part. Needs format level 8.",
+    ),
+  );
 const revision = Type.Integer({
   minimum: 1,
   description: "Once the book has it, a chart with a lower one is ignored.",
@@ -121,6 +136,7 @@ export const ChartPart = object(
     accounts: optional(
       mapOf(RulePart, "By name, or by a pattern with `*`. A new one needs its type."),
     ),
+    shared: sharedBy(object({ side: optional(sharedSide), ...sharedRule }, "SharedRulePart")),
     inherit,
     revision: optional(revision),
     fiscalYearStart,
@@ -133,6 +149,7 @@ export const Chart = object(
     zone,
     currencies,
     accounts,
+    shared: sharedBy(object({ side: sharedSide, ...sharedRule }, "SharedRule")),
     inherit,
     revision: optional(revision),
     fiscalYearStart,
@@ -152,6 +169,9 @@ const ChartChange = object(
       "type",
       "min",
       "max",
+      "shared.side",
+      "shared.min",
+      "shared.max",
     ]),
     of: optional(text("The currency, name or pattern.")),
     from: Type.Unknown({ description: "`null`: none." }),
@@ -177,6 +197,14 @@ export const Defined = object(
         description: "In a dry run: the branches whose guards would need a `side`.",
       }),
     ),
+    sharedRemoved: optional(
+      listOf(text(), { description: "The patterns in `shared` whose branches lose a limit." }),
+    ),
+    guardsTurned: optional(
+      listOf(text(), {
+        description: "The new patterns in `shared` that turn the side of guards without a `side`.",
+      }),
+    ),
     newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
   },
   "Defined",
@@ -186,23 +214,6 @@ export const NewLock = object(
   { through: lockedThrough, reopen: optional(flag("Lets the lock move back.")) },
   "NewLock",
 );
-
-const settings = {
-  title: optional(orNull(text())),
-  tags: optional(tags),
-  frozen: optional(flag("No new line may name the account.")),
-  frozenBelow: optional(flag("Freezes this name and all below it, also those that open later.")),
-  ...bounds,
-};
-export const Settings = object(
-  {
-    name: optional(text("As it was read.")),
-    type: optional(oneOf(accountTypes, "As it was read.")),
-    ...settings,
-  },
-  "Settings",
-);
-export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
 
 const balance = {
   posted: money(),
@@ -218,9 +229,47 @@ const sideWith = (more: string) =>
 export const side = sideWith("Absent for a group without accounts, unless the request states it.");
 const usualSide = "Default: that of the name's type, or else of its first account.";
 export const statedSide = sideWith(usualSide);
-const guardSide = sideWith(`${usualSide} Needs format level 7.`);
+const ofGuard =
+  "Default: that of a shared branch, or of the name's type, or else of its first account.";
+const guardSide = sideWith(`${ofGuard} Needs format level 7.`);
 export const Balance = object({ ...balance, incoming: optional(incoming), side }, "Balance");
 export const AccountBalance = object({ account: name, ...Balance.properties }, "AccountBalance");
+
+const SharedLimits = object(
+  {
+    side: optional(
+      oneOf(["debit", "credit"], "As it was read. With it, unchanged limits stay the chart's."),
+    ),
+    min: limitOf(least, orNull(text())),
+    max: limitOf(greatest, orNull(text())),
+  },
+  "SharedLimits",
+);
+const settings = {
+  title: optional(orNull(text())),
+  tags: optional(tags),
+  frozen: optional(flag("No new line may name the account.")),
+  frozenBelow: optional(flag("Freezes this name and all below it, also those that open later.")),
+  ...bounds,
+  shared: optional(
+    Type.Union([SharedLimits, Type.Null()], {
+      description:
+        "The limits of the name with all accounts below it. `null` returns to the chart's.",
+      "x-since": "0.6.0",
+    }),
+  ),
+  groupOnly: optional(flag("Only read: a shared branch whose own name no line may use.")),
+  balances: optional(mapOf(Balance, "Only read, for one shared branch: its sums by currency.")),
+};
+export const Settings = object(
+  {
+    name: optional(text("As it was read.")),
+    type: optional(oneOf(accountTypes, "As it was read.")),
+    ...settings,
+  },
+  "Settings",
+);
+export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
 
 const Expectation = object(
   {
@@ -255,7 +304,7 @@ const Line = object(
         "The line lowers its available balance to `floor` at most.",
     }),
     floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
-    side: sideWith(`Only in requests, with \`upTo\`. ${usualSide} Needs format level 7.`),
+    side: sideWith(`Only in requests, with \`upTo\`. ${ofGuard} Needs format level 7.`),
     memo: optional(text()),
   },
   "Line",

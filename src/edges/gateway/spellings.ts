@@ -20,6 +20,8 @@ export interface Shape {
   readonly required?: readonly string[];
   readonly additionalProperties?: Shape | false;
   readonly "x-kind"?: "money" | "moment";
+  /** A field that clients from an earlier document lack, even those that write every field they know. */
+  readonly "x-since"?: string;
 }
 
 export const takesNull = ({ type, anyOf }: Shape): boolean =>
@@ -64,7 +66,10 @@ function respellFields(
   const writesUnset =
     inherited || names.some((name) => fields[name] === null && !takesNull(shapes[name]!));
   const allAreUnset =
-    writesUnset && Object.keys(shapes).every((name) => name in fields || !takesNull(shapes[name]!));
+    writesUnset &&
+    Object.entries(shapes).every(
+      ([name, shape]) => name in fields || !takesNull(shape) || "x-since" in shape,
+    );
   for (const name of names) {
     const shape = shapes[name]!;
     if (fields[name] !== null) fields[name] = respell(shape, fields[name], writesUnset);

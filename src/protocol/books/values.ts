@@ -58,7 +58,7 @@ export interface NewLine<N extends Names = Names> extends Line<N> {
   upTo?: GroupName<N> | undefined;
   /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
   floor?: Money<N> | undefined;
-  /** The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in `balance`. */
+  /** The side of `upTo` that counts as positive. It must be the one that the line lowers. Default: as in a guard. */
   side?: Side | undefined;
 }
 
@@ -81,14 +81,14 @@ export interface Force<N extends Names = Names> {
   past: ("limits" | "frozen")[];
 }
 
-/** A condition on what `balance` shows for a name. It covers up to 48 accounts at and below the name. */
+/** A condition on what `balance` shows for a name. It covers up to 48 accounts, or a shared branch of any size. */
 export interface Expectation<N extends Names = Names> {
   account: GroupName<N>;
   /** The least balance after the entry, less what open holds may take. */
   min?: Money<N> | undefined;
   /** The greatest balance after the entry, plus what open holds may add. */
   max?: Money<N> | undefined;
-  /** The side that `min` and `max` count as positive. State it if the branch mixes types. Default: as in `balance`. */
+  /** The side that `min` and `max` count as positive. State it if the branch mixes types. Default: the chart's `shared` side, or as in `balance`. */
   side?: Side | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;

@@ -52,7 +52,9 @@ export async function findAccount(
     for (const { type } of report.rows) types.add(type);
     if (report.rows.length > 0) used.push(code);
   }
-  const [type = (await books.account(name))?.type, other] = types;
+  const account = await books.account(name);
+  const ownType = account?.groupOnly ? undefined : account?.type;
+  const [type = ownType, other] = types;
   if (type === undefined || knownAt === undefined)
     throw new UserError(`nothing was booked under ${name}; name an account.`);
   if (other !== undefined)
@@ -61,7 +63,7 @@ export async function findAccount(
     );
   const usual = [used, codes].find(({ length }) => length === 1)?.[0];
   // The name's own rule may give it another side than its accounts have.
-  const side = sideOf((await books.account(name))?.type ?? type);
+  const side = sideOf(ownType ?? type);
   return { books, chart, name, sign: side === "credit" ? -1n : 1n, usual, knownAt };
 }
 

@@ -1,0 +1,100 @@
+/**
+ * Turns what `account` has returned back into settings (../named-account.ts).
+ *
+ * Invariant: a limit that it only showed for the chart does not become the name's own, so it still follows the chart.
+ */
+import { isDeepStrictEqual } from "node:util";
+import {
+  isObject,
+  type Limit,
+  type LimitPart,
+  limitIn,
+  type Settings,
+} from "../../protocol/books/chart.ts";
+import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import type { Rules } from "../../protocol/books/rules.ts";
+import { amountIn } from "../../protocol/books/shared.ts";
+import { nameOf } from "../input.ts";
+import { namedAccount, sharedInForce } from "../named-account.ts";
+import type { NamedAccount, SharedInForce } from "../types.ts";
+
+/** The limit without the parts that are only shown for the chart. */
+function ownPart(
+  shown: Limit | undefined,
+  own: Limit | undefined,
+  ofRule: LimitPart | undefined,
+): Limit | undefined {
+  if (!isObject(shown)) return !own && shown === ofRule ? undefined : shown;
+  const kept = Object.entries(shown).filter(
+    ([code, amount]) => limitIn(own, code) !== null || amount !== limitIn(ofRule, code),
+  );
+  return kept.length === 0 && !own ? undefined : Object.fromEntries(kept);
+}
+
+/** Only what was shown has a `side`. Undefined if the caller has changed none of its limits. */
+function editedShared(
+  { side, ...given }: SharedInForce,
+  name: string,
+  own: Settings["shared"],
+  rules: Rules,
+): SharedInForce | undefined {
+  const shown = sharedInForce(name, own, rules);
+  if (shown === null) return given;
+  if (side !== shown.side)
+    throw new Refused(
+      "chart_conflict",
+      `the shared limits of ${name} have the side ${shown.side}, which cannot change`,
+    );
+  for (const field of limitFields) {
+    const [limit, known] = [given[field], own?.[field]];
+    if (isDeepStrictEqual(limit, shown[field])) delete given[field];
+    else if (isObject(limit)) {
+      const kept = Object.entries(limit).filter(
+        ([code, amount]) =>
+          amountIn(known, code) != null || amount !== rules.shared.limitOf(name, field, code),
+      );
+      // That is never shown, so the caller cannot have meant to drop it.
+      const later = isObject(known) ? known[laterCurrencies] : undefined;
+      given[field] = { ...(later && { [laterCurrencies]: later }), ...Object.fromEntries(kept) };
+    }
+  }
+  return Object.keys(given).length === 0 ? undefined : given;
+}
+
+/** Whatever has the wrong form passes through, so that `settingsFault` names it. */
+export function settingsIn(
+  written: Partial<NamedAccount>,
+  account: string,
+  own: Settings,
+  rules: Rules,
+): Settings {
+  if (!isObject(written as unknown)) return written;
+  const given = { ...written };
+  if (given.shared?.side === null) delete given.shared.side;
+  if (given.shared?.side !== undefined) {
+    given.shared = editedShared(given.shared, account, own.shared, rules);
+    if (given.shared === undefined) delete given.shared;
+  }
+  if (given.name === undefined && given.type === undefined) return given;
+  const shown = namedAccount(account, own, rules);
+  if (shown === null) return given;
+  const { name = account, type = shown.type, groupOnly: _, ...settings } = given;
+  if (nameOf("name", name) !== account)
+    throw new Refused(
+      "malformed",
+      `the settings of ${name} cannot be given to ${account}; leave out name and type`,
+    );
+  const rule = rules.of(account);
+  if (rule === null) return settings;
+  if (type !== rule.type)
+    throw new Refused(
+      "chart_conflict",
+      `${account} has the type ${rule.type}, which cannot change`,
+    );
+  for (const side of limitFields) {
+    settings[side] = ownPart(settings[side], own[side], rule[side]);
+    if (settings[side] === undefined) delete settings[side];
+  }
+  return settings;
+}
