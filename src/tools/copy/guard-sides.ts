@@ -2,12 +2,14 @@
  * The side on which a ledger judges a bound that states none. For a name without a type, that is the side of its first
  * account. Another ledger may have opened the accounts in another order, so a copy of the entry must bring this side along.
  *
- * Invariant: once a name has a side in a ledger, it keeps it there (books/totals.ts).
+ * Invariant: once a name has a side in a ledger, it keeps it there (books/totals.ts), until a shared pattern comes into
+ * force for it. From then on, the ledger judges on the pattern's side, and ignores one that a copy brings along.
  */
 import type { ReadChannel } from "../../books/channel.ts";
 import { forEachAccount } from "../../books/totals.ts";
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { isObject } from "../../protocol/books/chart.ts";
+import type { SharedRules } from "../../protocol/books/shared.ts";
 import type { Expectation, Side } from "../../protocol/books/values.ts";
 
 export interface HadSide {
@@ -93,16 +95,20 @@ export class GuardSides {
     return this.of(guard.account, this.channel.chart!.currency(code).number);
   }
 
-  /** @param marked - By guard: the side that a mark gave it, if that is known. */
+  /**
+   * @param marked - By guard: the side that a mark gave it, if that is known.
+   * @param shared - Of the chart by which the guards were judged.
+   */
   async noteOf(
     guards: readonly Expectation[],
     marked: readonly (Side | undefined)[] = [],
+    shared: SharedRules = this.channel.chart!.rules.shared,
   ): Promise<SideNote> {
     const sides: HadSide[] = [];
     for (const [at, guard] of guards.entries()) {
       const currency = sidelessCurrency(guard);
       if (currency === undefined || hadSideOf(guard, { sides }) !== undefined) continue;
-      const side = marked[at] ?? (await this.ofGuard(guard));
+      const side = shared.sideOf(guard.account) ?? marked[at] ?? (await this.ofGuard(guard));
       if (side !== undefined) sides.push({ account: guard.account, currency, side });
     }
     return sides.length > 0 ? { sides } : {};

@@ -19,7 +19,7 @@ export interface ChangeNote {
   readonly reopen?: boolean;
 }
 
-/** Accounts, pattern, limit, currency. */
+/** Accounts or shared, pattern, limit, currency. */
 const pathLengthMax = 4;
 
 export function isChangeNote({ changed = [], reopen = false }: Record<string, unknown>): boolean {
@@ -69,6 +69,8 @@ export function changedPaths(before: unknown, after: unknown, path: Path = []): 
   if (isDeepStrictEqual(before, after)) return [];
   // `update` replaces all tags.
   if (!before || !isObject(after) || `${path}` === "tags") return [path];
+  // A shared pattern comes into force with its side, even if the line that has declared it is deleted.
+  if (fieldOf(before, "counting") === true) return [path];
   const old = fieldsOf(before, after);
   const inner = [...new Set([...Object.keys(old), ...Object.keys(after)])].flatMap((name) =>
     changedPaths(fieldOf(old, name), fieldOf(after, name), [...path, name]),

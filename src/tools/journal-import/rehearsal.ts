@@ -2,18 +2,23 @@
  * Says which of a series of vouchers the ledger would refuse, and books none.
  *
  * The ledger judges them in dry runs, but a dry run does not see the entries before it. Only limits depend on those,
- * and they come last among the rules. So they are judged here, on running balances, as in ledger/books/rules.ts.
+ * and they come last among the rules. So they are judged here, on running balances, as in ledger/books/rules.ts:
+ * first those of the accounts, and then those that their branches share.
  *
  * A dry run costs more than booking. So after the first vouchers, the ledger sees only those that are unusually large,
  * or have a date or an account that it has not accepted yet. That misses only a key that an undo has used up.
  */
 
-import { signOf } from "../../books/totals.ts";
+import { channelOf } from "../../books/book.ts";
+import { readSettings } from "../../books/channel.ts";
+import { readSums } from "../../books/shared-sums.ts";
+import { signOf, signOfSide } from "../../books/totals.ts";
 import type { Books } from "../../books/types.ts";
 import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
 import { limitIn } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
+import { SharedRules } from "../../protocol/books/shared.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
 import type { FileAccount } from "./posting.ts";
@@ -25,9 +30,10 @@ const thoroughCount = 4000;
 /** Within these, an entry is within `bookLimits`, even with three bytes for each character. */
 const usual = { rows: 12, memo: 1300, lineMemo: 100, tag: 100, tags: 16, units: 2n ** 100n };
 
-/** An account with a limit. */
+/** An account with a limit, or a branch with a shared one. */
 interface Bounded {
-  readonly account: FileAccount;
+  readonly name: string;
+  readonly currency: FileAccount["currency"];
   /** 1 if debits raise it. */
   readonly sign: bigint;
   readonly min: string | null;
@@ -65,6 +71,11 @@ function isUsual({ rows, memo, details, last }: Voucher): boolean {
 export class Rehearsal {
   private readonly accepted = new Set<FileAccount | Day>();
   private readonly bounded = new Map<FileAccount, Bounded>();
+  /** By currency, space, name. Null without a limit. */
+  private readonly branches = new Map<string, Promise<Bounded | null>>();
+  /** The limited branches of each account that has some, the narrowest first. */
+  private readonly sums = new Map<FileAccount, Bounded[]>();
+  private shared: Promise<SharedRules> | undefined;
   private judged = 0;
 
   constructor(
@@ -122,14 +133,15 @@ export class Rehearsal {
       this.accepted.add(account);
       const bounded = await this.load(account);
       if (bounded !== null) this.bounded.set(account, bounded);
+      await this.loadSums(account);
     }
     return "new";
   }
 
   private async load(fileAccount: FileAccount): Promise<Bounded | null> {
     const { books } = this;
-    const { name } = fileAccount;
-    const { code } = fileAccount.currency;
+    const { name, currency } = fileAccount;
+    const { code } = currency;
     const account = (await books.account(name))!;
     const min = limitIn(account.min, code);
     const max = limitIn(account.max, code);
@@ -143,19 +155,55 @@ export class Rehearsal {
           highest += unitsOf(amount);
       }
     }
-    return { account: fileAccount, sign, min, max, available: unitsOf(available), highest };
+    return { name, currency, sign, min, max, available: unitsOf(available), highest };
+  }
+
+  private async loadSums(account: FileAccount): Promise<void> {
+    const { name, currency } = account;
+    const sums: Bounded[] = [];
+    this.shared ??= this.books.chart().then((chart) => new SharedRules(chart!.shared));
+    const shared = await this.shared;
+    for (const depth of shared.depthsOf(name)) {
+      const branch = name.split(":", depth).join(":");
+      const id = `${currency.code} ${branch}`;
+      if (!this.branches.has(id)) this.branches.set(id, this.loadBranch(shared, branch, currency));
+      const sum = await this.branches.get(id)!;
+      if (sum !== null) sums.push(sum);
+    }
+    if (sums.length > 0) this.sums.set(account, sums);
+  }
+
+  private async loadBranch(shared: SharedRules, name: string, currency: Bounded["currency"]): Promise<Bounded | null> {
+    const channel = channelOf(this.books);
+    const side = shared.sideOf(name);
+    if (side === null) return null;
+    const own = (await readSettings(channel, name)).settings.shared ?? {};
+    const min = shared.limitOf(name, "min", currency.code, own);
+    const max = shared.limitOf(name, "max", currency.code, own);
+    if (min === null && max === null) return null;
+    const sum = (await readSums(channel, name)).find(
+      (each) => each.currency.code === currency.code,
+    );
+    const { net = 0n, debitsHeld = 0n, creditsHeld = 0n } = sum ?? {};
+    const [rising, falling] =
+      side === "debit" ? [debitsHeld, creditsHeld] : [creditsHeld, debitsHeld];
+    const sign = signOfSide(side);
+    const [available, highest] = [sign * net - falling, sign * net + rising];
+    return { name, currency, sign, min, max, available, highest };
   }
 
   private move(voucher: Voucher): Refused | null {
-    if (this.bounded.size === 0) return null;
+    if (this.bounded.size + this.sums.size === 0) return null;
     const changes = new Map<Bounded, bigint>();
-    for (const { account, units } of postingsOf(voucher)) {
-      const bounded = this.bounded.get(account);
+    const add = (bounded: Bounded | undefined, units: bigint): void => {
       if (bounded !== undefined)
         changes.set(bounded, (changes.get(bounded) ?? 0n) + bounded.sign * units);
-    }
-    for (const [{ account, min, max, available, highest }, change] of changes) {
-      const { name, currency } = account;
+    };
+    const postings = [...postingsOf(voucher)];
+    for (const { account, units } of postings) add(this.bounded.get(account), units);
+    for (const { account, units } of postings)
+      for (const sum of this.sums.get(account) ?? []) add(sum, units);
+    for (const [{ name, currency, min, max, available, highest }, change] of changes) {
       const { code, decimals } = currency;
       const after = (units: bigint): string => moneyText(units + change, currency);
       if (change < 0n && min !== null && excess(available + change, decimals, min) < 0n) {
@@ -171,9 +219,9 @@ export class Rehearsal {
         );
       }
     }
-    for (const [account, change] of changes) {
-      account.available += change;
-      account.highest += change;
+    for (const [bounded, change] of changes) {
+      bounded.available += change;
+      bounded.highest += change;
     }
     return null;
   }

@@ -15,6 +15,7 @@ import { type SendRequest, senderOf } from "../../../client/raw-requests.ts";
 import { writeOutput } from "../../../formats/output-file.ts";
 import { formatSummary } from "../../../formats/tables/summary.ts";
 import { placedRecordAt } from "../../../protocol/books/decode.ts";
+import { SharedRules } from "../../../protocol/books/shared.ts";
 import { momentText } from "../../../protocol/books/texts.ts";
 import type { BookRecord } from "../../../protocol/books/values.ts";
 import { GuardSides } from "../guard-sides.ts";
@@ -91,6 +92,18 @@ export async function* recordsOf(
   if (held !== undefined) yield held;
 }
 
+/**
+ * The shared patterns at a moment, as the next chart has them. Only a count that goes on at that moment makes them differ.
+ * The chart before it may be any number of records away.
+ */
+async function sharedFrom(channel: Channel, since: bigint): Promise<SharedRules> {
+  const { shared } = channel.chart!.rules;
+  if (shared.isEmpty) return shared;
+  for await (const record of recordsOf(channel, since))
+    if (record.type === "chart") return new SharedRules(record.chart.shared);
+  return shared;
+}
+
 /** Resolves when the file is durable. @throws {UserError | RequestError} and leaves no file. */
 export async function exportBooks(
   source: Source,
@@ -114,9 +127,13 @@ export async function exportBooks(
       const noteOf = since > 0n ? changeNotes(book) : null;
       const channel = new Channel(send, book, "");
       const sides = new GuardSides(channel);
+      let shared: SharedRules | undefined;
       for await (const record of recordsOf(channel, since, until)) {
+        if (record.type === "chart") shared = new SharedRules(record.chart.shared);
         const guards = record.type === "entry" ? record.entry.expect : undefined;
-        const note = guards === undefined ? noteOf?.(record) : await sides.noteOf(guards);
+        if (guards !== undefined) shared ??= await sharedFrom(channel, since);
+        const note =
+          guards === undefined ? noteOf?.(record) : await sides.noteOf(guards, [], shared);
         const line = JSON.stringify({ book, ...record, ...note });
         hash.update(line);
         rows += 1;

@@ -28,6 +28,7 @@ import {
   type FormatLevel,
   levelOfExtensions,
   levelOfMarks,
+  levelOfShared,
   levelOfSides,
 } from "../../../core/format-level.ts";
 import type { Summary } from "../../../formats/tables/summary.ts";
@@ -43,7 +44,7 @@ import { hadSideOf } from "../guard-sides.ts";
 import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
-import { ChartSizes, extensionIn, markIn, type Needs, sideIn } from "./needed-level.ts";
+import { ChartSizes, extensionIn, markIn, type Needs, sharedIn, sideIn } from "./needed-level.ts";
 
 export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly line: number;
@@ -130,6 +131,7 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
         ? errorAt({ path, unit: "line" }, line, null, `${error.message}; export again.`)
         : error;
     }
+    need(levelOfShared, sharedIn(record));
     need(isPart ? levelOfSides : levelOfMarks, sideIn(record, isPart));
     need(levelOfExtensions, extensionIn(record, locks.get(book) ?? ""));
     if (record.type === "lock") locks.set(book, record.through);

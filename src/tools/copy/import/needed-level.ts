@@ -64,6 +64,12 @@ export function sideIn(record: Written, isJudged: boolean): string | undefined {
   return !isJudged && lines.some(({ side }) => side != null) ? "the side of an upTo" : undefined;
 }
 
+export function sharedIn(record: Written): string | undefined {
+  const { shared } =
+    record.type === "chart" ? record.chart : record.type === "settings" ? record.settings : {};
+  return shared === undefined ? undefined : "a shared limit";
+}
+
 /** The newest chart of each book of a file, as far as it was read. */
 export class ChartSizes {
   private readonly byBook = new Map<string, number>();

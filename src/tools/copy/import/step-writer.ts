@@ -5,6 +5,8 @@
  * A part of a file may lack the entries that had opened the accounts of a list or a large entry, which then no longer fits
  * one request. Those accounts are opened first (../opening-holds.ts), and it is sent again.
  *
+ * A count (books/writes/define-shared.ts) makes no record. So it runs before each chart that puts a shared pattern in force.
+ *
  * Invariant: nothing is sent after a request has failed, or after a run in which a step was refused.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -14,10 +16,12 @@ import { findEntry } from "../../../books/entries.ts";
 import { keyOf } from "../../../books/input.ts";
 import { forEachAccount } from "../../../books/totals.ts";
 import { sendChange } from "../../../books/writes/change.ts";
+import { countOlderAccounts, declaring } from "../../../books/writes/define-shared.ts";
 import { undoneLines } from "../../../books/writes/encode-entry.ts";
 import { post, takesPosters } from "../../../books/writes/post.ts";
 import { postAtomic } from "../../../books/writes/post-atomic.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
+import type { Chart } from "../../../protocol/books/chart.ts";
 import { chartJson } from "../../../protocol/books/chart-notes.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../../protocol/books/format.ts";
 import { writeChart, writeLock, writeSettings } from "../../../protocol/books/items.ts";
@@ -160,6 +164,27 @@ async function openAccounts(channel: Channel, steps: readonly EntryStep[]): Prom
   return (await Promise.all(posts)).includes(true);
 }
 
+const faultOf = (status: number): Fault | null =>
+  status === BookStatus.ok ? null : { message: `${statusName(BookStatus, status)}` };
+
+/** Not `define`, which merges, and skips what changes nothing. */
+async function storeChart(channel: Channel, chart: Chart, version: number): Promise<Fault | null> {
+  const json = chartJson(chart);
+  return faultOf(await sendChange(channel, ItemKind.chart, (to) => writeChart(to, version, json)));
+}
+
+async function replaceChart(channel: Channel, chart: Chart): Promise<Fault | null> {
+  const known = channel.chart;
+  if (known === null) return storeChart(channel, chart, 0);
+  const gained = known.rules.shared.gainedBy(chart.shared);
+  // A part of a file may lack the line that has declared them.
+  const declared = declaring(known.rules.chart, chart, gained);
+  const fault = declared && (await storeChart(channel, declared, known.version));
+  if (fault !== null) return fault;
+  if (gained.length > 0) await countOlderAccounts(channel);
+  return storeChart(channel, chart, known.version + (declared === null ? 0 : 1));
+}
+
 export class Writer {
   private readonly send: SendRequest;
   /** Entries, settings, or a single other step. */
@@ -285,15 +310,14 @@ export class Writer {
     versions: Map<string, number>,
   ): Promise<Fault | null> {
     if (step.type === "entry") return writeEntry(channel, step);
-    const version =
-      step.type === "settings" ? versions.get(step.account)! : (channel.chart?.version ?? 0);
+    if (step.type === "chart") return replaceChart(channel, step.chart);
+    const version = step.type === "settings" ? versions.get(step.account)! : 0;
     if (step.type === "settings") versions.set(step.account, version + 1);
-    // Not `define` or `update`, which merge, and skip what changes nothing.
+    // Not `update`, which merges, and skips what changes nothing.
     const status = await sendChange(channel, ItemKind[step.type], (writer) => {
       if (step.type === "lock") writeLock(writer, dayOf("through", step.through), true);
-      else if (step.type === "chart") writeChart(writer, version, chartJson(step.chart));
       else writeSettings(writer, version, step.account, JSON.stringify(step.settings));
     });
-    return status === BookStatus.ok ? null : { message: `${statusName(BookStatus, status)}` };
+    return faultOf(status);
   }
 }

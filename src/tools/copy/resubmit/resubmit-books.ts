@@ -16,6 +16,8 @@ import { levelOfSides } from "../../../core/format-level.ts";
 import { UserError } from "../../../core/user-error.ts";
 import { oneLine } from "../../../formats/sheets/text-forms.ts";
 import type { Chart, Settings } from "../../../protocol/books/chart.ts";
+import { notedChartFault } from "../../../protocol/books/chart-notes.ts";
+import { SharedRules } from "../../../protocol/books/shared.ts";
 import { dayText } from "../../../protocol/books/texts.ts";
 import { recordsOf } from "../export/export-books.ts";
 import { type CheckedBooks, type Step, stepsOf } from "../import/book-steps.ts";
@@ -24,7 +26,7 @@ import { holdExpired, Writer } from "../import/step-writer.ts";
 import { changedPaths, replacementOf, withChanges } from "../record-changes.ts";
 import { holdsWithoutEnd, linesStillBooked, lookupsMax } from "./book-checks.ts";
 import { undoAdvice } from "./resubmit.ts";
-import { TurnedGuards } from "./turned-guards.ts";
+import { TurnedGuards, turnedBySum } from "./turned-guards.ts";
 
 /** A chart, a lock, or the settings of one name. */
 interface Subject {
@@ -40,6 +42,8 @@ interface Subject {
 class Present {
   readonly channels = new Map<string, Channel>();
   readonly zones = new Map<string, Zone>();
+  /** By book, after the steps so far. */
+  readonly shared = new Map<string, SharedRules>();
   private readonly subjects = new Map<string, Subject>();
 
   async read(send: SendRequest, { names, since }: CheckedBooks): Promise<void> {
@@ -48,6 +52,7 @@ class Present {
       if ((await channel.findChart()) === null) continue;
       this.channels.set(book, channel);
       this.zones.set(book, channel.chart!.zone);
+      this.shared.set(book, channel.chart!.rules.shared);
       for await (const record of recordsOf(channel, since)) {
         const change = replacementOf(book, record);
         if (change !== null) this.named(change.subject).unexplained.push(change.value);
@@ -123,7 +128,13 @@ async function changeFor(
     return `${change.subject}: this may also repeat a line that you deleted; ${advice}`;
   subject.value = after;
   if (step.type === "settings") return { ...step, settings: after as Settings };
-  return step.type === "chart" ? { ...step, chart: after as Chart } : step;
+  if (step.type !== "chart") return step;
+  const chart = after as Chart;
+  const fault = notedChartFault(chart);
+  if (fault !== null)
+    return `${change.subject}: this change does not fit the present one: ${fault}`;
+  present.shared.set(step.book, new SharedRules(chart.shared));
+  return { ...step, chart };
 }
 
 /** The lines that settle a hold from before the restore, which has expired since. An earlier run may have booked a part. */
@@ -193,7 +204,9 @@ async function writeSteps(
   const marksSides = ((await levelOf(send)) ?? 0) >= levelOfSides.number;
   const turned = marksSides ? null : new TurnedGuards(send, () => writer.flush());
   for await (const step of stepsOf(books, present.zones, marksSides)) {
-    const change = (await turned?.faultOf(step)) ?? (await changeFor(step, present, books));
+    const change =
+      (await (turned?.faultOf(step) ?? turnedBySum(send, step, present.shared.get(step.book)))) ??
+      (await changeFor(step, present, books));
     if (typeof change === "string") {
       await writer.flush();
       throw stop(new Map([[step, change]]));
