@@ -88,6 +88,8 @@ export class EntryJudge {
         await this.lost.noteNeeds(logged, old);
       if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
       else if (hadEffect(now)) {
+        // Otherwise the next chart would fail, and the books would lose its limits.
+        assert(now.endsCount || !old.endsCount || !findings.areSound, "an undo adds no account");
         if (!isEntry(old.kind) || this.isEmptied(old)) continue;
         const moves = bytesOf(before.open(time).moves);
         if (Buffer.compare(moves, bytesOf(after.open(time).moves)) === 0) continue;

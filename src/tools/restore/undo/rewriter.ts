@@ -14,6 +14,7 @@
  * - With `keepsRejections`, `after` creates only what `before` has created, with the same timestamps.
  * - A pulse is added only where `before` has no hold that is due, or in place of an expiry step. So it expires no other
  *   hold early.
+ * - A count (ledger/books/shared/count.ts) is complete no later than it was. So every shared limit begins at its old op.
  */
 
 import { type Position, positionOf, readU64 } from "../../../backup/prepares.ts";
@@ -141,10 +142,14 @@ export class Rewriter {
 
   /** Most ops have one part. */
   private async appendInParts(logged: Memory): Promise<void> {
-    const { after, findings } = this.options;
+    const { before, after, findings, keepsRejections } = this.options;
     const { books, memory } = this;
     await this.detachStep(logged);
-    const itemsMax = findings.itemsMax.get(headerOp(logged.words, 0)) ?? Number.POSITIVE_INFINITY;
+    // Refused entries that now succeed open further accounts, which the logged counts may not reach.
+    const repeatsCounts = !keepsRejections && before.books.items.some(({ endsCount }) => endsCount);
+    const itemsMax = repeatsCounts
+      ? 1
+      : (findings.itemsMax.get(headerOp(logged.words, 0)) ?? Number.POSITIVE_INFINITY);
     await books.beforePart(logged, itemsMax);
     const { openers } = books;
     const staysWhole =
@@ -158,8 +163,23 @@ export class Rewriter {
       await this.append(part);
       // The items of both ledgers are compared by their positions.
       if (isAdded) this.added += after.books.items.splice(first).filter(hadEffect).length;
+      if (repeatsCounts) await this.repeatCount(logged, part, first);
       await books.afterPart(logged, first);
       await books.beforePart(logged, itemsMax);
+    }
+  }
+
+  /**
+   * If the part was the count that ended in `before`, repeats it until it ends in `after` too. The repetitions share its
+   * time, which only a log that is dropped may do. @param index - Of the part's item.
+   */
+  private async repeatCount(logged: Memory, part: Memory, index: number): Promise<void> {
+    const { items } = this.options.after.books;
+    if (items.length === index || !this.options.before.books.items[index]!.endsCount) return;
+    while (hadEffect(items[index]!) && !items[index]!.endsCount) {
+      items.pop();
+      u128Copy(part.words, word.client, logged.words, frame.word.checksum);
+      await this.append(part);
     }
   }
 

@@ -16,6 +16,7 @@ import {
   entryAt,
   isPadded,
   itemEnd,
+  itemHeadWords,
   itemSpan,
   roomMax,
 } from "../../../protocol/books/envelope.ts";
@@ -80,6 +81,8 @@ export interface Item {
   readonly kind: number;
   readonly time: bigint;
   readonly status: number;
+  /** It is a count, and has answered that all older accounts have joined their sums. */
+  readonly endsCount: boolean;
   /** The indexes in `items` of its list, or else of the item alone. Only a booked entry counts as part of a list. */
   readonly first: number;
   readonly end: number;
@@ -153,12 +156,17 @@ export class WatchedBooks {
     this.rooms.push(write.at);
     for (let index = 0, at = itemsAt; index < items; index += 1, at = itemEnd(words, at)) {
       const status = index < (results[0] ?? 0) ? results[result]! : unexecuted;
+      const kind = words[at]!;
+      const endsCount =
+        kind === ItemKind.count &&
+        status === BookStatus.ok &&
+        results[result + itemHeadWords] === 1;
       if (status !== unexecuted) result = itemEnd(results, result);
       time += BigInt(itemSpan(words, at));
       const list = status === BookStatus.ok ? listWordAt(words, at) : 0;
       const first = this.items.length - listPosition(list);
       const end = first + Math.max(1, listSize(list));
-      this.items.push({ book, chartVersion, at, kind: words[at]!, time, status, first, end });
+      this.items.push({ book, chartVersion, at, kind, time, status, endsCount, first, end });
     }
   }
 
