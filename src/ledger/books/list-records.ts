@@ -40,7 +40,7 @@ import type { Page } from "./page.ts";
 import type { BookParts } from "./parts.ts";
 import { postingLayout, postingWords } from "./postings.ts";
 import { cellsFor, chunkRecords, type LoadedRecords } from "./records.ts";
-import { writeForMerging } from "./shared/reads.ts";
+import { writeAsStated, writeForMerging } from "./shared/reads.ts";
 import { TermWalk } from "./term-walk.ts";
 
 const head = recordLayout.word;
@@ -375,6 +375,8 @@ export class ListRecords {
       const mayHaveParts = kind === ItemKind.listEntries && this.mayHaveParts(item);
       if ((followed || mayHaveParts) && item > 0 && page.isTired) return item;
       if (kind === ItemKind.listNames) writeForMerging(this.parts, page, book, item);
+      else if (loaded.word(head.kind, item) === RecordKind.chart)
+        writeAsStated(this.parts, book, item);
       else reply.copy(loaded.memory.words, loaded.at[item]!, loaded.word(head.words, item));
       if (mayHaveParts) yield* this.writeParts(this.rows[item]!, item);
       if (followed) yield* this.writeFollowers(this.rows[item]!);

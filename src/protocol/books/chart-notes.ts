@@ -154,3 +154,13 @@ export function statedChartOf(json: string, inForce: Chart): Chart {
   const stated = { ...inForce, accounts: Object.fromEntries(rules), inherit: true };
   return notedChartFault(stated) === null ? stated : inForce;
 }
+
+/**
+ * A release before level 8 ignores the note on `inherit` of a chart that has `shared`, but shows any JSON without notes as
+ * it is. So this returns such a chart as it was stated. Null if it needs no change.
+ */
+export function statedJson(json: string): string | null {
+  const inForce = chartOf(json);
+  const stated = inForce.shared === undefined ? inForce : statedChartOf(json, inForce);
+  return stated === inForce ? null : JSON.stringify(stated);
+}

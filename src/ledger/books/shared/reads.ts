@@ -1,5 +1,5 @@
 /** What reads show of shared limits: the sums of a branch, and for earlier clients charts and settings without them. */
-import { withoutShared } from "../../../protocol/books/chart-notes.ts";
+import { statedJson, withoutShared } from "../../../protocol/books/chart-notes.ts";
 import {
   QueryFlag,
   RecordKind,
@@ -49,11 +49,21 @@ export function* writeSums(parts: BookParts, page: Page, book: Book): Work {
 }
 
 /** Writes a loaded chart or settings for a reader that may merge them, and would refuse a field that it does not know. */
-export function writeForMerging(
+export function writeForMerging(parts: BookParts, page: Page, book: Book, item = 0): void {
+  const hides = (page.flags & QueryFlag.shared) === 0 && !book.rules.shared.isEmpty;
+  writeChanged(parts, item, hides ? withoutShared : null);
+}
+
+/** Writes a loaded chart for a list of records, from which an earlier release would export it without `inherit`. */
+export function writeAsStated(parts: BookParts, book: Book, item: number): void {
+  writeChanged(parts, item, book.rules.shared.isEmpty ? null : statedJson);
+}
+
+/** @param change - Gets the record's JSON, and returns another or null. */
+function writeChanged(
   { loaded, reply }: BookParts,
-  page: Page,
-  book: Book,
-  item = 0,
+  item: number,
+  change: ((json: string) => string | null) | null,
 ): void {
   const { words } = loaded.memory;
   const at = loaded.at[item]!;
@@ -61,8 +71,7 @@ export function writeForMerging(
   const contentAt = at + recordHeadWords;
   const hasName = words[at + head.kind] === RecordKind.settings;
   const jsonAt = contentAt + (hasName ? textWords(words, contentAt) : 0);
-  const hides = (page.flags & QueryFlag.shared) === 0 && !book.rules.shared.isEmpty;
-  const json = hides ? withoutShared(textAt(loaded.memory, jsonAt)) : null;
+  const json = change?.(textAt(loaded.memory, jsonAt)) ?? null;
   if (json === null) {
     reply.copy(words, at, end - at);
     return;
