@@ -8,6 +8,7 @@ const lives: { seed: number; given: string[]; level?: number }[] = [
   { seed: 2, given: ["raise", "move", "books", "undo"] },
   { seed: 3, given: ["copy", "backup", "restore", "resize"] },
   { seed: 1, given: ["undo", "resubmit", "import"] },
+  { seed: 9, given: ["raise", "share", "undo", "resubmit", "import"], level: 7 },
   { seed: 4, given: ["payroll"] },
   { seed: 6, given: ["books", "backup", "raise", "undo", "import"] },
   { seed: 7, given: ["undo", "resubmit", "import"], level: 6 },

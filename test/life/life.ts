@@ -6,7 +6,9 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
+import { releasedLibrary } from "../releases/modules.ts";
 import { Deadlines } from "./checks/deadlines.ts";
+import { checkSums } from "./checks/sums.ts";
 import { byList, type Call } from "./model/calls.ts";
 import { Model } from "./model/model.ts";
 import type { Situation } from "./situations.ts";
@@ -41,6 +43,8 @@ export class Life {
   /** The folder of the present cluster's backup, and the moments since its first run. */
   backup: { readonly folder: string; readonly marks: Mark[] } | null = null;
   readonly posters = [new Application("checkout"), new Application("billing")] as const;
+  /** It knows no shared limits. */
+  readonly oldProgram = new Application("archive", () => releasedLibrary("9fd79128"));
   /** It makes the checks' reads and seldom writes, so its session outlives a restore from a data file. */
   readonly auditor = new Application("audit");
   private readonly feedReaders = [new FeedReader(), new FeedReader("main")];
@@ -59,7 +63,7 @@ export class Life {
   }
 
   get applications(): Application[] {
-    return [...this.posters, this.auditor];
+    return [...this.posters, this.oldProgram, this.auditor];
   }
 
   pick<Item>(items: readonly Item[]): Item {
@@ -157,7 +161,9 @@ export class Life {
       this.model.callTogether(group),
     );
     for (const [index, call] of calls.entries()) {
-      const { status, moved, verdict } = outcomes[index]!;
+      const { status, moved, verdict, bySum = false } = outcomes[index]!;
+      this.reach("a shared limit refuses an entry", bySum);
+      this.reach("a shared limit refuses 0.5.0", bySum && application === this.oldProgram);
       this.reach("a list is refused", status === "other_refused");
       this.reach("a branch refuses an entry", status === "expectation_failed");
       this.reach("a guard is refused as backwards", verdict?.fault === "backwards");
@@ -181,6 +187,7 @@ export class Life {
     this.reach("a plain hold expires", transfers.length > 0);
     // The holds of books have ended for the very next call.
     if (transfers.length > 0) await this.awaitExpiries();
+    if (entries.length > 0) await checkSums(this);
   }
 
   /** Brings the readers up to date that have something to read, and returns them. */

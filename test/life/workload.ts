@@ -25,6 +25,7 @@ import {
   type Side,
   secondsOf,
   sellers,
+  sharedLevel,
   sidesLevel,
   walletBranch,
   wallets,
@@ -156,6 +157,10 @@ const ofPayments = (name: string, weight: number, run: Kind["run"]): Kind => ({
 const ofLists = (name: string, weight: number, run: Kind["run"]): Kind => ({
   ...ofBooks(name, weight, run),
   level: listsLevel,
+});
+const ofSums = (name: string, weight: number, run: Kind["run"]): Kind => ({
+  ...ofBooks(name, weight, run),
+  level: sharedLevel,
 });
 const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): Kind => ({
   name,
@@ -342,6 +347,42 @@ export async function newcomer(caller: Caller): Promise<Post | null> {
   return caller.book.entries.has(first.key) ? first : null;
 }
 
+/** Each call makes one record, so the first always dies during the count. Does nothing if the limits are in force. */
+export async function share({ life, name, book, application }: Caller): Promise<void> {
+  if (book.sharing === "in force") return;
+  const until = book.sharing === undefined ? "counting" : "in force";
+  await life.perform([{ kind: "share", book: name, until }], application);
+}
+
+/** Completes the definition, with calls during the count. */
+export async function shareFully(caller: Caller): Promise<void> {
+  await share(caller);
+  await caller.post({ lines: caller.spending(), hold: holdOf(caller.life) });
+  await share(caller);
+}
+
+/** Takes from the wallets what their shared minimum leaves, more or less. */
+async function spendShared(caller: Caller): Promise<void> {
+  const { life, book, currency } = caller;
+  const debit = life.pick(wallets.slice(0, 2));
+  const rest = book.available(walletBranch, currency) - life.random.range(0, 30);
+  const amount = Math.max(1, Math.min(rest, book.available(debit, currency)));
+  const hold = life.random.chance(0.4) && holdOf(life);
+  await caller.post({
+    lines: [{ debit, credit: "sales", amount, currency }],
+    ...(hold && { hold }),
+  });
+}
+
+async function changeSharedMin(caller: Caller): Promise<void> {
+  const { life, book, currency } = caller;
+  if (book.sharing !== "in force") return share(caller);
+  const name = life.pick([walletBranch, ...sellers]);
+  const removes = book.settings.get(name)?.sharedMin && life.random.chance(0.6);
+  const min = book.available(name, currency) - life.random.range(0, 30);
+  await caller.update({ sharedMin: removes ? null : `${min}` }, name);
+}
+
 /** The kinds that change a book's rules. A later change often takes back an earlier one. */
 export const ruleChanges: readonly Kind[] = [
   ofBooks("settings", 3, changeSettings),
@@ -369,6 +410,8 @@ export const ruleChanges: readonly Kind[] = [
     if (life.random.chance(0.5)) await caller.lock(date);
   }),
   ofBooks("currency", 1, addCurrency),
+  ofSums("step of defining shared limits", 4, share),
+  ofSums("shared minimum of one branch", 4, changeSharedMin),
 ];
 
 export const kinds: readonly Kind[] = [
@@ -509,6 +552,17 @@ export const kinds: readonly Kind[] = [
     const payments = callers.map((caller) => caller.entry({ lines: caller.spending() }));
     // The transfer occupies the session while they gather.
     await life.perform([{ kind: "transfers", chain: [transfer(life)] }, ...payments], application);
+  }),
+  ofSums("payments near a shared limit", 5, async (caller) => {
+    await shareFully(caller);
+    for (const payer of [caller, caller.other()]) await spendShared(payer);
+  }),
+  ofSums("calls of 0.5.0", 5, async ({ life, name: book }) => {
+    const old = new Caller(life, life.oldProgram, { book });
+    await (life.random.chance(0.5) ? addCurrency(old) : changeSettings(old));
+    // These settings may have a shared limit, which it does not see.
+    for (const frozenBelow of [true, false]) await old.update({ frozenBelow }, walletBranch);
+    for (let count = 0; count < 2; count += 1) await spendShared(old);
   }),
   plain("transfer", 6, (life) => [transfer(life)]),
   {

@@ -12,6 +12,7 @@ import { checkKeys } from "./keys.ts";
 import { checkLists } from "./lists.ts";
 import { checkQuestions } from "./questions.ts";
 import { checkBalances, checkRecords } from "./state.ts";
+import { checkSums } from "./sums.ts";
 
 /** Keys come before balances, which then show whether a repeated call has moved money. */
 export const checks: readonly ((life: Life) => Promise<void>)[] = [
@@ -21,6 +22,7 @@ export const checks: readonly ((life: Life) => Promise<void>)[] = [
   checkBalances,
   checkGroups,
   checkCharts,
+  checkSums,
   checkFeeds,
   checkLists,
   checkQuestions,

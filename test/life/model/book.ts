@@ -23,13 +23,16 @@ import {
   type Post,
   paymentsLevel,
   type Settings,
+  type Sharing,
   settingsFact,
+  sharedBranches,
   sideOf,
   sidesLevel,
   walletBranch,
   wallets,
 } from "./calls.ts";
 import { type Balances, Branch, judge } from "./guards.ts";
+import { breaksSharedLimit, type Move } from "./shared.ts";
 
 export interface Entry {
   /** Null if a tool has only used up the key. */
@@ -59,6 +62,7 @@ export class Book {
   readonly entries = new Map<string, Entry>();
   readonly settings = new Map<string, Settings>();
   lockedThrough = "";
+  sharing: Sharing | undefined;
   /** By name, space, currency. */
   readonly balances = new Map<string, Balance>();
 
@@ -71,6 +75,9 @@ export class Book {
         for (const currency of event.currencies) this.currencies.add(currency);
         return { ...ok, recorded: this.currencies.size > size };
       }
+      case "share":
+        this.sharing = event.until;
+        return ok;
       case "update":
         return this.update(event.account, event.settings);
       case "lock": {
@@ -160,6 +167,8 @@ export class Book {
     const limited = [...after].filter(([id]) => !passes(id.split(" ")[0]!, "limits"));
     if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
+    if (this.sharing === "in force" && this.breaksSharedLimits(post, lines, released, after))
+      return { status: "beyond_limit", bySum: true };
     const branch = (changed?: Balances) => this.branch(bound!.name, bound!.currency, changed);
     const verdict = bound && judge(bound, releases ? [] : lines, branch(), branch(after), level);
     if (verdict?.fault) return { status: "expectation_failed", verdict };
@@ -273,6 +282,23 @@ export class Book {
       lowest(after) <
         Math.min(lowest(before), Number(min ?? minByRule(name) ?? Number.NEGATIVE_INFINITY)) ||
       highest(after) > Math.max(highest(before), Number(max ?? Number.POSITIVE_INFINITY))
+    );
+  }
+
+  private breaksSharedLimits(
+    post: Post,
+    lines: readonly Line[],
+    held: readonly Line[],
+    changed: Balances,
+  ): boolean {
+    const { balances: before } = this;
+    const released = new Map([...before, ...this.balancesAfter([], [], held)]);
+    const after = new Map([...before, ...changed]);
+    const move: Move = { post, lines, held, before, released, after };
+    return sharedBranches.some((name) =>
+      [...this.currencies].some((currency) =>
+        breaksSharedLimit(move, name, currency, this.settings.get(name)),
+      ),
     );
   }
 

@@ -62,6 +62,18 @@ export const listsLevel = 6;
 /** The lowest level at which a limit may state its side, and counts every hold that moves towards it. */
 export const sidesLevel = 7;
 
+/** The lowest level with shared limits. */
+export const sharedLevel = 8;
+export const sharedRules = {
+  wallets: { side: "credit", min: "20" },
+  "sellers:*": { side: "credit", min: "-20" },
+  cards: { side: "credit", max: "300" },
+} as const;
+/** The branches that those patterns match. */
+export const sharedBranches = [walletBranch, ...sellers, "cards"] as const;
+/** How far a book's `define` of them has come. */
+export type Sharing = "counting" | "in force";
+
 /** Credits count as positive. */
 export interface Balance {
   posted: number;
@@ -147,6 +159,8 @@ export interface Settings {
   readonly max?: string | null;
   readonly frozen?: boolean;
   readonly frozenBelow?: boolean;
+  /** A branch's own shared minimum. */
+  readonly sharedMin?: string | null;
 }
 
 export const isPart = ({ action }: Post): boolean => /-part$|^increase$/.test(action ?? "");
@@ -179,6 +193,7 @@ export type Transfers = { readonly kind: "transfers"; readonly chain: readonly T
 export type BookCall =
   | Post
   | { kind: "define"; book: string; currencies: readonly Currency[] }
+  | { kind: "share"; book: string; until: Sharing }
   | { kind: "update"; book: string; account: string; settings: Settings }
   | { kind: "lock"; book: string; through: string; reopen: boolean };
 
@@ -208,6 +223,8 @@ export interface Outcome {
   readonly lines?: readonly Line[];
   /** Of an entry's bound, unless something else has refused it before. */
   readonly verdict?: Verdict | undefined;
+  /** A shared limit has refused it. */
+  readonly bySum?: boolean;
   /** False if a book accepts the call without a new record. */
   readonly recorded?: boolean;
   /** The settings that differ from those before. */

@@ -1,9 +1,10 @@
-/** A ledger gains features: a higher format level, and books. Neither may change what it holds. */
+/** A ledger gains features: a higher format level, books, and shared limits. None may change what it holds. */
+import { copyFileSync, renameSync } from "node:fs";
 import { levelLatest } from "../../../src/core/format-level.ts";
 import { booksLevel } from "../life.ts";
-import { card, listsLevel } from "../model/calls.ts";
-import { addCurrency, Caller, topUp } from "../workload.ts";
-import { restart } from "./backup.ts";
+import { card, listsLevel, sharedLevel } from "../model/calls.ts";
+import { addCurrency, Caller, share, shareFully, topUp, work } from "../workload.ts";
+import { backUp, restart } from "./backup.ts";
 import type { Step } from "./step.ts";
 
 export const raiseStep: Step = {
@@ -23,6 +24,32 @@ export const raiseStep: Step = {
       life.model.books.size > 0 && !hadLists && life.level >= listsLevel,
     );
     await life.awaitExpiries();
+    if (life.level < sharedLevel || life.model.books.size === 0 || random.chance(0.3)) return;
+    await shareFully(new Caller(life));
+    life.reach("books get shared limits after a raise");
+  },
+};
+
+export const shareStep: Step = {
+  name: "share",
+  weight: 10,
+  isPossible: ({ level, model }) =>
+    level >= sharedLevel && [...model.books.values()].some(({ sharing }) => sharing !== "in force"),
+  async run(life) {
+    const open = [...life.model.books].filter(([, { sharing }]) => sharing !== "in force");
+    const [book, { sharing }] = life.pick(open);
+    const caller = new Caller(life, undefined, { book });
+    if (sharing === undefined) await share(caller);
+    if (life.backup !== null) await backUp(life);
+    // No server runs while its file is copied, so the copies are what a crash of all would leave.
+    const { files } = life.cluster;
+    for (const file of files) copyFileSync(file, `${file}.crashed`);
+    await life.cluster.stop();
+    for (const file of files) renameSync(`${file}.crashed`, file);
+    await life.cluster.start(life.level);
+    life.reach("the servers crash during a count");
+    await work(life, life.random.range(0, 4));
+    await share(caller);
   },
 };
 
@@ -37,6 +64,8 @@ export const booksStep: Step = {
       await addCurrency(new Caller(life, undefined, { book }));
       await new Caller(life, undefined, { book }).update({ min: "0" }, card);
       for (let count = 0; count < 3; count += 1) await topUp(new Caller(life, undefined, { book }));
+      if (life.level >= sharedLevel && life.random.chance(0.4))
+        await shareFully(new Caller(life, undefined, { book }));
     }
   },
 };

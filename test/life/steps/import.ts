@@ -101,6 +101,9 @@ function judgeClaims(life: Life, printed: Printed): void {
     "an import has a guard over a branch",
     entries.some(({ post }) => post?.bound),
   );
+  const sharings = [...books.values()].map(({ sharing }) => sharing);
+  life.reach("an import has a shared limit", sharings.includes("in force"));
+  life.reach("an import has an unfinished count", sharings.includes("counting"));
   const takesFromBranch = entries.some(({ post }) => post?.lines?.[0]?.branch);
   life.reach("an import has a payout of a branch", takesFromBranch);
   life.reach(

@@ -1,6 +1,6 @@
 /** The steps of a life. To add one, add a row, and its situations to ../situations.ts. */
 import { backupStep } from "./backup.ts";
-import { booksStep, raiseStep } from "./grow.ts";
+import { booksStep, raiseStep, shareStep } from "./grow.ts";
 import { importStep } from "./import.ts";
 import { moveStep } from "./move.ts";
 import { resizeStep } from "./resize.ts";
@@ -21,4 +21,5 @@ export const steps: readonly Step[] = [
   moveStep,
   raiseStep,
   booksStep,
+  shareStep,
 ];

@@ -47,6 +47,10 @@ export async function goBack(
   );
   life.checkEqual(said, [rows, records], "a restore counts what it leaves out");
   life.reach("a restore leaves calls out", rows + records > 0);
+  life.reach(
+    "a restore leaves a shared limit out",
+    later.some(({ event }) => event.kind === "share"),
+  );
   life.deadlines.forget(later.map(({ event }) => event));
   await life.adopt(await life.start(files), Model.of(history.slice(0, mark.events)));
   const transfersPath = `${files[0]}.later-transfers.csv`;

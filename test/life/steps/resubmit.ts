@@ -78,6 +78,7 @@ const recordTypes: Readonly<Record<BookItem["event"]["kind"], string>> = {
   "spend-key": "entry",
   "end-hold": "expiry",
   define: "chart",
+  share: "chart",
   update: "settings",
   lock: "lock",
 };

@@ -55,6 +55,10 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
     "an undo at level 7 replays an entry that only level 6 would pass",
     life.level >= sidesLevel && replayed.some(({ outcome }) => outcome.verdict?.isOutdated),
   );
+  life.reach(
+    "an undo replays a count",
+    replayed.some(({ event }) => event.kind === "share"),
+  );
   const expected = undone(old, named);
   const acceptsAll = life.random.chance(0.5);
   const first = await life.attempt([...args, ...(acceptsAll ? ["--accept=all"] : [])]);

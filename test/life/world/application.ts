@@ -11,10 +11,12 @@ import {
   type NewEntry,
   type NewLine,
   openBooks,
-  Refused,
+  type Refused,
 } from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
-import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
+import { ErrorCodes, type RequestError } from "../../../src/core/request-error.ts";
+import { defineUntilCrash } from "../../books/crashed-define.ts";
+import type { Library } from "../../releases/modules.ts";
 import {
   type AskedLine,
   accountRules,
@@ -29,6 +31,7 @@ import {
   type Outcome,
   type Post,
   secondsOf,
+  sharedRules,
   sideOf,
 } from "../model/calls.ts";
 import { statusName } from "../model/model.ts";
@@ -60,11 +63,15 @@ export class Application {
   private current: ExtendedClient | null = null;
   private readonly opened = new Map<string, Promise<Books>>();
 
-  constructor(readonly name: string) {}
+  /** @param library - Loads that of its release. */
+  constructor(
+    readonly name: string,
+    private readonly library = (): Library => ({ createClient, openBooks }),
+  ) {}
 
   get client(): ExtendedClient {
     if (this.current === null) this.connections += 1;
-    this.current ??= createClient({
+    this.current ??= this.library().createClient({
       cluster_id: clusterId,
       replica_addresses: this.ports.split(","),
       timeoutMs,
@@ -75,7 +82,7 @@ export class Application {
 
   books(book: string): Promise<Books> {
     if (!this.opened.has(book))
-      this.opened.set(book, openBooks(this.client, { book, by: this.name }));
+      this.opened.set(book, this.library().openBooks(this.client, { book, by: this.name }));
     return this.opened.get(book)!;
   }
 
@@ -95,7 +102,7 @@ export class Application {
     try {
       return await work();
     } catch (error) {
-      if (!(error instanceof RequestError && endedCodes.includes(error.code))) throw error;
+      if (!endedCodes.includes((error as RequestError).code)) throw error;
       this.close();
       return work();
     }
@@ -145,18 +152,26 @@ export class Application {
           await books.define({ zone: "UTC", currencies, inherit: true, accounts: accountRules });
           return { status: "ok" };
         }
-        case "update":
-          await books.update(call.account, call.settings);
+        case "share":
+          if (call.until === "in force") await books.define({ shared: sharedRules });
+          else await defineUntilCrash(this.client, call.book, sharedRules, 2);
           return { status: "ok" };
+        case "update": {
+          const { sharedMin: min, ...settings } = call.settings;
+          const shared = min !== undefined && { shared: { min } };
+          await books.update(call.account, { ...settings, ...shared });
+          return { status: "ok" };
+        }
         case "lock":
           await books.lock({ through: call.through, reopen: call.reopen });
           return { status: "ok" };
       }
     } catch (error) {
-      if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL)
-        return { status: "level_too_low" };
-      if (!(error instanceof Refused)) throw error;
-      return refusalOf(error);
+      // Each release has its own classes.
+      const { name, code } = error as Refused | RequestError;
+      if (code === ErrorCodes.ERR_FORMAT_LEVEL) return { status: "level_too_low" };
+      if (name !== "Refused") throw error;
+      return refusalOf({ code });
     }
   }
 }
