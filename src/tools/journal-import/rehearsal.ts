@@ -173,7 +173,11 @@ export class Rehearsal {
     if (sums.length > 0) this.sums.set(account, sums);
   }
 
-  private async loadBranch(shared: SharedRules, name: string, currency: Bounded["currency"]): Promise<Bounded | null> {
+  private async loadBranch(
+    shared: SharedRules,
+    name: string,
+    currency: Bounded["currency"],
+  ): Promise<Bounded | null> {
     const channel = channelOf(this.books);
     const side = shared.sideOf(name);
     if (side === null) return null;
