@@ -95,7 +95,7 @@ export function declaring(before: Chart, after: Chart, patterns: readonly string
 /** The second step. Each count is a short op of its own, so entries go on between them, and a client's timeout applies to each. */
 export async function countOlderAccounts(
   channel: WriteChannel,
-  afterStep: () => void,
+  afterStep?: () => void,
 ): Promise<void> {
   const { countedAccounts } = bookLimits;
   const rows = countRows(countedAccounts);
@@ -113,7 +113,7 @@ export async function countOlderAccounts(
     const reader = readerOf(result);
     isComplete = reader.word(1) === 1;
     checkReply(result.status === BookStatus.ok && reader.finished);
-    if (!isComplete) afterStep();
+    if (!isComplete) afterStep?.();
   }
 }
 
