@@ -4,7 +4,8 @@
  *   find the prepare (cache, or read it from the journal) ─▶ execute ─▶ compact ─▶ checkpoint
  *
  * Between ops, reads run and long queries (open-queries.ts) read accounts. A step that must wait (for a
- * read, a durable checkpoint or a missing prepare) returns, and its completion resumes execution.
+ * read, a durable checkpoint or a missing prepare) returns, and its completion resumes execution. Reads that wait for the
+ * disk give way to a committed op (ledger/read-turn.ts).
  *
  * In a cluster of one, the next op may execute *ahead*, while its prepare is still being written. No other replica can
  * replace that op, and if the write fails or the machine stops, the process ends and its in-memory state is lost with
@@ -26,6 +27,7 @@ import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { groupRequestsMax, pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
+import type { ReadTurn } from "../ledger/read-turn.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
@@ -78,7 +80,13 @@ type Parts = Pick<
 >;
 type Options = Pick<
   ReplicaOptions,
-  "checkpointer" | "longPrepareSize" | "onCommitted" | "onFatal" | "pool" | "storage"
+  | "checkpointer"
+  | "longPrepareSize"
+  | "onCommitted"
+  | "onFatal"
+  | "pool"
+  | "stateMachine"
+  | "storage"
 >;
 
 export class Execution {
@@ -88,6 +96,8 @@ export class Execution {
   private readonly reruns: Message[] = [];
   /** The last step was a query's: a committed op goes first now. */
   private rerunLast = false;
+  private readonly turn: ReadTurn;
+  /** Outside the stage `read`, it is postponed. */
   private runningRead: Message | null = null;
   /** Reads that may still go before another kind of step; −1 right after one. */
   private readsLeft = -1;
@@ -107,6 +117,8 @@ export class Execution {
     private readonly options: Options,
   ) {
     this.state = parts.state;
+    this.turn = options.stateMachine.readTurn;
+    this.turn.opWaits = () => this.stage === Stage.read && this.mayExecute();
     parts.executor.queries.serve(parts.state, () => this.drain());
   }
 
@@ -138,7 +150,8 @@ export class Execution {
 
   /**
    * Executes committed ops until none is left or a step must wait. Queries and ops alternate, so neither can starve the
-   * other. The reads that have waited for a step then run together, as if they shared a prepare.
+   * other. The reads that have waited for a step then run together, as if they shared a prepare, until their turn is
+   * over.
    */
   drain(): void {
     if (this.ahead && this.state.commitMin < this.state.commitMax) {
@@ -150,8 +163,11 @@ export class Execution {
       const { wantsLine } = this.parts.executor.queries;
       const queryWaits = wantsLine || this.reruns.length > 0;
       const { reads } = this.parts;
-      if (this.readsLeft === -1) this.readsLeft = Math.min(reads.length, groupRequestsMax);
-      if (reads.isReady && (this.readsLeft > 0 || !(committed || queryWaits))) {
+      const postponed = this.runningRead === null ? 0 : 1;
+      if (this.readsLeft === -1)
+        this.readsLeft = Math.min(postponed + reads.length, groupRequestsMax);
+      const hasTurn = this.readsLeft > 0 && !(committed && this.turn.isOver);
+      if ((postponed > 0 || reads.isReady) && (hasTurn || !(committed || queryWaits))) {
         if (this.readsLeft > 0) this.readsLeft -= 1;
         if (!this.startRead()) return;
         continue;
@@ -261,7 +277,11 @@ export class Execution {
   private load(op: number, at: number): void {
     if (this.takeNext(op)) return;
     const message = this.read(op, at, this.onLoaded);
-    if (message === null) return; // A later `drain` retries.
+    if (message === null) {
+      // A later `drain` retries. Repair may take long, so reads do not wait for this op.
+      this.turn.begin(0);
+      return;
+    }
     this.stage = Stage.loading;
     this.prepare = message;
   }
@@ -418,6 +438,7 @@ export class Execution {
     assert(prepare !== null, "a prepare was executed");
     this.prepare = null;
     this.stage = Stage.idle;
+    this.turn.begin(prepare.words[frame.word.size]!);
     this.parts.primary.onExecuted(prepare);
     const { onReplayed } = this;
     if (onReplayed !== null && this.state.commitMin === this.state.op) {
@@ -462,11 +483,14 @@ export class Execution {
   private startRead(): boolean {
     assert(this.stage === Stage.idle, "a read runs only between ops");
     const { executor, reads, requests } = this.parts;
-    const read = reads.take();
+    const read = this.runningRead ?? reads.take();
     if (read === null) return true;
     this.runningRead = read;
     this.stage = Stage.read;
-    if (requests.mayAnswer(read) && !executor.read(read, this.state, this.onRead)) return false;
+    this.turn.beginRead();
+    // A view change may have begun since the read was postponed. Its client then retries.
+    const answers = this.state.status === Status.normal && requests.mayAnswer(read);
+    if (answers && !executor.read(read, this.state, this.onRead)) return false;
     this.finishRead();
     return true;
   }
@@ -480,6 +504,7 @@ export class Execution {
     const read = this.runningRead;
     assert(this.stage === Stage.read && read !== null, "no op started while the read ran");
     this.stage = Stage.idle;
+    if (!this.turn.endRead()) return;
     this.runningRead = null;
     read.pool.unref(read);
   }

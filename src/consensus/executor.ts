@@ -25,7 +25,7 @@ import type { Message, MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u64AddNumber, u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
-import { type StateMachine, unanswered } from "../ledger/state-machine.ts";
+import { postponed, type StateMachine, unanswered } from "../ledger/state-machine.ts";
 import { finishesSections, SectionCursor } from "../protocol/books/bundle.ts";
 import { opGapNs } from "../protocol/books/format.ts";
 import {
@@ -402,7 +402,8 @@ export class Executor {
   private answerRead(): void {
     assert(this.reading, "a read is running");
     this.reading = false;
-    this.answer(this.options.stateMachine.commit(), this.lane);
+    const bodySize = this.options.stateMachine.commit();
+    if (bodySize !== postponed) this.answer(bodySize, this.lane);
   }
 }
 

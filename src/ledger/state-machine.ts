@@ -61,6 +61,7 @@ import { KernelCalls } from "./kernel-calls.ts";
 import { LedgerState } from "./ledger-state.ts";
 import { Lookups } from "./lookups.ts";
 import { QueryRun } from "./query-run.ts";
+import { ReadTurn } from "./read-turn.ts";
 import { Rebuild } from "./rebuild.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
@@ -108,6 +109,8 @@ const filterAccountWord = accountFilterRecord.word.accountId;
 
 /** What `commit` returns for a long query. */
 export const unanswered = -1;
+/** What it returns for a read that must start again after the next op (read-turn.ts). */
+export const postponed = -2;
 
 const Status = {
   closed: 0,
@@ -121,6 +124,7 @@ const Status = {
 } as const;
 
 export class StateMachine {
+  readonly readTurn = new ReadTurn();
   private readonly state: LedgerState;
   private readonly rebuild: Rebuild;
   private readonly reply = new ReplyWriter();
@@ -211,7 +215,7 @@ export class StateMachine {
     const { state, store } = this;
     assert(store.books !== undefined && store.settings.level.keepsBooks, "the level has books");
     this.madeBooks ??= new Books(
-      new Disk(state, store, store.books, this.onFetched, this.readBudgets),
+      new Disk(state, store, store.books, this.onFetched, this.readBudgets, this.readTurn),
       this.bookOptions,
       (parts) => new ReadFeed(parts, this.history),
     );
@@ -482,8 +486,8 @@ export class StateMachine {
   }
 
   /**
-   * Executes the prefetched request. Returns the length of the reply's body in bytes, or `unanswered`. After
-   * `unanswered`, `leave` may be called before the next request.
+   * Executes the prefetched request. Returns the length of the reply's body in bytes, `postponed` or `unanswered`.
+   * After `unanswered`, `leave` may be called before the next request.
    */
   commit(): number {
     assert(this.status === Status.prefetched, "a request is prefetched before it is committed");
@@ -597,7 +601,14 @@ export class StateMachine {
 
   /** Called back by the storage. */
   private resume(): void {
-    if (this.run()) this.onDone();
+    this.readTurn.countWait();
+    if (this.madeBooks?.postpone()) {
+      this.replyLength = postponed;
+      this.status = Status.prefetched;
+    } else if (!this.run()) {
+      return;
+    }
+    this.onDone();
   }
 
   /** Works until it must wait for a fetch. */

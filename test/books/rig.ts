@@ -39,6 +39,7 @@ function drawBudgets(random: Prng): ReadBudgets {
     workPerRow: random.chance(0.5) ? workPerRow : 2 ** random.range(0, 9) / rowsMax,
     waitsMax: random.chance(0.5) ? waitsMax : random.below(8),
     chunkRowsMax: random.chance(0.3) ? chunkRowsMax : random.range(1, 5),
+    waitsMin: random.range(1, 4),
   };
 }
 
@@ -81,7 +82,10 @@ export class Rig {
   /** Outside the log, and unchecked. */
   read = (operation: number, body: Uint8Array): Uint8Array => {
     const { timestamp, readBudgets } = this.harness;
-    if (this.budgetRandom !== null) Object.assign(readBudgets, drawBudgets(this.budgetRandom));
+    if (this.budgetRandom !== null) {
+      Object.assign(readBudgets, drawBudgets(this.budgetRandom));
+      this.harness.opWaits = this.budgetRandom.chance(0.3);
+    }
     const reply = this.harness.ask(operation, body);
     this.harness.timestamp = timestamp;
     return reply instanceof LeftQuery ? reply.finish() : reply;

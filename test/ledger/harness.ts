@@ -11,6 +11,7 @@ import type { QueryRun } from "../../src/ledger/query-run.ts";
 import type { Request } from "../../src/ledger/request.ts";
 import { Progress } from "../../src/ledger/slice.ts";
 import {
+  postponed,
   StateMachine,
   type StateMachineOptions,
   unanswered,
@@ -145,6 +146,10 @@ export class StoreHarness<Store extends DrivenStore> {
   kernels: StateMachineOptions["kernels"] = undefined;
   /** A test may change them between two requests. */
   readonly readBudgets = { ...defaultReadBudgets };
+  /** Reads behave as if a committed op were waiting for them. */
+  opWaits = false;
+  /** Called between two attempts of a read, where a replica executes an op. */
+  onPostponed = (): void => {};
   private starts = 0;
   /** Each state machine gets the memory of the one before: collecting it would take a third of the time. */
   private readonly memory = new ReusedMemory();
@@ -225,6 +230,7 @@ export class StoreHarness<Store extends DrivenStore> {
     }
     assert(!(ready && called), "either ready at once or called back");
     const size = machine.commit();
+    if (size === postponed) return this.askAgain(operation, body);
     if (size === unanswered) {
       return new LeftQuery(machine, this.store, machine.leave(), this.reader);
     }
@@ -236,6 +242,17 @@ export class StoreHarness<Store extends DrivenStore> {
       "nothing is written in front of the reply",
     );
     return replyBytes.slice(replyAt, replyAt + size);
+  }
+
+  private askAgain(operation: number, body: Uint8Array): Uint8Array | LeftQuery {
+    const { readTurn } = this.machine;
+    assert(!readTurn.endRead(), "the turn knows that the read was postponed");
+    this.replyUsed = replyBytes.length;
+    this.onPostponed();
+    readTurn.beginRead();
+    const reply = this.ask(operation, body);
+    readTurn.endRead();
+    return reply;
   }
 
   endOp(): void {
@@ -291,6 +308,7 @@ export class StoreHarness<Store extends DrivenStore> {
       pulseEntriesMax,
       readBudgets: this.readBudgets,
     });
+    machine.readTurn.opWaits = () => this.opWaits;
     this.reader = { query: null };
     if (snapshot !== null) assert(machine.restore(snapshot, 1), "a snapshot can be restored");
     let called = false;

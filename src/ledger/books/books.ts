@@ -91,7 +91,7 @@ export class Books {
   get isTired(): boolean {
     const { room, disk } = this.parts;
     if (this.writes) return this.bundleWork >= writeWorkPerRow * roomMax;
-    return room.isSpent || disk.waits >= disk.budgets.waitsMax;
+    return room.isSpent || disk.isTired();
   }
 
   /**
@@ -131,9 +131,19 @@ export class Books {
     assert(this.work === null, "one request at a time");
     index.follow();
     accounts.search.begin();
-    disk.waits = 0;
+    disk.waits = disk.turn.earlierWaits;
     this.work = work;
     this.writes = writes;
+  }
+
+  /** After a wait: drops a read that has no page to end, if it must give way. Returns whether it did. */
+  postpone(): boolean {
+    const { disk } = this.parts;
+    if (!disk.isRepeatable || !disk.mustGiveWay) return false;
+    disk.isRepeatable = false;
+    disk.turn.postpone(disk.waits);
+    this.work = null;
+    return true;
   }
 
   /** Returns false if it must wait. Call it again after the callback. */

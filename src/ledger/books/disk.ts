@@ -3,6 +3,7 @@
  * resumed when that read ends. So it reads from top to bottom, and still runs without promises.
  */
 import type { LedgerState } from "../ledger-state.ts";
+import { ReadTurn } from "../read-turn.ts";
 import type { AppendTable, BookStore, LedgerStore } from "../store.ts";
 import type { ReadBudgets } from "./read-budgets.ts";
 
@@ -14,6 +15,8 @@ export const none = -1;
 export class Disk {
   /** Reads that the request has waited for. It depends on the caches, so it may shorten a page but decides no write. */
   waits = 0;
+  /** The work in progress may be dropped after any wait: see `repeatable`. */
+  isRepeatable = false;
   private rows = new Float64Array(64);
 
   constructor(
@@ -22,7 +25,30 @@ export class Disk {
     readonly books: BookStore,
     readonly onRead: () => void,
     readonly budgets: ReadBudgets,
+    readonly turn = new ReadTurn(),
   ) {}
+
+  /** A read has had its share of waits, and an op is waiting for it. */
+  get mustGiveWay(): boolean {
+    const { turn } = this;
+    return this.waits - turn.earlierWaits >= this.budgets.waitsMin && turn.isOver && turn.opWaits();
+  }
+
+  /**
+   * Whether a read has waited often enough.
+   * @param paidFor - What it reads next was loaded when it had so many waits. Until it waits again, stopping gains nothing.
+   */
+  isTired(paidFor = none): boolean {
+    return this.waits >= this.budgets.waitsMax || (this.waits > paidFor && this.mustGiveWay);
+  }
+
+  /** Marks work that changes nothing but scratch memory and caches. */
+  *repeatable<Result>(work: Work<Result>): Work<Result> {
+    this.isRepeatable = true;
+    const result = yield* work;
+    this.isRepeatable = false;
+    return result;
+  }
 
   /** How many rows to load together into memory that holds `capacity`. */
   chunkRows(capacity: number): number {

@@ -227,12 +227,16 @@ export class ListRecords {
     let count = 0;
     page.more = false;
     this.steps = 0;
+    let paidFor = none;
     for (
       let turn = 0, agreed = 0, moved = false;
       !page.isPastEnd;
       turn = (turn + 1) % terms.length
     ) {
-      page.more = moved && (page.isTired || (shortcut !== null && this.steps >= stepsMax));
+      // The walks load many entries at once, and rows that are found together are fetched together.
+      if (moved && paidFor === none) paidFor = this.parts.disk.waits;
+      const hasSteps = shortcut === null || this.steps < stepsMax;
+      page.more = moved && (page.isTiredAfter(paidFor) || !hasSteps);
       if (page.more) break;
       if (shortcut?.skip()) {
         agreed = 0;
@@ -368,12 +372,13 @@ export class ListRecords {
     const { loaded, reply } = this.parts;
     const ready = yield* loaded.loadAll(this.rows, Math.min(count, page.limit - page.count));
     const listed = kind === ItemKind.listEntries ? RecordKind.entry : RecordKind.settings;
+    const paidFor = this.parts.disk.waits;
     for (let item = 0; item < ready; item += 1) {
       if (loaded.word(head.book, item) !== book.number) continue;
       if (kind !== ItemKind.listRecords && loaded.word(head.kind, item) !== listed) continue;
       const followed = kind === ItemKind.listEntries && this.isFollowed(item);
       const mayHaveParts = kind === ItemKind.listEntries && this.mayHaveParts(item);
-      if ((followed || mayHaveParts) && item > 0 && page.isTired) return item;
+      if ((followed || mayHaveParts) && item > 0 && page.isTiredAfter(paidFor)) return item;
       if (kind === ItemKind.listNames) writeForMerging(this.parts, page, book, item);
       else if (loaded.word(head.kind, item) === RecordKind.chart)
         writeAsStated(this.parts, book, item);

@@ -93,6 +93,7 @@ export class ListTotals {
       }
       if (count < chunkRows) return;
       next = rows[count - 1]! + 1;
+      if (disk.mustGiveWay) return page.pause(page.from, next);
     }
   }
 

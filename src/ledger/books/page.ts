@@ -22,7 +22,7 @@ import {
 } from "../../protocol/books/format.ts";
 import { listPosition } from "../../protocol/books/marks.ts";
 import { WordReader } from "../../protocol/books/words.ts";
-import type { Work } from "./disk.ts";
+import { none, type Work } from "./disk.ts";
 import type { BookParts } from "./parts.ts";
 import { TermWalk } from "./term-walk.ts";
 
@@ -118,8 +118,13 @@ export class Page {
 
   /** Whether the request has done enough. A list asks after it has made some progress. */
   get isTired(): boolean {
+    return this.isTiredAfter(none);
+  }
+
+  /** The same, within what was loaded when the request had so many waits. */
+  isTiredAfter(paidFor: number): boolean {
     const { room, disk } = this.parts;
-    return room.isSpent || disk.waits >= disk.budgets.waitsMax;
+    return room.isSpent || disk.isTired(paidFor);
   }
 
   /**

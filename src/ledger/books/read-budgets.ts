@@ -7,8 +7,15 @@ export interface ReadBudgets {
   readonly workPerRow: number;
   /** Waits for the disk. Ops wait meanwhile. */
   readonly waitsMax: number;
+  /** The same once a committed op is waiting (ledger/read-turn.ts). A statement's page takes three. */
+  readonly waitsMin: number;
   /** Rows or index entries that are loaded together, at least 1. The memory of each chunk sets a limit of its own. */
   readonly chunkRowsMax: number;
 }
 
-export const defaultReadBudgets: ReadBudgets = { workPerRow: 4, waitsMax: 32, chunkRowsMax: 4096 };
+export const defaultReadBudgets: ReadBudgets = {
+  workPerRow: 4,
+  waitsMax: 32,
+  waitsMin: 3,
+  chunkRowsMax: 4096,
+};

@@ -5,7 +5,8 @@
  * imported row with an old timestamp is still ahead of every reader. Whatever an event refers to is earlier and was
  * committed no later, so it comes first.
  *
- * It runs between two ops and writes nothing. A page ends at its limit, with its room, or after a few waits for the disk.
+ * It runs between two ops and writes nothing. A page ends at its limit, with its room, or after a few waits for the disk,
+ * which are fewer once an op is waiting.
  */
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
@@ -113,7 +114,7 @@ export class ReadFeed {
     for (const source of sources) yield* source.load(1);
     const waitsEnd = disk.waits + disk.budgets.waitsMax;
     for (let empty = this.merge(limit); empty !== null; empty = this.merge(limit)) {
-      const isTired = disk.waits >= waitsEnd;
+      const isTired = disk.waits >= waitsEnd || disk.mustGiveWay;
       yield* empty.load(isTired ? 1 : disk.chunkRows(limit - this.count + 1));
       if (isTired) break;
     }

@@ -1,6 +1,9 @@
 /**
  * Adds up groups for a period and a moment: their totals at the last rollup before the moment, and the postings between
  * the two. The work grows with the groups, and not with their accounts or their history.
+ *
+ * A sum has no page to end early. If it must give way to an op, it starts again afterwards (ledger/read-turn.ts), and finds
+ * in the caches what it has read.
  */
 import { copyWords } from "../../../core/copy-words.ts";
 import { u64CompareAt, u64ReadNumber } from "../../../core/u128.ts";
@@ -67,25 +70,34 @@ export class GroupSums {
 
   /** Null if the totals have not reached the moment yet, or take too many waits. */
   *run(query: SumQuery): Work<Sums | null> {
-    const [rollup, next] = yield* this.rollups.around(query.postings);
+    const { disk } = this;
+    // Its earlier attempts count.
+    if (disk.waits > query.waitsMax) return null;
+    const [rollup, next] = yield* disk.repeatable(this.rollups.around(query.postings));
     const count = query.postings - rollup.postings;
     if (!this.groups.isComplete || count > spanPostingsMax) return null;
     const words = new Uint32Array(query.results * groupSum.words);
     this.lanes = new Float64Array(words.length);
     this.versions = new Uint32Array(2 * query.results);
-    const groups = [...query.places.keys()];
-    for (const [index, group] of groups.entries()) {
-      if (this.disk.waits > query.waitsMax) return null;
-      if (index % warmGroupsMax === 0)
-        yield* this.rollups.warm(rollup, groups.slice(index, index + warmGroupsMax));
-      yield* this.addRolledUp(query, rollup, group, query.places.get(group)!);
-    }
+    if (!(yield* disk.repeatable(this.addAllRolledUp(query, rollup)))) return null;
     yield* this.span.load(rollup.postings, count);
     this.addSpan(query, count, next === null);
     if (next !== null) yield* this.addHeldChanges(query, count, next);
     if (query.withIncoming) yield* this.addIncoming(query, count);
     carryInto(words, 0, this.lanes, 0, words.length / wideWords);
     return { words, versions: this.versions };
+  }
+
+  /** Returns false if that takes too many waits. */
+  private *addAllRolledUp(query: SumQuery, rollup: Rollup): Work<boolean> {
+    const groups = [...query.places.keys()];
+    for (const [index, group] of groups.entries()) {
+      if (this.disk.waits > query.waitsMax) return false;
+      if (index % warmGroupsMax === 0)
+        yield* this.rollups.warm(rollup, groups.slice(index, index + warmGroupsMax));
+      yield* this.addRolledUp(query, rollup, group, query.places.get(group)!);
+    }
+    return true;
   }
 
   private *addRolledUp(query: SumQuery, rollup: Rollup, group: number, place: number): Work {

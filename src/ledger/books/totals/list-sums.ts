@@ -13,12 +13,12 @@ import { groupSum, type Sums } from "./group-sums.ts";
 import { Reach } from "./groups.ts";
 import { isNarrow, wideWords } from "./wide-sums.ts";
 
-/** Groups in one answer. Ops wait meanwhile. */
+/** Groups in one answer. Ops wait while they are added up. */
 const groupsReadMax = 4096;
 /** What a group costs, and the postings since the rollup. */
 const groupWork = 32;
 const spanWork = 2048;
-/** Times the waits of a page. The scan that takes over is slower, but lets ops pass between its pages. */
+/** Times the waits of a page. The scan that takes over is slower, but lets other reads pass between its pages. */
 const waitsFactor = 8;
 
 interface Item {

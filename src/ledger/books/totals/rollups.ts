@@ -17,7 +17,7 @@ import { u64ReadNumber, u64WriteNumber } from "../../../core/u128.ts";
 import { cellWords } from "../../../protocol/books/format.ts";
 import { defineWords } from "../../../protocol/books/items.ts";
 import { DayTree } from "../day-tree.ts";
-import type { Disk, Work } from "../disk.ts";
+import { type Disk, none, type Work } from "../disk.ts";
 import { cellsFor } from "../records.ts";
 import { carryInto, wideWords } from "./wide-sums.ts";
 
@@ -213,6 +213,8 @@ export class Rollups {
   }
 
   private *loadNode(level: number, reference: number): Work {
+    // A read may be dropped once the node has arrived.
+    this.references[level] = none;
     yield* this.loadRow(reference, this.nodes[level]!);
     this.references[level] = reference;
   }
