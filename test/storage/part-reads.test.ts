@@ -79,7 +79,7 @@ test("rows in memory that only begin and end like a scan come in the order asked
 describe("what is read", () => {
   test("is the part of a row, once the checksums of its block are known", () => {
     const world = opened(1);
-    expect(readsOf(world, [rowIn(6)])).toEqual({ reads: 2, bytes: 2 * partSize });
+    expect(readsOf(world, [rowIn(6)])).toEqual({ reads: 1, bytes: 7 * partSize });
     expect(readsOf(world, [rowIn(3)])).toEqual({ reads: 1, bytes: partSize });
     expect(readsOf(world, [rowIn(6), rowIn(3) + 5])).toEqual({ reads: 0, bytes: 0 });
     expect(readsOf(world, [rowIn(0)])).toEqual({ reads: 1, bytes: partSize });
@@ -170,6 +170,13 @@ describe.each([
         "checksum mismatch",
       ],
     ]);
+  });
+
+  test("does not matter to a row behind it", () => {
+    const world = opened(5);
+    damaged(world, 3);
+    world.fetch(transfers, Uint32Array.of(rowIn(6)));
+    expect(world.damaged).toEqual([]);
   });
 
   test("is repaired from another replica", () => {
