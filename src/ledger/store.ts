@@ -158,6 +158,7 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly expiries: SortedIndex;
   /** Creates a cursor over any index with keys of two words, which the caller owns and reuses. */
   createRangeCursor(): RangeCursor;
+  createRangeStarts(): RangeStarts;
   /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
   addUsedUp(number: number, key: Uint32Array, keyAt: number): void;
   /** `findIds` finds the ids before this position. The ledger finds the later ones itself. */
@@ -225,6 +226,16 @@ export interface RangeCursor {
    * number, 0 after the last entry, or `unread`.
    */
   take(rows: Float64Array, keys: Uint32Array, countMax: number): number;
+  /** As `IndexCursor.read`. */
+  read(onDone: () => void): boolean;
+}
+
+/** Brings into the cache, with one wait, what several upward `open`s of a `RangeCursor` will need. */
+export interface RangeStarts {
+  /** The cache might not keep the blocks of more starts. */
+  readonly isFull: boolean;
+  /** The caller calls `read` before it waits for anything else. */
+  want(index: SortedIndex, keyLow: number, keyHigh: number, row: number): void;
   /** As `IndexCursor.read`. */
   read(onDone: () => void): boolean;
 }

@@ -55,14 +55,22 @@ export class Rig {
   /** With `shrunken`, each read draws new budgets. They stay for the writes after it, but the twin keeps the defaults. */
   constructor(
     seed: number,
-    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false, level = 7 } = {},
+    {
+      cutRows = 200,
+      names = 3,
+      itemsMax = 8,
+      twin = false,
+      shrunken = false,
+      level = 7,
+      cacheBytes = 0,
+    } = {},
   ) {
     this.budgetRandom = shrunken ? new Prng(seed + 1000) : null;
     const runs = { barOps: 2, cutRows, blockEntriesShort: cutRows, blockEntriesLong: cutRows / 2 };
     const store = (cacheBytes: number) =>
       new EngineStore(seed, runs, undefined, { cacheBytes, opRowsMax: 8192 });
     this.random = new Prng(seed);
-    this.harness = new CrashHarness(store(0), this.random);
+    this.harness = new CrashHarness(store(cacheBytes), this.random);
     this.harness.clock = BigInt(Date.UTC(2028, 1, 27) / 1000) * second;
     if (twin) this.twins.push(new StoreHarness(store(2 ** 26)));
     this.raise(level);

@@ -12,6 +12,7 @@ import {
   type IndexCursor,
   noRow,
   type RangeCursor,
+  type RangeStarts,
   type SortedIndex,
   type TransferIndexes,
   unread,
@@ -408,6 +409,10 @@ export class MemoryIndexes implements TransferIndexes {
 
   createRangeCursor(): RangeCursor {
     return new MemoryRangeCursor(this);
+  }
+
+  createRangeStarts(): RangeStarts {
+    throw new Error("only books read starts ahead, and this store has none");
   }
 
   endOp(): void {

@@ -1,6 +1,6 @@
 /**
- * Reads the day trees of a request's late postings ahead, one level of all paths at a time. An entry would otherwise
- * wait for the disk once for each node of each of its accounts. Only speed depends on it.
+ * Reads paths of the accounts' day trees ahead, one level of all paths at a time. A late entry or a list of past totals
+ * would otherwise wait for the disk once for each node of each account. Only speed depends on it.
  */
 import { roomMax } from "../../protocol/books/envelope.ts";
 import { nextOnPath } from "./day-tree.ts";
@@ -9,12 +9,19 @@ import { Places } from "./places.ts";
 import { chunkRecords, type LoadedRecords } from "./records.ts";
 
 export class LatePaths {
-  private readonly rows = new Float64Array(roomMax);
-  private readonly days = new Uint32Array(roomMax);
+  private readonly rows: Float64Array;
+  private readonly days: Uint32Array;
   private count = 0;
-  private readonly roots = new Places(roomMax);
+  private readonly roots: Places;
 
-  constructor(private readonly loaded: LoadedRecords) {}
+  constructor(
+    private readonly loaded: LoadedRecords,
+    pathsMax = roomMax,
+  ) {
+    this.rows = new Float64Array(pathsMax);
+    this.days = new Uint32Array(pathsMax);
+    this.roots = new Places(pathsMax);
+  }
 
   begin(countMax: number): void {
     this.count = 0;

@@ -38,6 +38,8 @@ export class Page {
   currency = 0;
   flags = 0;
   changedThrough = 0;
+  /** The query's item in the request, and its text. */
+  at = 0;
   textAt = 0;
   tags = 0;
   tagsAt = 0;
@@ -62,6 +64,7 @@ export class Page {
   open(at: number): boolean {
     const { memory } = this.parts.envelope;
     const reader = this.reader.open(memory, at + itemHeadWords, itemEnd(memory.words, at));
+    this.at = at;
     const queryAt = reader.skip(queryLayout.size / 4);
     this.textAt = reader.text(bookLimits.keyBytes);
     this.tags = reader.word(bookLimits.tags);
@@ -83,6 +86,14 @@ export class Page {
     const listsHolds = words[at] === ItemKind.listEntries && (this.flags & QueryFlag.held) !== 0;
     reader.require(this.changedThrough <= (listsHolds && this.parts.extendsEntries ? dayMax : 0));
     return reader.sound;
+  }
+
+  /** Whether the query of another page asks for the same days at the same moment. */
+  sharesTimes(other: Page): boolean {
+    const { words } = this.parts.envelope.memory;
+    const knownAt = itemHeadWords + query.knownAt;
+    const sameMoment = u64CompareAt(words, this.at + knownAt, words, other.at + knownAt) === 0;
+    return sameMoment && this.from === other.from && this.through === other.through;
   }
 
   *begin(): Work {

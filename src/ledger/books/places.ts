@@ -58,9 +58,9 @@ export class Places {
   }
 }
 
-/** 52 bits of a unique key. Keys that share them try the next number. */
+/** 52 bits from a unique key. Keys that share them try the next number. Those of chains differ in their second word. */
 const shortOf = (key: Uint32Array, at: number): number =>
-  (key[at + 2]! >>> 12) * 2 ** 32 + key[at]!;
+  (key[at + 2]! >>> 12) * 2 ** 32 + ((key[at]! ^ key[at + 1]!) >>> 0);
 
 /** The same for unique keys (keys.ts), which get their places in order. */
 export class KeyPlaces {

@@ -5,6 +5,7 @@ import { itemEnd, roomMax } from "../../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, cellWords, ItemKind } from "../../protocol/books/format.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
+import { ItemsAhead } from "./items-ahead.ts";
 import { Domain } from "./keys.ts";
 import { ListRecords } from "./list-records.ts";
 import { ListTotals } from "./list-totals.ts";
@@ -25,6 +26,7 @@ export class ReadBook {
   private readonly page: Page;
   private readonly lists: ListRecords;
   private readonly totals: ListTotals;
+  private readonly ahead: ItemsAhead;
 
   constructor(
     private readonly parts: BookParts,
@@ -32,14 +34,25 @@ export class ReadBook {
   ) {
     this.page = new Page(parts);
     this.lists = new ListRecords(parts, this.page, spare);
-    this.totals = new ListTotals(parts, this.page);
+    this.totals = new ListTotals(parts, this.page, spare);
+    this.ahead = new ItemsAhead(parts, this.page);
   }
 
   *run(book: Book): Work {
-    const { envelope, reply, room } = this.parts;
+    const { envelope, reply, room, disk } = this.parts;
     const { words } = envelope.memory;
-    const { page } = this;
+    const { page, ahead, totals } = this;
+    totals.beginRequest();
+    // The items before `aheadEnd` were read ahead, and the request had so many waits afterwards.
+    let aheadEnd = 0;
+    let paidFor = none;
     for (let at = envelope.itemsAt; reply.results < envelope.items; at = itemEnd(words, at)) {
+      const left = envelope.items - reply.results;
+      if (ahead.isWanted && left > 1 && reply.results >= aheadEnd) {
+        aheadEnd = reply.results + (yield* ahead.read(book, at, left));
+        paidFor = disk.waits;
+      }
+      const { waits } = disk;
       const kind = words[at]!;
       const sound = this.isKnown(kind) && page.open(at);
       reply.beginResult();
@@ -49,7 +62,10 @@ export class ReadBook {
         page.finish(book.chartVersion);
       }
       room.spend(readWork);
-      if (!reply.endResult(sound ? BookStatus.ok : BookStatus.malformed) || page.isTired) return;
+      if (disk.waits > waits) ahead.isWanted = true;
+      if (!reply.endResult(sound ? BookStatus.ok : BookStatus.malformed)) return;
+      if (reply.results >= aheadEnd) paidFor = none;
+      if (page.isTiredAfter(Math.max(paidFor, totals.paidFor))) return;
     }
   }
 

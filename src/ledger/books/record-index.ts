@@ -180,6 +180,9 @@ export class RecordIndex {
   }
 
   *find(key: Uint32Array): Work<number> {
+    const place = this.aheadFound === 0 ? none : this.ahead.find(key, 0);
+    if (place !== none && place < this.aheadFound)
+      return this.aheadRows[place] === none ? this.findRecent(key, 0) : this.aheadRows[place]!;
     u128Copy(this.key, 0, key, 0);
     yield* this.findAll(this.key, 1, this.one);
     return this.one[0]!;

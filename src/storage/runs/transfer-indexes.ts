@@ -7,6 +7,7 @@ import { IdFinder } from "./id-finder.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
 import { RangeCursor } from "./range-cursor.ts";
+import { RangeStarts } from "./range-starts.ts";
 import { RowCursor } from "./row-cursor.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
@@ -83,5 +84,9 @@ export class TransferIndexes {
 
   createRangeCursor(): RangeCursor {
     return new RangeCursor(this.fetcher);
+  }
+
+  createRangeStarts(): RangeStarts {
+    return new RangeStarts(this.fetcher);
   }
 }
