@@ -38,7 +38,9 @@ export function* loadSums(parts: BookParts, book: Book, nameAt: number): Work<nu
 /** `readSums`. All are on one page, whatever its limit. */
 export function* writeSums(parts: BookParts, page: Page, book: Book): Work {
   const { accounts, reply, envelope, room } = parts;
-  if (book.rules.shared.sideOf(textAt(envelope.memory, page.textAt)) === null) return;
+  const name = textAt(envelope.memory, page.textAt);
+  // A "*" would match the empty name, whose key is that of the count's position.
+  if (name === "" || book.rules.shared.sideOf(name) === null) return;
   const rows = yield* loadSums(parts, book, page.textAt);
   room.spend(book.ledgers.length);
   for (const row of rows) {
@@ -50,7 +52,7 @@ export function* writeSums(parts: BookParts, page: Page, book: Book): Work {
 
 /** Writes a loaded chart or settings for a reader that may merge them, and would refuse a field that it does not know. */
 export function writeForMerging(parts: BookParts, page: Page, book: Book, item = 0): void {
-  const hides = (page.flags & QueryFlag.shared) === 0 && !book.rules.shared.isEmpty;
+  const hides = (page.flags & QueryFlag.shared) === 0 && book.rules.chart.shared !== undefined;
   writeChanged(parts, item, hides ? withoutShared : null);
 }
 
