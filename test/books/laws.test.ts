@@ -1,12 +1,15 @@
 /**
- * What an accountant expects of guards, over random charts with mixed branches. No law knows how the ledger works out a
- * figure: each compares the ledger's own decisions. So a law can find a rule that is wrong in the manual too.
+ * What an accountant expects of guards and shared limits, over random charts with mixed branches. No law knows how the
+ * ledger works out a figure: each compares its own decisions and balances. So a law can find a rule that is wrong in the
+ * manual too.
  *
  * The rules of level 6 break three of these laws, which shows that the laws can fail.
  */
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { channelOf } from "../../src/books/book.ts";
 import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
+import { readSums } from "../../src/books/shared-sums.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";
 import { isNightly } from "../support/sweeps.ts";
@@ -242,4 +245,192 @@ test.each([
   ["a larger payment passes where a smaller one is refused", largerIsRefusedToo],
 ])("at level 6, %s", async (_, law) => {
   expect(await breach(law, 6)).toMatchObject({ cause: { name: "AssertionError" } });
+});
+
+/** Of a firm's four accounts. A line `out` moves the firm towards its bound, and one `back` away from it. */
+const flow = fc.record({
+  way: fc.constantFrom("out", "out", "within", "back"),
+  account: fc.nat(3),
+  other: fc.integer({ min: 1, max: 3 }),
+  amount,
+});
+type Flow = typeof flow extends fc.Arbitrary<infer Value> ? Value : never;
+
+const event = fc.record({
+  kind: fc.constantFrom(
+    ...(["post", "hold", "hold", "hold", "divert", "divert", "hold anew", "sleep"] as const),
+    ...(["capture", "release", "capture-part", "release-part", "increase"] as const),
+  ),
+  flows: fc.array(flow, { minLength: 1, maxLength: 2 }),
+  hold: index,
+  forces: fc.constantFrom(false, false, false, false, true),
+});
+type Event = typeof event extends fc.Arbitrary<infer Value> ? Value : never;
+
+const firms = fc.record({
+  types: fc.array(fc.constantFrom(...accountTypes), { minLength: 4, maxLength: 4 }),
+  side: fc.constantFrom<Side>("debit", "credit"),
+  bound: fc.constantFrom("min", "max"),
+  /** How much may leave. */
+  most: fc.integer({ min: -20, max: 120 }),
+  /** Before the limit is defined, so that the count meets their accounts and holds. */
+  history: fc.array(event, { maxLength: 6 }),
+  events: fc.array(event, { minLength: 12, maxLength: 20 }),
+});
+type FirmWorld = typeof firms extends fc.Arbitrary<infer Value> ? Value : never;
+
+interface Hold {
+  readonly key: string;
+  readonly untilMs: number;
+  /** What is left of it. */
+  flows: Flow[];
+  isForced: boolean;
+}
+
+const units = (money = "0"): number => Number.parseInt(money, 10);
+const cards = ["firm:acme:a:0", "firm:acme:a:1", "firm:acme:b:2", "firm:acme:b:3"];
+const pairOf = ({ way, account, other }: Flow) => `${way} ${account} ${way === "within" && other}`;
+
+/** A branch whose only counterpart is the bank. So the bank's account shows the money that really leaves. */
+class Firm {
+  private holds: Hold[] = [];
+  private keys = 0;
+  private isLimited = false;
+  refusals = 0;
+
+  constructor(
+    private readonly books: Books,
+    private readonly world: FirmWorld,
+    private readonly clock: { ms: number },
+  ) {}
+
+  private get leavesByDebit(): boolean {
+    return (this.world.side === "debit") === (this.world.bound === "max");
+  }
+
+  async limit(): Promise<void> {
+    const { side, bound, most } = this.world;
+    const limit = { side, [bound]: `${bound === "max" ? most : -most}` };
+    await this.books.define({ shared: { "firm:*": limit, "firm:*:*": { side } } });
+    this.isLimited = true;
+  }
+
+  /** What has left, and what open holds may still take out. */
+  private async gone(): Promise<number> {
+    const side = this.leavesByDebit ? "credit" : "debit";
+    const { posted, incoming } = await this.books.balance("bank", "EUR", { side });
+    return units(posted) + units(incoming);
+  }
+
+  private linesOf(flows: readonly Flow[]) {
+    return flows.map(({ way, account, other, amount }) => {
+      const pair = [cards[account]!, way === "within" ? cards[(account + other) % 4]! : "bank"];
+      const [debit, credit] = this.leavesByDebit === (way === "back") ? pair.reverse() : pair;
+      return { debit: debit!, credit: credit!, amount: `${amount} EUR` };
+    });
+  }
+
+  async live({ kind, flows: drawn, hold: at, forces }: Event): Promise<void> {
+    const { clock } = this;
+    if (kind === "sleep") {
+      clock.ms += 40_000;
+      this.holds = this.holds.filter(({ untilMs }) => untilMs > clock.ms);
+      return;
+    }
+    const isNew = kind === "post" || kind === "hold";
+    const hold = isNew ? undefined : this.holds[at % this.holds.length];
+    if (!isNew && hold === undefined) return;
+    const isPart = kind === "capture-part" || kind === "release-part" || kind === "increase";
+    const asHeld = kind === "capture" || kind === "release";
+    const half = hold && { ...hold.flows[0]!, amount: Math.ceil(hold.flows[0]!.amount / 2) };
+    const flows = isPart ? [half!] : asHeld ? [] : drawn;
+    const holds = kind === "hold" || kind === "hold anew";
+    const isForced = forces && (isNew || kind === "increase");
+    const entry = {
+      settles: hold?.key,
+      action: isPart || asHeld ? kind : undefined,
+      lines: asHeld ? undefined : this.linesOf(flows),
+      hold: holds ? { seconds: 60 } : undefined,
+      force: isForced ? [{ account: cards[flows[0]!.account]!, past: ["limits"] }] : undefined,
+    } as NewEntry;
+    const key = `${++this.keys}`;
+    const before = await this.gone();
+    try {
+      await this.books.post(key, entry);
+    } catch (error) {
+      const code = this.world.bound === "max" ? "above_maximum" : "below_minimum";
+      expect(error).toMatchObject({ code, account: "firm:acme" });
+      // What was granted can be captured or released, and money can come back or move within.
+      expect(["post", "hold", "divert", "hold anew", "increase"]).toContain(kind);
+      const harmless = kind === "post" ? ["back", "within"] : ["back"];
+      expect(flows.every(({ way }) => harmless.includes(way))).toBe(false);
+      this.refusals += 1;
+      return;
+    }
+    if (this.isLimited && !isForced)
+      await this.checkLimit(before, flows, isPart ? undefined : hold);
+    if (isPart) {
+      hold!.flows[0]!.amount += kind === "increase" ? half!.amount : -half!.amount;
+      hold!.isForced ||= isForced;
+    } else this.holds = this.holds.filter((other) => other !== hold);
+    const copies = flows.map((each) => ({ ...each }));
+    if (holds) this.holds.push({ key, untilMs: clock.ms + 60_000, flows: copies, isForced });
+  }
+
+  /** No more may be gone than the limit allows, or than was gone before. A forced hold counts only for what it was for. */
+  private async checkLimit(before: number, flows: readonly Flow[], ended?: Hold): Promise<void> {
+    const held = ended?.flows ?? [];
+    const diverts = flows.some((each) => !held.map(pairOf).includes(pairOf(each)));
+    const lapsed = ended?.isForced && diverts ? held.filter(({ way }) => way === "out") : [];
+    const granted = lapsed.reduce((rest, each) => rest - each.amount, before);
+    expect(await this.gone()).toBeLessThanOrEqual(Math.max(this.world.most, granted));
+  }
+
+  async checkSums(): Promise<void> {
+    const { books } = this;
+    const options = { exact: true, side: "debit" } as const;
+    const balances = await Promise.all(cards.map((card) => books.balance(card, "EUR", options)));
+    for (const branch of ["firm:acme", "firm:acme:a", "firm:acme:b"]) {
+      const own = balances.filter((_, at) => cards[at]!.startsWith(branch));
+      const total = (field: "posted" | "held" | "incoming") =>
+        BigInt(own.reduce((sum, balance) => sum + units(balance[field]), 0));
+      const [sum = { net: 0n, debitsHeld: 0n, creditsHeld: 0n }] = await readSums(
+        channelOf(books),
+        branch,
+      );
+      expect(sum).toMatchObject({
+        net: total("posted"),
+        debitsHeld: total("incoming"),
+        creditsHeld: total("held"),
+      });
+    }
+  }
+}
+
+test("no order of events passes a shared limit without force, what is granted stays so, and sums equal their accounts", async () => {
+  const clock = { ms: Date.parse("2027-03-01T10:00:00Z") };
+  const ledger = await openLedger(":memory:", { now: () => clock.ms });
+  onTestFinished(() => ledger.close());
+  let [count, refusals] = [0, 0];
+  const property = fc.asyncProperty(firms, async (world) => {
+    const accounts = Object.fromEntries(world.types.map((type, at) => [cards[at], { type }]));
+    const chart = {
+      zone: "UTC",
+      currencies: { EUR: 0 },
+      accounts: { ...accounts, bank: { type: "asset" as const } },
+    };
+    const books = (await openBooks(ledger, { book: `book-${++count}`, chart })) as Books;
+    const firm = new Firm(books, world, clock);
+    for (const each of world.history) await firm.live(each);
+    await firm.limit();
+    await firm.checkSums();
+    for (const each of world.events) {
+      await firm.live(each);
+      if (each.kind === "sleep") await firm.checkSums();
+    }
+    await firm.checkSums();
+    refusals += firm.refusals;
+  });
+  await fc.assert(property, { seed: 93, numRuns: isNightly ? 1500 : 100, endOnFailure: true });
+  expect(refusals).toBeGreaterThan(count);
 });
