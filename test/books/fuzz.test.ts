@@ -39,7 +39,7 @@ import { encodeRequest, executeRequest, Operation } from "../reference/operation
 import { BookWorkload } from "../simulator/workload/books.ts";
 import { cleanUp, startFresh } from "../support/processes/server.ts";
 import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
-import { chartItem, entryItem, one, openRig, times } from "./items.ts";
+import { chartItem, entryItem, listOf, one, openRig, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
 afterAll(cleanUp);
@@ -148,7 +148,7 @@ class Fuzzer {
       const head = [reader.word(), ...(kind === Kind.settings ? text(reader.text(256)) : [])];
       const json = reader.text(2 ** 20);
       const token = workload.pick([
-        ...json.matchAll(random.chance(0.8) ? /"[^"]*"|\w+/g : /\{[^{}]*\}/g),
+        ...json.matchAll(json !== "{}" && random.chance(0.8) ? /"[^"]*"|\w+/g : /\{[^{}]*\}/g),
       ]);
       return head.concat(
         text(
@@ -431,6 +431,79 @@ nightlyTest.each([
     "too_large",
     "ok",
   ]);
+});
+
+const assets = { zone: "UTC", currencies: { C0: 0 }, accounts: { "*": { type: "asset" } } };
+const chartWith = (version: number, shared?: object, bytes = 0): Item => ({
+  kind: Kind.chart,
+  content: [version].concat(
+    text(
+      `{${JSON.stringify({ ...assets, shared })
+        .slice(1)
+        .padStart(bytes - 1)}`,
+    ),
+  ),
+});
+const settingsOf = (version: number, settings: object, bytes = 0): Item => ({
+  kind: Kind.settings,
+  content: [version].concat(text("a"), text(JSON.stringify(settings).padStart(bytes))),
+});
+const queryOf = (kind: number, name = ""): Item => ({
+  kind,
+  content: encodeQuery({ ...blankQuery, name }),
+});
+const count: Item = { kind: Kind.count, content: [256] };
+
+test("below level 8, all that concerns shared limits is malformed", () => {
+  const rig = new Rig(1, { level: 7 });
+  rig.send(change, chartWith(0));
+  const items = [chartWith(1, {}), settingsOf(0, { shared: {} }), count];
+  expect(rig.send(change, ...items)).toEqual(times(3, () => "malformed"));
+  expect(rig.send(read, queryOf(Kind.readSums, "a"))).toEqual(["malformed"]);
+});
+
+test("an earlier client does not see an empty field shared, and the empty name has no sum", () => {
+  const rig = new Rig(1);
+  rig.send(change, chartWith(0, {}));
+  expect(rig.send(read, queryOf(Kind.readBook))).toEqual(["ok"]);
+  rig.send(change, chartWith(1, { "*": { side: "debit", counting: true } }));
+  rig.send(change, count);
+  expect(rig.send(change, chartWith(2, { "*": { side: "debit" } }))).toEqual(["ok"]);
+  expect(rig.send(read, queryOf(Kind.readSums))).toEqual(["ok"]);
+});
+
+test("the most shared patterns, and changes that have no room for the field that they lack", () => {
+  const rig = new Rig(1, { cutRows: 8000 });
+  const patterns = (length: number) =>
+    Object.fromEntries(times(length, (index) => [index ? `n${index}` : "a", { side: "debit" }]));
+  const items = [
+    chartWith(0, patterns(251)),
+    chartWith(0, patterns(250)),
+    chartWith(1, undefined, 2 ** 19),
+    settingsOf(0, { shared: { max: "1" } }),
+    settingsOf(1, {}, 2 ** 15 - 19),
+    settingsOf(1, {}, 2 ** 15 - 20),
+  ];
+  const statuses = items.flatMap((item) => rig.send(change, item));
+  expect(statuses).toEqual(["malformed", "ok", "too_large", "ok", "too_large", "ok"]);
+});
+
+test("new sums end a request at the same entry for every room", () => {
+  const rig = new Rig(1, { cutRows: 4000 });
+  const rules = ["*", "*:*", "*:*:*", "*:*:*:*"].map((pattern) => [pattern, { side: "debit" }]);
+  rig.send(change, chartWith(0, Object.fromEntries(rules)));
+  const booked = times(24, (rows) => {
+    const entries = times(2, (at) =>
+      entryItem(`${rows} ${at}`, [
+        { debit: `0 d${rows}-${at}:a:b:c`, credit: `0 c${rows}-${at}:a:b:c`, amount: 1n },
+      ]),
+    );
+    const body = rig.bodyOf(rows % 2 === 0 ? entries : listOf(...entries), { rows: rows + 1 });
+    return decodeResults(rig.submit(post, body))!.length;
+  });
+  // Each entry adds two accounts and eight sums.
+  expect([booked.indexOf(1) + 1, booked.indexOf(2) + 1]).toEqual([11, 20]);
+  rig.compareAll();
 });
 
 test("a partial reversal is indexed only under the accounts that it moves", () => {

@@ -179,7 +179,7 @@ function ordinaryItem(pair: Pair): Item {
   return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
 }
 
-const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 7]);
+const runs = everyNthSeed(11, 20).map((seed) => [seed, seed <= 10 ? 4 : 8]);
 
 test.each(firstInCi(1, runs))(
   "valid and damaged requests of seed %i, from level %i",
@@ -211,7 +211,7 @@ test.each(firstInCi(1, runs))(
       }
       if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
       if (count % 100 === 0) rig.restart();
-      if (count % 55 === 0 && rig.model.level < 7) rig.raise(rig.model.level + 1);
+      if (count % 55 === 0 && rig.model.level < 8) rig.raise(rig.model.level + 1);
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
@@ -220,14 +220,14 @@ test.each(firstInCi(1, runs))(
 );
 
 /** Its accounts "0 a" and "0 b" are open. */
-function openPair(level = 7, accounts?: object): Pair {
+function openPair(level = 8, accounts?: object): Pair {
   const pair = new Pair(2, level);
   pair.rig.send(change, chartItem(2, accounts));
   pair.post([pair.entry([{ ...one, amount: 0n }])]);
   return pair;
 }
 
-test.each(firstInCi(1, [7, 6, 5, 4]))(
+test.each(firstInCi(1, [8, 7, 6, 5, 4]))(
   "at level %i, every word of an entry is damaged in every way",
   (level) => {
     const pair = openPair(level);
@@ -367,6 +367,30 @@ test.each([
   const capped = () => pair.entry([one], { hold: true, ...guarded([one], "0 a", 0n, 1n) });
   expect(pair.post([capped()])).toEqual([["ok"], 1]);
   expect(pair.post([capped()])).toEqual([[status], byKernel]);
+  pair.compare();
+});
+
+test("the kernel leaves an account to its twin once it has joined a sum, also for the end of a hold", () => {
+  const pair = openPair();
+  const { rig } = pair;
+  const other = () => pair.entry([{ ...one, debit: "0 c" }]);
+  const [early, late] = pair.holds(2);
+  const define = (rule: object) => {
+    const json = JSON.stringify({ ...rig.model.byName.get("main")!.chart, shared: { a: rule } });
+    const version = rig.model.byName.get("main")!.charts.length;
+    const statuses = rig.send(change, { kind: Kind.chart, content: [version, ...text(json)] });
+    // The twin brings a new chart to each account.
+    pair.post([pair.entry([{ ...one, amount: 0n }]), other()]);
+    return statuses;
+  };
+  define({ side: "debit", counting: true });
+  expect(pair.post([pair.entry([one]), pair.entry([], early)])).toEqual([["ok", "ok"], 2]);
+  rig.send(change, { kind: Kind.count, content: [256] });
+  expect(define({ side: "debit", max: "3" })).toEqual(["ok"]);
+  expect(pair.post([pair.entry([one]), pair.entry([], late), other()])).toEqual([
+    ["above_maximum", "ok", "ok"],
+    1,
+  ]);
   pair.compare();
 });
 

@@ -8,7 +8,7 @@ import {
   type ReportKind,
 } from "../../src/books/index.ts";
 import { type SendRequest, withSender } from "../../src/client/raw-requests.ts";
-import { idAt, situations } from "../reference/books/books.ts";
+import { idAt, sharedSituations, situations } from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -23,7 +23,7 @@ import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
-import { nightlyTest, releaseTest } from "../support/sweeps.ts";
+import { firstInCi, nightlyTest, releaseTest, sweep } from "../support/sweeps.ts";
 import { Rig } from "./rig.ts";
 
 function memoryOf(bytes: Uint8Array) {
@@ -238,6 +238,7 @@ async function run(rig: Rig, entries: number): Promise<void> {
     if (round === 8) rig.raise(5);
     if (round === 13) rig.raise(6);
     if (round === 19) rig.raise(7);
+    if (round === 25) rig.raise(8);
     if (round % 3 === 0) rig.restart();
     if (await compareLibrary(rig, books, round)) lists += 1;
   }
@@ -267,6 +268,31 @@ nightlyTest("1,000 entries", () =>
 
 test("1,000 entries, read with shrunken budgets", () =>
   run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true, level: 4 }), 1000));
+
+test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
+  "shared limits come to live books, with restarts during their counts, from seed %i",
+  sweep,
+  (seed) => {
+    const rig = new Rig(seed, { twin: true, level: 7 });
+    const { byName, seen } = rig.model;
+    createAccounts(rig, 1n, 2n);
+    for (let steps = 0; steps < 60; steps += 1) step(rig);
+    rig.raise(8);
+    const missing = () => sharedSituations.filter((what) => !seen.has(what));
+    let restarts = 0;
+    // Some seeds need more requests to reach every situation.
+    for (let steps = 0; steps < (missing().length > 0 ? 1200 : 400); steps += 1) {
+      step(rig);
+      const isCounting = byName.get("main")?.count?.isComplete === false;
+      if (!isCounting || steps < 50 * restarts) continue;
+      rig.restart();
+      restarts += 1;
+    }
+    rig.compareAll();
+    expect(missing()).toEqual([]);
+    expect(restarts).toBeGreaterThan(2);
+  },
+);
 
 // Beside other stages on a slow machine, this can outlast the usual limit.
 releaseTest(

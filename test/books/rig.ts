@@ -61,7 +61,7 @@ export class Rig {
       itemsMax = 8,
       twin = false,
       shrunken = false,
-      level = 7,
+      level = 8,
       cacheBytes = 0,
     } = {},
   ) {

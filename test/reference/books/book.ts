@@ -1,5 +1,6 @@
 /** What the reference model knows of one book. Its lists only grow, so the book at any moment is a filter by time. */
 import { type Chart, type Rule, ruleOf, type Settings, types } from "./chart.ts";
+import { type Count, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -155,6 +156,10 @@ export class Book {
   readonly branches = new Map<string, AccountKey[]>();
   /** While a list is judged: the accounts as its entries so far would leave them. */
   readonly supposed = new Map<AccountKey, AccountState>();
+  /** The branches that an account has joined. It decides only the room and the work of a request. */
+  readonly sums = new Set<AccountKey>();
+  /** Null until a count has seen the chart's newest pattern. */
+  count: Count | null = null;
   ledgers: number[] = [];
   /** How often a name's `frozenBelow` has changed. */
   freezes = 0;
@@ -244,6 +249,14 @@ export class Book {
         freezes: named.has(key) ? this.freezes : freezes,
       });
     }
+  }
+
+  /** The sums that the entry would add. */
+  newSums(resolved: Resolved): AccountKey[] {
+    const opened = movedBy(resolved).filter((key) => this.state(key) === undefined);
+    const sums = sumsAbove(this, opened).filter((key) => !this.sums.has(key));
+    const openedByList = [...this.supposed.keys()].filter((key) => !this.accounts.has(key));
+    return sums.filter((key) => !openedByList.some((account) => isUnder(account, key)));
   }
 
   version(key: AccountKey): bigint {

@@ -26,6 +26,7 @@ import {
   type Stored,
   settlesForced,
 } from "./book.ts";
+import { sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -131,6 +132,31 @@ export const bundleSituations = [
   "section held back",
 ] as const;
 
+export const sharedSituations = [
+  "count is incomplete",
+  "count visits an account with holds",
+  "count begins again",
+  "entry during a count",
+  "pattern in force after a count",
+  "pattern in force too early",
+  "shared carried over a chart",
+  "shared carried over settings",
+  "shared hidden from a reader",
+  "sums read",
+  "refused by a sum",
+  "refused by a sum's own limit",
+  "refused by a sum after its list moved it",
+  "hold not diverted past a sum",
+  "forced past a sum",
+  "passed beyond a sum's limit",
+  "expiry in a sum",
+  "guard on a sum",
+  "line limited by a sum",
+  "guard on a sum of over 48 accounts",
+] as const;
+
+type Situation = (typeof situations | typeof bundleSituations | typeof sharedSituations)[number];
+
 /** What booking an entry would do. */
 export function planOf(book: Book, resolved: Resolved, day: number, poster: string) {
   const { entry, target, accounts, released, outcome, left } = resolved;
@@ -160,6 +186,7 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     posted,
     transfers: released.length + postedBy(resolved).length + pendingOf(resolved).length,
     opened: moved.filter((key) => book.state(key) === undefined),
+    sums: book.newSums(resolved),
     late: [...posted].filter((key) => day < (book.state(key)?.latestDay ?? 0)),
     totals: ([] as number[]).concat(
       ...moved.map((key) => {
@@ -183,19 +210,19 @@ export class ReferenceBooks {
   /** How often each thing has happened, so that tests can tell what a workload reaches. */
   readonly seen = new Map<string, number>();
   /** The format level. Set it when the ledger's is raised, or is not the latest. */
-  level = 7;
+  level = 8;
   /** The expiry step of this op has left an overdue hold. */
   skipsEntries = false;
   /** The time of the newest record. */
   moment = 0n;
   cells = 0;
   postings = 0;
+  /** The accounts and sums that entries have added. */
+  accounts = 0;
 
   constructor(readonly ledger: ReferenceLedger) {}
 
-  count(
-    what: Status | Booked["outcome"] | (typeof situations | typeof bundleSituations)[number],
-  ): void {
+  count(what: Status | Booked["outcome"] | Situation): void {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
@@ -243,6 +270,8 @@ export class ReferenceBooks {
       if (opened.includes(key)) this.open(book, key, when, firstTime + BigInt(opened.indexOf(key)));
       if (plan.late.includes(key)) this.backdate(book.accounts.get(key)!.lateDays, day);
     }
+    for (const key of plan.sums) book.sums.add(key);
+    this.accounts += opened.length + plan.sums.length;
     const booked: Booked = {
       book,
       totals,
@@ -277,8 +306,11 @@ export class ReferenceBooks {
     this.countBooked(booked);
   }
 
-  private countBooked({ entry, target, outcome }: Booked): void {
+  private countBooked({ book, accounts, entry, target, outcome }: Booked): void {
     this.count(outcome);
+    if (outcome === "expired" && sumsAbove(book, accounts).length > 0)
+      this.count("expiry in a sum");
+    if (book.count?.isComplete === false) this.count("entry during a count");
     if (entry.action !== "") this.count(entry.action);
     if (entry.size > 0 && target) this.count("list with a link");
     if (entry.unguarded && entry.expectations.length > 0) this.count("unguarded");

@@ -1,5 +1,6 @@
-/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7 and §9). */
+/** The figures of a name with all below it, in one currency (docs/protocol/books.md §7, §9 and §10). */
 import { type Book, isUnder, movedBy, type Resolved, sum, type Totals } from "./book.ts";
+import { sumGrowsByDebit } from "./shared.ts";
 import {
   type AccountKey,
   type Expectation,
@@ -14,6 +15,9 @@ import {
 export const branchAccountsMax = 48;
 const sumMax = 2n ** 126n;
 
+export const cut = (total: bigint): bigint =>
+  total > sumMax ? sumMax : total < -sumMax ? -sumMax : total;
+
 /** The totals of an entry's accounts. */
 type Changed = ReadonlyMap<AccountKey, Totals>;
 
@@ -21,6 +25,8 @@ export class Branch {
   /** Oldest first. */
   readonly accounts: AccountKey[];
   readonly growsByDebit: boolean;
+  /** It has a sum in force. */
+  readonly isShared: boolean;
 
   /** As this entry finds it. @param byDebit - The stated side. @param isExact - Only the name's own account. */
   constructor(
@@ -35,8 +41,10 @@ export class Branch {
       (one) => isUnder(one, key) && !book.accounts.has(one) && hasRule(one),
     );
     this.accounts = isExact ? [key] : [...(book.branches.get(key) ?? []), ...new Set(unopened)];
+    const ofSum = isExact ? undefined : sumGrowsByDebit(book.chart, nameOf(key));
+    this.isShared = ofSum !== undefined;
     this.growsByDebit =
-      byDebit ?? book.growsByDebit(hasRule(key) ? key : (this.accounts[0] ?? key));
+      byDebit ?? ofSum ?? book.growsByDebit(hasRule(key) ? key : (this.accounts[0] ?? key));
   }
 
   get version(): bigint {
@@ -82,13 +90,20 @@ export class Branch {
         share(book.growsByDebit(key) === this.growsByDebit, book.figures(key, changed.get(key))),
       ),
     );
-    return total > sumMax ? sumMax : total < -sumMax ? -sumMax : total;
+    return cut(total);
   }
 }
 
 /** What an expectation is about: a branch, or one account. */
 export function guardedBy(book: Book, resolved: Resolved, guard: Expectation): Branch {
-  return new Branch(book, resolved, guard.account, statedByGuard(guard), !isOfBranch(guard));
+  const branch = new Branch(
+    book,
+    resolved,
+    guard.account,
+    statedByGuard(guard),
+    !isOfBranch(guard),
+  );
+  return branch.isShared && guard.flags >= 64 ? new Branch(book, resolved, guard.account) : branch;
 }
 
 /** For a bound that holds. Returns the figure of the other side if the entry passes only backwards, or else null. */
@@ -101,6 +116,7 @@ export function backwards(
   const isGuessed = isOfBranch(guard) && (statedByGuard(guard) === undefined || guard.flags >= 64);
   if (book.ledger.level < 7 || !isGuessed || !book.isMixed(nameOf(guard.account))) return null;
   const own = guardedBy(book, resolved, guard);
+  if (own.isShared) return null;
   const other = new Branch(book, resolved, guard.account, !own.growsByDebit);
   const [before, after] = [new Map(), book.totalsAfter(resolved)];
   // With this sign, a greater amount is nearer to the bound, or further beyond it.

@@ -10,10 +10,23 @@ export interface Rule {
   max?: Limit;
 }
 
+export type SharedLimit = string | Record<string, string | null> | null | undefined;
+
+export interface SharedLimits {
+  min?: SharedLimit;
+  max?: SharedLimit;
+}
+
+export interface SharedRule extends SharedLimits {
+  side: "debit" | "credit";
+  counting?: true;
+}
+
 export interface Chart {
   zone: string;
   currencies: Record<string, number>;
   accounts: Record<string, Rule>;
+  shared?: Record<string, SharedRule> | undefined;
 }
 
 export interface Settings {
@@ -23,6 +36,7 @@ export interface Settings {
   max?: Limit;
   frozen?: boolean;
   frozenBelow?: boolean;
+  shared?: SharedLimits;
 }
 
 function entriesOf(value: unknown, countMax: number): [string, unknown][] {
@@ -48,9 +62,38 @@ function checkLimit(limit: unknown, { currencies }: Chart): void {
   );
 }
 
-export function parseChart(json: string): Chart {
+function checkSharedLimits({ min, max }: SharedLimits, chart: Chart): void {
+  for (const limit of [min, max]) {
+    if (typeof limit !== "object" || limit === null) checkLimit(limit, chart);
+    else
+      for (const [code, amount] of entriesOf(limit, 1001)) {
+        demand(amount === null || typeof amount === "string");
+        checkLimit(code === "*" ? amount : { [code]: amount ?? "0" }, chart);
+      }
+  }
+}
+
+function checkShared(chart: Chart): void {
+  const rules = entriesOf(chart.shared, 250) as [string, SharedRule][];
+  for (const [pattern, rule] of rules) {
+    checkFields(rule, "side", "min", "max", "counting");
+    demand(isName(exampleOf(pattern, pattern)) && ["debit", "credit"].includes(rule.side));
+    if ("counting" in rule) demand(rule.counting === true && Object.keys(rule).length === 2);
+    checkSharedLimits(rule, chart);
+  }
+  const split = rules.map(([pattern, { side }]) => ({ parts: pattern.split(":"), side }));
+  demand(new Set(split.map(({ parts }) => parts.length)).size <= 4);
+  for (const { parts, side } of split) {
+    const excludes = (part: string, at: number) =>
+      part !== "*" && ![part, "*"].includes(parts[at]!);
+    const others = split.filter((one) => one.side !== side && one.parts.length === parts.length);
+    demand(others.every((other) => other.parts.some(excludes)));
+  }
+}
+
+export function parseChart(json: string, level: number): Chart {
   const chart: Chart = JSON.parse(json);
-  checkFields(chart, "zone", "currencies", "accounts");
+  checkFields(chart, "zone", "currencies", "accounts", ...(level < 8 ? [] : ["shared"]));
   demand(typeof chart.zone === "string" && /^[a-z][\w+/-]{0,63}$/i.test(chart.zone));
   for (const [code, decimals] of entriesOf(chart.currencies, 1000)) {
     demand(
@@ -68,6 +111,7 @@ export function parseChart(json: string): Chart {
     checkLimit(rule.min, chart);
     checkLimit(rule.max, chart);
   }
+  if (chart.shared !== undefined) checkShared(chart);
   return chart;
 }
 
@@ -81,7 +125,12 @@ export function parseSettings(json: string, chart: Chart, level: number): Settin
     "max",
     "frozen",
     ...(level < 5 ? [] : ["frozenBelow"]),
+    ...(level < 8 ? [] : ["shared"]),
   );
+  if (settings.shared !== undefined) {
+    checkFields(settings.shared, "min", "max");
+    checkSharedLimits(settings.shared, chart);
+  }
   const { title = null, tags = {}, frozen = false, frozenBelow = false } = settings;
   demand(typeof frozenBelow === "boolean");
   demand((title === null || typeof title === "string") && typeof frozen === "boolean");

@@ -2,11 +2,20 @@
  * `post_entries` on the reference model. It executes a request group by group: a list, or any other item alone. Unlike
  * the ledger, it judges an entry once, and books the plans of a group after the last.
  */
-import type { Book } from "./book.ts";
+import { type Book, isUnder } from "./book.ts";
 import { type Plan, planOf, type ReferenceBooks } from "./books.ts";
 import { Branch, branchAccountsMax, branchesOf } from "./branches.ts";
 import { idsAreFree, type Room } from "./room.ts";
-import { dateFault, deadlineOf, judge, type Refusal, resolve, workOut } from "./rules.ts";
+import {
+  dateFault,
+  deadlineOf,
+  judge,
+  type Refusal,
+  resolve,
+  sumFigure,
+  workOut,
+} from "./rules.ts";
+import { sharedBound, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
   amounts,
@@ -225,8 +234,9 @@ export class Posts {
     const linked = resolve(entry, target, time);
     if ("status" in linked) return linked;
     for (const { branch, account, line } of branchesOf(book, linked)) {
-      const isTooLarge = branch.accounts.length > branchAccountsMax;
-      room.work -= isTooLarge ? 97 : 1 + branch.accounts.length;
+      const searched = branch.isShared ? 0 : branch.accounts.length;
+      const isTooLarge = searched > branchAccountsMax;
+      room.work -= isTooLarge ? 97 : 1 + searched;
       if (isTooLarge)
         return { status: "accounts_below", about: { account, line, figures: [0n, 0n] } };
     }
@@ -234,6 +244,7 @@ export class Posts {
     room.readFreezes(book, resolved);
     for (const key of resolved.accounts)
       if (!book.state(key)) room.read(book.settings.get(nameOf(key))?.at(-1));
+    for (const key of book.newSums(resolved)) room.read(book.settings.get(nameOf(key))?.at(-1));
     const refusal = judge(book, resolved);
     if (
       refusal?.status === "account_frozen" &&
@@ -241,7 +252,8 @@ export class Posts {
       refusal.about!.figures[0]! > 0n
     )
       books.count("frozen from above");
-    if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
+    if (refusal?.ofSum) this.countRefusedBySum(refusal);
+    else if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
       const { available, highest } = book.figures(refusal.about!.account);
       const [after] = refusal.about!.figures as [bigint];
       const isNoWorse = refusal.status === "below_minimum" ? after >= available : after <= highest;
@@ -250,7 +262,8 @@ export class Posts {
     if (refusal?.isBackwards) books.count("refused as backwards");
     if (refusal !== null) return refusal;
     const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
-    if (passed !== null)
+    if (passed?.ofSum) books.count("forced past a sum");
+    else if (passed !== null)
       books.count(
         passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
       );
@@ -261,6 +274,17 @@ export class Posts {
     return planOf(book, resolved, bookedOn, poster);
   }
 
+  private countRefusedBySum({ about, ofSum }: Refusal): void {
+    const { books, book } = this;
+    const { account } = about!;
+    books.count("refused by a sum");
+    if (ofSum!.diverts) books.count("hold not diverted past a sum");
+    const own = Object.values(book.settingsOf(nameOf(account)).shared ?? {});
+    if (own.some(Boolean)) books.count("refused by a sum's own limit");
+    if ([...book.supposed.keys()].some((key) => isUnder(key, account)))
+      books.count("refused by a sum after its list moved it");
+  }
+
   private countAccepted({ resolved, moved, late, day, after }: Plan): void {
     const { books, book } = this;
     const isNew = (key: AccountKey) => book.supposed.has(key) && !book.accounts.has(key);
@@ -268,8 +292,15 @@ export class Posts {
     if (moved.some(isNew)) books.count("list moves an account that it opened");
     if (late.some((key) => day >= (book.accounts.get(key)?.latestDay ?? 0)))
       books.count("list is late after itself");
+    for (const key of resolved.entry.forces.length > 0 ? [] : sumsAbove(book, moved)) {
+      const max = sharedBound(book, key, "max");
+      if (max !== null && sumFigure(book, resolved, key, "max", (one) => after.get(one)) > max)
+        books.count("passed beyond a sum's limit");
+    }
     for (const { branch, line } of branchesOf(book, resolved)) {
-      const { accounts, growsByDebit, key } = branch;
+      const { accounts, growsByDebit, key, isShared } = branch;
+      if (isShared) books.count(line < 0 ? "guard on a sum" : "line limited by a sum");
+      if (accounts.length > branchAccountsMax) books.count("guard on a sum of over 48 accounts");
       if (accounts.some((one) => book.growsByDebit(one) !== growsByDebit))
         books.count("branch with both sides");
       if (accounts.some((one) => book.figures(one).held > 0n)) books.count("branch with holds");

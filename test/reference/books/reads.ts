@@ -13,9 +13,11 @@ import {
   outcomes,
   type Stored,
   sum,
+  type Totals,
 } from "./book.ts";
 import type { ReferenceBooks } from "./books.ts";
 import { deadlineOf } from "./rules.ts";
+import { hiding, sumGrowsByDebit } from "./shared.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -28,6 +30,7 @@ import {
   Kind,
   nameOf,
   type Query,
+  Reader,
   text,
   wide,
 } from "./wire.ts";
@@ -63,6 +66,35 @@ function withFollowers({ words, parts, followers }: Booked, moment: bigint): num
     ]);
   const left = knownAt(moment, parts).at(-1)?.left;
   return words.concat(chain(parts), left ? [7, ...amounts(...left)] : [], chain(followers), 0);
+}
+
+/** A chart or settings, which lack `shared` unless the query asks for it. */
+function shown({ kind, words }: Stored, { flags }: Query): number[] {
+  if (flags & 1) return words;
+  const reader = new Reader(words.slice(16));
+  const name = kind === "settings" ? text(reader.text(200)) : [];
+  const content = name.concat(text(hiding(reader.text(2 ** 19))));
+  const rest = content.concat(reader.take(reader.left));
+  return words
+    .slice(0, 16)
+    .with(1, 16 + rest.length)
+    .with(15, content.length)
+    .concat(rest);
+}
+
+/** The items of `readSums`, added up from the accounts. */
+function branchSums(book: Book, name: string, now: bigint): number[][] {
+  if (sumGrowsByDebit(knownAt(now, book.charts).at(-1)!.chart, name) === undefined) return [];
+  const figure = (value: bigint) => [...amounts(value), wide(value >> 128n)[0]!];
+  return book.ledgers.flatMap((_, currency) => {
+    const accounts = book.branches.get(`${currency} ${name}`) ?? [];
+    const last = accounts.flatMap((key) => book.postings(key, now).slice(-1));
+    if (last.length === 0) return [];
+    const total = (field: keyof Totals) => sum(last.map(({ after }) => after[field]));
+    const figures = [total("debits") - total("credits"), total("debitsHeld"), total("creditsHeld")];
+    const version = last.sort((a, b) => b.row - a.row)[0]!.of.time;
+    return [[currency, ...wide(version), ...figures.flatMap(figure)]];
+  });
 }
 
 const depthIn = (tag: string): number => Number(/^sums:([1-9]\d{0,3})$/.exec(tag)?.[1] ?? 0);
@@ -164,7 +196,7 @@ function datedList(book: Book, kind: number, query: Query, now: bigint): Listed[
       .filter(({ settings }) =>
         hasTags(Object.entries(settings.tags ?? {}).map((tag) => tag.join("\0"))),
       )
-      .map(undated);
+      .map((record) => ({ ...undated(record), words: () => shown(record, query).concat(0) }));
   }
   if (kind === Kind.listPostings) {
     return book
@@ -206,9 +238,15 @@ function listOf(book: Book, kind: number, query: Query, present: Present): Liste
     words ? [{ from, row, words: () => words }] : [];
   if (kind === Kind.readBook)
     return only(
-      [knownAt(now, book.locks).at(-1)?.day ?? 0].concat(knownAt(now, book.charts).at(-1)!.words),
+      [knownAt(now, book.locks).at(-1)?.day ?? 0].concat(
+        shown(knownAt(now, book.charts).at(-1)!, query),
+      ),
     );
-  if (kind === Kind.readSettings) return only(knownAt(now, book.settings.get(name)).at(-1)?.words);
+  if (kind === Kind.readSettings) {
+    const record = knownAt(now, book.settings.get(name)).at(-1);
+    return only(record && shown(record, query));
+  }
+  if (kind === Kind.readSums) return branchSums(book, name, now).flatMap(only);
   if (kind === Kind.readEntry) {
     const booked = book.entries.get(name);
     return booked && booked.since <= moment
@@ -285,18 +323,23 @@ export function readFault(
   for (const [index, item] of request.items.slice(0, results.length || 1).entries()) {
     const query = decodeQuery(item);
     if (query !== null && (query.knownAt === 0n || query.knownAt > now)) query.knownAt = now;
-    const isSound = query !== null && (present.level >= 5 || query.changedThrough === 0);
+    // All sums are on one page.
+    const readsSums = item.kind === Kind.readSums;
+    if (query !== null && readsSums) query.limit = 1000;
+    const isSound = query !== null && present.level >= (readsSums ? 8 : query.changedThrough && 5);
     const status = charts === 0 ? "unknown_book" : isSound ? "ok" : "malformed";
     const list = status === "ok" ? listOf(book!, item.kind, query!, present) : [];
     const result = results[index];
     const splits = ({ since, time }: Stored) => since <= query!.knownAt && query!.knownAt < time;
     if (list.length > 0 && book!.records.some(splits)) books.count("moment inside a list");
+    if (result && readsSums && list.length > 0) books.count("sums read");
+    if (result && item.kind === Kind.readBook && list.length > 0 && book!.chart.shared)
+      if ((query!.flags & 1) === 0) books.count("shared hidden from a reader");
+    const least = (): number[] =>
+      (readsSums ? list : list.slice(0, 1)).flatMap((one) => one.words());
     let fault: string | null = null;
     if (result === undefined)
-      fault =
-        11 + (list[0]?.words().length ?? 0) > 32 * request.rows
-          ? null
-          : "no result, though it fits";
+      fault = 11 + least().length > 32 * request.rows ? null : "no result, though it fits";
     else if (result.status !== status) fault = `the status ${result.status}, not ${status}`;
     else if (status === "ok") {
       const right = hasSums(result.content, item.kind, query!, present.level)

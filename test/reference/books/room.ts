@@ -6,13 +6,14 @@ import { type Book, type Booked, lineageOf, namedBy, type Resolved, type Stored 
 import { idAt, type Plan, type ReferenceBooks, sizeOf } from "./books.ts";
 import { cellsOf, nameOf, text } from "./wire.ts";
 
-/** The most cells, transfers and postings that it could take. */
-function rowsOf({ record, opened, late, transfers, resolved }: Plan): number[] {
+/** The most cells, transfers, postings and accounts that it could take. */
+function rowsOf({ record, opened, sums, late, transfers, resolved }: Plan): number[] {
   const opening = opened.reduce(
     (cells, key) => cells + 2 * cellsOf(19 + text(nameOf(key)).length),
     0,
   );
-  return [cellsOf(sizeOf(record)) + opening + 6 * late.length, transfers, resolved.accounts.length];
+  const cells = cellsOf(sizeOf(record)) + opening + 6 * late.length;
+  return [cells, transfers, resolved.accounts.length, opened.length + sums.length];
 }
 
 export class Room {
@@ -31,7 +32,8 @@ export class Room {
   }
 
   private counts(): number[] {
-    return [this.books.cells, this.books.ledger.transfers.size, this.books.postings];
+    const { cells, ledger, postings, accounts } = this.books;
+    return [cells, ledger.transfers.size, postings, accounts];
   }
 
   read(record: Stored | undefined): void {

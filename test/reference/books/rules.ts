@@ -3,6 +3,7 @@ import {
   type Book,
   type Booked,
   heldBy,
+  isUnder,
   movedBy,
   namedBy,
   postedBy,
@@ -11,8 +12,9 @@ import {
   sum,
   type Totals,
 } from "./book.ts";
-import { Branch, backwards, branchOfLine, guardedBy } from "./branches.ts";
+import { Branch, backwards, branchOfLine, cut, guardedBy } from "./branches.ts";
 import { boundOf } from "./chart.ts";
+import { sharedBound, sumGrowsByDebit, sumsAbove } from "./shared.ts";
 import {
   type AccountKey,
   accountsOf,
@@ -33,6 +35,8 @@ import {
 export interface Refusal {
   readonly status: Status;
   readonly isBackwards?: boolean;
+  /** If a sum refuses: whether the entry leaves it worse only because it diverts a hold. */
+  readonly ofSum?: { readonly diverts: boolean };
   readonly about?: {
     readonly account: AccountKey;
     readonly line: number;
@@ -183,19 +187,81 @@ function reverse(entry: Entry, target: Booked): Resolved | Refusal {
   };
 }
 
-/** The totals from which limits measure an entry. A forced hold counts only for lines that post what it holds. */
-function totalsBefore(book: Book, resolved: Resolved): (key: AccountKey) => Totals | undefined {
-  const { entry, lines, released } = resolved;
-  if (!settlesForced(resolved) || isPart(entry)) return () => undefined;
+/** The accounts of the lines that do more than post what the hold that the entry ends has held. */
+function divertedBy({ entry, lines, released }: Resolved): AccountKey[] {
+  if (!entry.settles || isPart(entry)) return [];
   const total = (all: readonly Line[], line: Line) =>
     sum(between(all, line).map((one) => one.amount));
   const isCovered = (line: Line) =>
     !entry.hold &&
     between(released, line).length > 0 &&
     total(lines, line) <= total(released, line);
-  const diverted = accountsOf(lines.filter((line) => !isCovered(line)));
+  return accountsOf(lines.filter((line) => !isCovered(line)));
+}
+
+/** The totals from which limits measure an entry. A forced hold counts only for lines that post what it holds. */
+function totalsBefore(book: Book, resolved: Resolved): (key: AccountKey) => Totals | undefined {
+  if (!settlesForced(resolved) || isPart(resolved.entry)) return () => undefined;
+  const diverted = divertedBy(resolved);
   const afterRelease = book.totalsAfter({ ...resolved, lines: [] });
   return (key) => (diverted.includes(key) ? afterRelease.get(key) : undefined);
+}
+
+/** What a bound limits, added up from the branch's accounts and not cut. */
+export function sumFigure(
+  book: Book,
+  resolved: Resolved,
+  key: AccountKey,
+  bound: "min" | "max",
+  totalsOf: (account: AccountKey) => Totals | undefined,
+): bigint {
+  const { accounts, growsByDebit } = new Branch(book, resolved, key);
+  const shares = accounts.map((account) => {
+    const { debits, credits, debitsHeld, creditsHeld } = totalsOf(account) ?? book.totals(account);
+    const [posted, up, down] = growsByDebit
+      ? [debits - credits, debitsHeld, creditsHeld]
+      : [credits - debits, creditsHeld, debitsHeld];
+    return bound === "min" ? posted - down : posted + up;
+  });
+  return sum(shares);
+}
+
+/** The first shared limit that the entry breaks (§10). */
+function judgeSums(
+  book: Book,
+  resolved: Resolved,
+  isForced: (account: AccountKey) => boolean,
+): Refusal | null {
+  const { lines, released } = resolved;
+  for (const key of sumsAbove(book, movedBy(resolved))) {
+    const byDebit = sumGrowsByDebit(book.chart, nameOf(key));
+    const has = (account: AccountKey) => isUnder(account, key);
+    const isWithin = ({ debit, credit }: Line) => has(debit) && has(credit);
+    const diverts =
+      divertedBy(resolved).some(has) && (settlesForced(resolved) || released.some(isWithin));
+    const before = diverts ? book.totalsAfter({ ...resolved, lines: [] }) : new Map();
+    const after = book.totalsAfter(resolved);
+    for (const bound of ["min", "max"] as const) {
+      const limit = sharedBound(book, key, bound);
+      if (limit === null) continue;
+      const figure = sumFigure.bind(null, book, resolved, key, bound);
+      const isBeyond = (a: bigint, b: bigint) => (bound === "min" ? a < b : a > b);
+      const earlier = figure((one) => before.get(one));
+      const whole = figure((one) => after.get(one));
+      const unforced = figure((one) => (isForced(one) ? before : after).get(one));
+      if (![whole, unforced].every((end) => isBeyond(end, limit) && isBeyond(end, earlier)))
+        continue;
+      const side = byDebit === (bound === "max") ? "debit" : "credit";
+      const line = lines.findIndex((one) => has(one[side]) && !isWithin(one));
+      const present = figure(() => undefined);
+      return {
+        status: bound === "min" ? "below_minimum" : "above_maximum",
+        about: { account: key, line, figures: [cut(whole), limit] },
+        ofSum: { diverts: !isBeyond(whole, present) },
+      };
+    }
+  }
+  return null;
 }
 
 /** The first rule about accounts that the entry breaks. */
@@ -273,9 +339,12 @@ export function judge(
       return refuse("below_minimum", key, false, [available, min]);
     if (max !== null && highest > max) return refuse("above_maximum", key, true, [highest, max]);
   }
+  const bySum = judgeSums(book, resolved, (key) => isForced(key, 1));
+  if (bySum !== null) return bySum;
   for (const guard of expectations) {
     const guarded = guardedBy(book, resolved, guard);
-    const isTurned = statedByGuard(guard) === !book.growsByDebit(guard.account);
+    const side = guarded.isShared ? guarded.growsByDebit : statedByGuard(guard);
+    const isTurned = side === !book.growsByDebit(guard.account);
     for (const bound of ["min", "max"] as const) {
       if ((guard.flags & (bound === "min" ? 1 : 2)) === 0) continue;
       const figure = bound === "min" ? guarded.available(after) : guarded.highest(after);

@@ -10,6 +10,7 @@ export const Kind = {
   chart: 16,
   lock: 17,
   settings: 18,
+  count: 19,
   readBook: 32,
   readEntry: 33,
   readSettings: 34,
@@ -18,6 +19,7 @@ export const Kind = {
   listRecords: 37,
   listTotals: 38,
   listPostings: 39,
+  readSums: 41,
 } as const;
 
 /** In the order of their numbers, from 1. */
@@ -618,7 +620,7 @@ export const blankQuery = {
   through: lastDay,
   limit: 10_000,
   currency: 0,
-  /** 1: only open holds. 2: without the names below, or with `changedThrough` also overdue holds. */
+  /** 1: only open holds, or with `shared`. 2: without the names below, or with `changedThrough` also overdue holds. */
   flags: 0,
   changedThrough: 0,
   name: "",
@@ -662,9 +664,8 @@ export function decodeQuery({ kind, content }: Item): Query | null {
       flags: reader.word(7),
     };
     const changedThrough = reader.word(kind === Kind.listEntries && head.flags & 1 ? lastDay : 0);
-    demand(
-      kind >= Kind.readBook && kind <= Kind.listPostings && head.limit > 0 && head.row < 2 ** 48,
-    );
+    demand((kind >= Kind.readBook && kind <= Kind.listPostings) || kind === Kind.readSums);
+    demand(head.limit > 0 && head.row < 2 ** 48);
     return {
       ...head,
       changedThrough,

@@ -6,6 +6,14 @@ import { Posts } from "./posts.ts";
 import { idsAreFree, Room } from "./room.ts";
 import { dateFault, deadlineOf, settle } from "./rules.ts";
 import {
+  Count,
+  carrying,
+  countingIn,
+  sharedConflicts,
+  sumGrowsByDebit,
+  sumsAbove,
+} from "./shared.ts";
+import {
   BookOperation,
   type BookRequest,
   blankEntry,
@@ -87,24 +95,25 @@ export class Write {
     return encodeResults(results);
   }
 
-  private answerEach(execute: (item: Item) => Status | null): Result[] {
+  private answerEach(execute: (item: Item) => Status | Result | null): Result[] {
     const { room } = this;
     const results: Result[] = [];
     for (const item of this.request.items) {
       this.time += BigInt(spanOf([item]));
       room.replyWords -= 2;
-      const status = room.work > 0 && room.replyWords >= 0 ? execute(item) : null;
-      if (status === null) break;
-      results.push({ status, content: [] });
+      const answer = room.work > 0 && room.replyWords >= 0 ? execute(item) : null;
+      if (answer === null) break;
+      results.push(typeof answer === "string" ? { status: answer, content: [] } : answer);
     }
     return results;
   }
 
-  private change(book: Book | undefined, { kind, content }: Item): Status | null {
+  private change(book: Book | undefined, { kind, content }: Item): Status | Result | null {
     if (kind === Kind.chart)
       return this.define(book ?? new Book(this.books.byName.size + 1, this.books), content);
     if (book === undefined) return "unknown_book";
     if (kind === Kind.lock) return this.lock(book, content);
+    if (kind === Kind.count && this.books.level >= 8) return this.count(book, content);
     return kind === Kind.settings ? this.update(book, content) : "malformed";
   }
 
@@ -117,20 +126,27 @@ export class Write {
 
   private define(book: Book, content: number[]): Status | null {
     const { books, request } = this;
-    const item = decode(content, (reader) => ({
-      version: reader.word(),
-      chart: parseChart(reader.text(524_288)),
-    }));
+    const item = decode(content, (reader) => {
+      const [version, json] = [reader.word(), reader.text(524_288)];
+      return { version, json, chart: parseChart(json, books.level) };
+    });
     if (item === null || !/^[a-z\d][\w.-]*$/i.test(request.book)) return "malformed";
     const { version, chart } = item;
     if (version !== book.charts.length) return "outdated";
     this.room.work = Number.NEGATIVE_INFINITY;
-    if (version > 0 && conflicts(book.chart, chart)) return "chart_conflict";
+    const old = book.charts.at(-1)?.chart;
+    const carried = chart.shared ? undefined : old?.shared;
+    chart.shared ??= carried;
+    const json = text(carried ? carrying(item.json, carried) : item.json);
+    const gains = old && countingIn(old).some((pattern) => !countingIn(chart).includes(pattern));
+    if (gains && !book.count?.isComplete) books.count("pattern in force too early");
+    if (old && (conflicts(old, chart) || sharedConflicts(book, chart))) return "chart_conflict";
     if (book.number > (books.level < 7 ? 1000 : 10_000)) return "too_many_books";
     const others = [...books.byName.values()].filter((other) => other !== book);
     if (
-      others.reduce((bytes, { charts }) => bytes + charts.at(-1)!.words[16]!, content[1]!) >
-      (books.level < 7 ? 2 ** 24 : 2 ** 26)
+      json[0]! > 524_288 ||
+      others.reduce((bytes, { charts }) => bytes + charts.at(-1)!.words[16]!, json[0]!) >
+        (books.level < 7 ? 2 ** 24 : 2 ** 26)
     )
       return "too_large";
     const used = new Set([...books.ledger.accounts.values()].map(({ ledger }) => ledger));
@@ -145,16 +161,40 @@ export class Write {
     const derived = [...text(request.book), ...ledgers];
     const stored = this.store(book, {
       kind: "chart",
-      content: content.slice(1),
+      content: json,
       sequence: version + 1,
       derived,
     });
     if (stored === null) return null;
+    if (carried) books.count("shared carried over a chart");
+    if (gains) books.count("pattern in force after a count");
+    if (countingIn(chart).some((pattern) => !Object.hasOwn(old?.shared ?? {}, pattern))) {
+      if (book.count?.isComplete === false) books.count("count begins again");
+      book.count = null;
+    }
     book.charts.push({ chart, rules: new Map(), codes: new Map(), ...stored });
     book.ledgers = ledgers;
     for (const ledger of ledgers) books.claimedLedgers.add(ledger);
     books.byName.set(request.book, book);
     return "ok";
+  }
+
+  private count(book: Book, content: number[]): Status | Result | null {
+    const { books, room } = this;
+    const number = decode(content, (reader) => reader.word(256));
+    if (!number) return "malformed";
+    room.replyWords -= 1;
+    if (room.replyWords < 0 || !room.has(0, 0, 0, 4 * number + 1)) return null;
+    if (countingIn(book.chart).length === 0 || book.count?.isComplete)
+      return { status: "ok", content: [1] };
+    room.work = Number.NEGATIVE_INFINITY;
+    book.count ??= new Count(book);
+    const visited = book.count.run(number);
+    for (const key of sumsAbove(book, visited)) book.sums.add(key);
+    if (visited.some((key) => book.totals(key).debitsHeld + book.totals(key).creditsHeld > 0n))
+      books.count("count visits an account with holds");
+    if (!book.count.isComplete) books.count("count is incomplete");
+    return { status: "ok", content: [+book.count.isComplete] };
   }
 
   private lock(book: Book, content: number[]): Status | null {
@@ -179,22 +219,30 @@ export class Write {
   }
 
   private update(book: Book, content: number[]): Status | null {
-    const item = decode(content, (reader) => ({
-      version: reader.word(),
-      name: reader.text(200),
-      settings: parseSettings(reader.text(32_768), book.chart, this.books.level),
-    }));
+    const item = decode(content, (reader) => {
+      const [version, name, json] = [reader.word(), reader.text(200), reader.text(32_768)];
+      return { version, name, json, settings: parseSettings(json, book.chart, this.books.level) };
+    });
     if (item === null || !isName(item.name)) return "malformed";
     const { version, name, settings } = item;
-    const freezesGroup = book.isGroup(name) && Object.keys(settings).join() === "frozenBelow";
-    if (book.rule(name) === undefined && !freezesGroup) return "unknown_account";
+    const fields = Object.keys(settings).sort().join();
+    const suitsGroup = ["frozenBelow", "shared", "frozenBelow,shared"].includes(fields);
+    if (book.rule(name) === undefined && !(suitsGroup && book.isGroup(name)))
+      return "unknown_account";
+    if (settings.shared && sumGrowsByDebit(book.chart, name) === undefined)
+      return "unknown_account";
     const earlier = book.settings.get(name) ?? [];
     this.room.work -= book.ledgers.length;
     this.room.read(earlier.at(-1));
     if (version !== earlier.length) return "outdated";
+    const { shared = {} } = book.settingsOf(name);
+    const carries = !settings.shared && Object.keys(shared).length > 0;
+    if (carries) settings.shared = shared;
+    const json = text(carries ? carrying(item.json, shared) : item.json);
+    if (json[0]! > 32_768) return "too_large";
     const record: NewRecord = {
       kind: "settings",
-      content: content.slice(1),
+      content: text(name).concat(json),
       poster: this.request.poster,
       sequence: version,
       target: earlier[0],
@@ -205,6 +253,7 @@ export class Write {
     const stored = this.store(book, { ...record, derived });
     if (stored === null) return null;
     if (changesFreeze) book.freezes += 1;
+    if (carries) this.books.count("shared carried over settings");
     book.settings.set(name, [...earlier, { settings, ...stored }]);
     return "ok";
   }

@@ -1,7 +1,12 @@
 import type { Books } from "../../../src/ledger/books/books.ts";
 import { none } from "../../../src/ledger/books/disk.ts";
 import { groupTotals } from "../../../src/ledger/books/totals/rollups.ts";
-import { BookStatus, EntryFlag, recordLayout } from "../../../src/protocol/books/format.ts";
+import {
+  BookStatus,
+  EntryFlag,
+  RecordKind,
+  recordLayout,
+} from "../../../src/protocol/books/format.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -186,6 +191,27 @@ export const bookCanaries: readonly Canary[] = [
       replica.primary["gate"].admits = () => true;
     },
   },
+  bookCanary(
+    "count-skips-account",
+    "a count leaves the last of its accounts out of their sums",
+    (books) => {
+      const count = books["changes"]["count"];
+      const join = count["join"].bind(count);
+      count["join"] = (book, currency, loaded) => join(book, currency, loaded - +(loaded > 1));
+    },
+  ),
+  bookCanary(
+    "expiry-skips-sum",
+    "a hold that expires stays in the sums of its branches",
+    (books) => {
+      const booking = books["posts"]["booking"];
+      const write = booking.write.bind(booking);
+      booking.write = (kind, ...others) => {
+        if (kind === RecordKind.expiry) booking["draft"].sums = null;
+        write(kind, ...others);
+      };
+    },
+  ),
   bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {
     Object.defineProperty(books["parts"], "extendsEntries", { value: true });
   }),

@@ -2,6 +2,7 @@
 import type { Book } from "../../reference/books/book.ts";
 import type { ReferenceBooks } from "../../reference/books/books.ts";
 import { pageJudge } from "../../reference/books/reads.ts";
+import { sumsAbove } from "../../reference/books/shared.ts";
 import {
   BookOperation,
   blankQuery,
@@ -20,9 +21,15 @@ import {
 function queriesOf(book: Book): (Query & { kind: number })[] {
   const knownAt = book.records[Math.floor(0.8 * book.records.length)]!.time;
   const past = { from: Math.max(0, dayAt(knownAt) - 9), through: dayAt(knownAt) - 2 };
+  const shared = new Set(sumsAbove(book, [...book.accounts.keys()]).map(nameOf));
   return [
+    ...[...shared].map((name) => ({ kind: Kind.readSums, name })),
     ...[Kind.readBook, Kind.listRecords, Kind.listNames, Kind.listEntries].map((kind) => ({
       kind,
+    })),
+    ...(book.chart.shared ? [Kind.readBook, Kind.listNames] : []).map((kind) => ({
+      kind,
+      flags: 1,
     })),
     { kind: Kind.listEntries, flags: 1, knownAt },
     ...book.ledgers.flatMap((_, currency) =>
@@ -52,7 +59,9 @@ export function booksFault(
       judge: pageJudge(book, query.kind, query, books),
     }));
     while (open.length > 0) {
-      const items = open.map((query) => ({ kind: query.kind, content: encodeQuery(query) }));
+      const items = open
+        .slice(0, 4096)
+        .map((query) => ({ kind: query.kind, content: encodeQuery(query) }));
       const body = encodeBookRequest({
         rows: rowsMax,
         chartVersion: 0,

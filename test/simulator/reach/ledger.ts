@@ -2,7 +2,7 @@
  * Counts what the model answers, which is what replicas answer: statuses of the two create operations, what queries
  * find, and the edges that a mistake by one would move.
  */
-import { bundleSituations, markSituations } from "../../reference/books/books.ts";
+import { bundleSituations, markSituations, sharedSituations } from "../../reference/books/books.ts";
 import { deadlineOf, isExpiry } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import {
@@ -55,7 +55,10 @@ const copies = {
 };
 
 const ofBooks = new Map<string, number>(
-  [...markSituations, ...bundleSituations].map((name) => [name, situation(`books: ${name}`)]),
+  [...markSituations, ...bundleSituations, ...sharedSituations].map((name) => [
+    name,
+    situation(`books: ${name}`),
+  ]),
 );
 
 const userData = (["user_data_128", "user_data_64", "user_data_32"] as const).map((field) => ({

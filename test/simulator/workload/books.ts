@@ -40,6 +40,7 @@ import { TransferFlag } from "../../reference/records.ts";
 import { BranchMaker } from "./branches.ts";
 import { ExtensionMaker } from "./extensions.ts";
 import { ListMaker } from "./lists.ts";
+import { SharedMaker } from "./shared.ts";
 import type { GeneratedRequest } from "./workload.ts";
 
 /** Hours ahead of UTC in winter. */
@@ -123,7 +124,10 @@ export class BookWorkload {
     if (this.random.chance(0.07)) return this.intrusion();
     const name = this.books.byName.size === 0 || this.random.chance(0.85) ? "main" : "side";
     const defines = !this.books.byName.has(name) && this.random.chance(0.85);
-    const operation = defines ? change : this.pick([post, post, post, post, change, read, read]);
+    this.use(name);
+    const declares = this.shares(0.25) && this.shared.isUrgent;
+    const operation =
+      defines || declares ? change : this.pick([post, post, post, post, change, read, read]);
     for (const request = this.request(operation, name); ; request.items.pop()) {
       const body = encodeBookRequest(request);
       if (body.length <= bodySizeMax) return { operation, body };
@@ -185,7 +189,9 @@ export class BookWorkload {
         items.push(...this.lists.tooLarge().map((entry) => this.frame(entry, 0)));
       else items.push(...this.lists.next(this.book).map((entry) => this.frame(entry, 0.2)));
     }
-    return {
+    // A count needs a room of its own size.
+    const countRows = items[0]?.kind === Kind.count ? 4 * (items[0].content[0] ?? 0) : 0;
+    const request = {
       rows: random.chance(0.15)
         ? random.range(1, 4 * items.length)
         : Math.min(rowsMax, this.pick([40 * items.length, 40 * items.length, rowsMax])),
@@ -195,6 +201,8 @@ export class BookWorkload {
       poster: this.pick(["", "shop", "Büro für Zahlungen"]),
       items,
     };
+    if (countRows > 0) request.rows = countRows + this.pick([0, 1, 1, 1, 40, 40]);
+    return request;
   }
 
   /** Later draws are for this book. */
@@ -224,6 +232,15 @@ export class BookWorkload {
   private marks(chance: number): boolean {
     const share = this.books.level < 6 ? chance / 20 : chance;
     return this.book.charts.length > 0 && this.random.chance(share);
+  }
+
+  /** The same for level 8. Below it, nothing is drawn, so that those seeds stay as they are. */
+  private shares(chance: number): boolean {
+    return this.books.level >= 8 && this.book.charts.length > 0 && this.random.chance(chance);
+  }
+
+  private get shared(): SharedMaker {
+    return new SharedMaker(this.random, this.book);
   }
 
   private get today(): number {
@@ -284,6 +301,11 @@ export class BookWorkload {
   private item(operation: number): Item {
     const { random } = this;
     if (operation === BookOperation.change) return this.change();
+    if (operation === BookOperation.read && this.shares(0.25)) {
+      const kind = this.pick([Kind.readSums, Kind.readSums, Kind.readSettings, Kind.readBook]);
+      const query = { ...this.query(kind), name: this.shared.branch(), flags: random.below(2) };
+      return { kind, content: encodeQuery(query) };
+    }
     if (operation === BookOperation.read) {
       const kind = random.chance(0.3)
         ? Kind.listTotals
@@ -402,6 +424,10 @@ export class BookWorkload {
     if (this.marks(moved?.length || entry.asks.length > 0 ? 0.5 : 0.15)) {
       const opened = moved?.filter((key) => !this.book.accounts.has(key)) ?? [];
       new BranchMaker(random, this.book, entry).mark([...opened, ...opened, this.line().debit]);
+    }
+    if (this.shares(0.25)) {
+      const holds = [...this.books.openHolds].filter(({ book }) => book === this.book);
+      this.shared.aim(entry, holds, moved ?? []);
     }
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
@@ -525,6 +551,7 @@ export class BookWorkload {
 
   private change(): Item {
     const { book, random } = this;
+    if (this.shares(0.5) || (this.shares(0.6) && this.shared.isUrgent)) return this.shared.change();
     if (book.charts.length === 0 || random.chance(0.15)) {
       return {
         kind: Kind.chart,
@@ -556,8 +583,10 @@ export class BookWorkload {
     };
   }
 
+  /** A later one lacks `shared`, like that of an earlier client. */
   private chart(): Chart {
-    if (this.book.charts.length === 0) return firstChart;
+    if (this.book.charts.length === 0)
+      return this.books.level < 8 ? firstChart : this.shared.first(firstChart);
     const { currencies, accounts } = this.book.chart;
     const [pattern, type] = this.pick(laterRules);
     return {

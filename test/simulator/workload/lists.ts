@@ -79,7 +79,7 @@ export class ListMaker {
     return entries;
   }
 
-  /** Returns false if the entry is unlikely to pass. */
+  /** Returns false if the entry is unlikely to pass, and should be drawn again. */
   private suppose(book: Book, drawn: Entry): boolean {
     const { source } = this;
     const day = drawn.date || source.today();
@@ -91,7 +91,9 @@ export class ListMaker {
     const linked = resolve(entry, book.entries.get(entry.link), source.now());
     if ("status" in linked) return false;
     const resolved = workOut(book, linked);
-    if (judge(book, resolved) !== null) return false;
+    const refusal = judge(book, resolved);
+    // A sum that refuses a later entry shows whether it has counted the earlier ones.
+    if (refusal !== null) return refusal.ofSum !== undefined && book.supposed.size > 0;
     book.suppose(resolved, day, source.now());
     return true;
   }
