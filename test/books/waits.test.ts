@@ -1,6 +1,7 @@
 /** How often reads wait for the disk, alone and while an op waits for them. The rig has the model judge every answer. */
 import { beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import { defaultReadBudgets } from "../../src/ledger/books/read-budgets.ts";
+import { cellWords } from "../../src/protocol/books/format.ts";
 import { FeedStart, feedEventsMax, feedQueryLayout } from "../../src/protocol/feed.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { hasSums } from "../reference/books/reads.ts";
@@ -199,8 +200,8 @@ describe("while an op waits", () => {
     ).toHaveLength(1);
   });
 
-  const isSummed = (): boolean => {
-    const query = { ...blankQuery, limit: 1000, ...pastCosts(today) };
+  const isSummed = (knownAt = 0n): boolean => {
+    const query = { ...blankQuery, limit: 1000, ...pastCosts(today), knownAt };
     return hasSums(
       ask(queryItem(Kind.listTotals, query)).results[0]!.content,
       Kind.listTotals,
@@ -228,20 +229,27 @@ describe("while an op waits", () => {
     expect(isSummed()).toBe(false);
   });
 
-  test("a sum may be dropped after any wait, and leaves nothing behind for other reads", () => {
-    Object.assign(rig.harness.readBudgets, { waitsMin: 1 });
-    const { rollups } = rig.harness.machine["madeBooks"]!["parts"].sums;
-    const [nodes, references] = [rollups["nodes"], rollups["references"]];
-    const seen = new Map<number, string>([[0, nodes[0]!.join()]]);
-    rig.harness.onPostponed = () => {
-      // Writes take the directory's nodes from here, by their references.
-      for (const [level, reference] of references.entries()) {
-        if (reference < 0) continue;
-        expect(nodes[level]!.join()).toBe(seen.get(reference) ?? nodes[level]!.join());
-        seen.set(reference, nodes[level]!.join());
+  test("a sum that is dropped after any wait leaves no wrong node for the next rollup", () => {
+    const { harness } = rig;
+    const { store } = harness;
+    const { rollups } = harness.machine["madeBooks"]!["parts"].sums;
+    harness.readBudgets.waitsMin = 1;
+    let dropsInDirectory = 0;
+    harness.onPostponed = () => {
+      // A write takes the directory's nodes from here, if their references match.
+      for (const [level, reference] of rollups["references"].entries()) {
+        const stored = new Uint32Array(cellWords);
+        let isRead = reference <= 0;
+        isRead ||= store.fetch(store.books.sums, [reference - 1], 1, stored, () => {
+          isRead = true;
+        });
+        store.file.until(() => isRead);
+        if (reference < 0) dropsInDirectory += 1;
+        else expect(rollups["nodes"][level]).toEqual(stored);
       }
     };
-    expect(isSummed()).toBe(true);
-    expect(seen.size).toBeGreaterThan(4);
+    // The directory of the newest rollup is in memory.
+    expect(isSummed(rig.model.booked[2 * wallets]!.time)).toBe(true);
+    expect(dropsInDirectory).toBeGreaterThan(0);
   });
 });
