@@ -381,6 +381,18 @@ test.each([
   expect(await load(books, content)).toMatchObject({ existing: rows, problems: [] });
 });
 
+test("days without numbers that were pasted twice stop the import, but equal payments do not", async () => {
+  const rows = (...days: number[]) =>
+    `date,debit,credit,amount,memo\n${days.map((day) => `2024-03-0${day},bank,sales,5,Sale\n`).join("")}`;
+  expect(await load(await newBook(), rows(1, 2, 3, 2, 3, 4))).toMatchObject({
+    booked: 0,
+    problems: [
+      { code: "repeated", message: expect.stringContaining("3, 4 is repeated in lines 5, 6") },
+    ],
+  });
+  expect(await load(await newBook(), rows(1, 1, 2, 3, 3))).toMatchObject({ booked: 5 });
+});
+
 test("a copy of a booked row stops the import", async () => {
   const books = await newBook();
   await load(books, pairHeader + five);

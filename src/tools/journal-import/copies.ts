@@ -38,6 +38,31 @@ function problemOf(voucher: Voucher, all: Posting[], copies: Set<Posting>, line:
   return { line, code: "repeated", message };
 }
 
+/**
+ * Without numbers, two equal vouchers may be two equal payments. But an overlap repeats all vouchers of some days in a row.
+ * Returns the vouchers of each such span that has at least two different ones.
+ */
+function repeatedDays(vouchers: readonly Voucher[]): Voucher[][] {
+  const byDay = new Map<string, Voucher[]>();
+  for (const { date, details, key } of vouchers)
+    if (!isNumber(details.number) && !key.endsWith("-1")) byDay.set(date, []);
+  if (byDay.size === 0) return [];
+  const days = new Set<string>();
+  for (const voucher of vouchers) {
+    days.add(voucher.date);
+    if (!isNumber(voucher.details.number)) byDay.get(voucher.date)?.push(voucher);
+  }
+  const spans: Voucher[][][] = [[]];
+  for (const day of [...days].sort()) {
+    const ofDay = byDay.get(day) ?? [];
+    if (repeatsAmong(ofDay, hashOf).size > 0) spans.at(-1)!.push(ofDay);
+    else if (spans.at(-1)!.length > 0) spans.push([]);
+  }
+  return spans
+    .map((span) => span.flat().sort((a, b) => a.line - b.line))
+    .filter((span) => new Set(span.map(hashOf)).size > 1);
+}
+
 /** @param vouchers - They have keys. */
 export function* copiesIn(
   { isPaired }: JournalFile,
@@ -62,8 +87,12 @@ export function* copiesIn(
     }
   }
   for (const voucher of groups.size === 0 ? [] : vouchers) groups.get(idOf(voucher))?.push(voucher);
-  for (const group of groups.values()) {
-    const copies = repeatsAmong(group, isPaired ? rowId : hashOf);
+  const candidates = [
+    ...Array.from(groups.values(), (group) => ({ group, idOf: isPaired ? rowId : hashOf })),
+    ...repeatedDays(vouchers).map((group) => ({ group, idOf: hashOf })),
+  ];
+  for (const { group, idOf } of candidates) {
+    const copies = repeatsAmong(group, idOf);
     const first = group.find((voucher) => copies.has(voucher) && !booked.has(voucher));
     if (first === undefined || first.last === null) continue;
     const repeated = new Set([...copies].flatMap(postingsOf));
