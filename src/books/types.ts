@@ -318,7 +318,8 @@ type ReportOptionsAt<N extends Names, Depth> =
 
 /**
  * One book. Calls reject with `Refused` if nothing was changed, and with the client's `RequestError` if the cluster did
- * not answer. Every write can safely be repeated. Arguments are read at the call. Concurrent calls share requests.
+ * not answer. Every write can safely be repeated, but a late `update` or `define` replaces what others have
+ * set since. Arguments are read at the call. Concurrent calls share requests.
  */
 export interface Books<N extends Names = Names> {
   /**

@@ -144,6 +144,29 @@ test("a branch's own limit replaces the chart's, before or after its first accou
   expect(await post(spend("acme:bob", 1_000_000))).toBe("booked");
 });
 
+test("raising a branch's limit in one currency keeps its own limits in the others", async () => {
+  const { books, post } = await open(creditLine);
+  await books.define({ currencies: { EUR: 2 } });
+  const euro = { lines: [{ debit: "credit:acme:ada", credit: "network", amount: "1 EUR" }] };
+  for (const max of [{ USD: "500", EUR: "0" }, "0"]) {
+    await books.update("credit:acme", { shared: { max } });
+    await books.update("credit:acme", { shared: { max: { USD: "600" } } });
+    expect(await post(euro)).toBe("above_maximum credit:acme");
+    expect(await post(spend("acme:ada", 300))).toBe("booked");
+  }
+  await books.update("credit:acme", { shared: { max: { EUR: null } } });
+  expect(await post(euro)).toBe("booked");
+  expect(await post(spend("acme:ada", 1))).toBe("above_maximum credit:acme");
+});
+
+test("the first chart of a book names a pattern with the opposite side of its accounts", async () => {
+  const books = await openBooks(":memory:");
+  onTestFinished(() => books.close());
+  const shared = { "credit:*": { side: "credit", max: "100" } } as const;
+  const chart = { zone: "UTC", currencies: { USD: 2 }, accounts, shared };
+  expect((await books.define(chart, { dryRun: true })).guardsTurned).toEqual(["credit:*"]);
+});
+
 test("a more exact pattern keeps the limits that it does not state, also in later currencies", async () => {
   const { books, post } = await open({ ...creditLine, "credit:vip": { side: "debit", min: "0" } });
   await books.define({ shared: { "credit:*": { max: { USD: "2000" } } } });

@@ -98,6 +98,15 @@ test.each([acme, "teams:sales"])(
   },
 );
 
+test("a limit that is stated with its side is the branch's own, and null needs no pattern", async () => {
+  const { books } = await open({ "credit:*": limited });
+  await books.update(acme, { shared: { side: "debit", max: "1000" } } as never);
+  await books.define({ shared: { "credit:*": { max: "5000" } } });
+  expect((await books.account(acme))!.shared!.max).toBe("1000");
+  await books.update("bank", { title: "Bank", shared: null });
+  expect(await books.account("bank")).toMatchObject({ title: "Bank" });
+});
+
 test("a refusal says that the limit is shared, and what force must name", async () => {
   const { books } = await open({ "credit:*": limited });
   const lines = [line(ada, "bank", 1001), line(`${acme}:bob`, "bank", 1)];
@@ -141,7 +150,7 @@ test.each([
   ["teams:*", "credit", true],
   ["teams:*", "debit", false],
   ["sellers:*", "credit", true],
-  ["sellers:*", "debit", false],
+  ["sellers:*", "debit", true],
 ] as const)("%s on the %s side turns guards round: %s", async (pattern, side, turns) => {
   const { books, warnings } = await open();
   await books.post("fee", { lines: [line("sellers:bob:owes", "bank", 1)] });
@@ -151,7 +160,7 @@ test.each([
   expect([guardsTurned, warnings]).toEqual([turns ? [pattern] : undefined, []]);
   await books.define(part);
   await books.define(part);
-  const warning = expect.stringMatching(/^PACIOLI_GUARD_SIDE_TURNED .* give it side: "debit"/);
+  const warning = expect.stringMatching(`^PACIOLI_GUARD_SIDE_TURNED .* give it side: "(?!${side})`);
   expect(warnings).toEqual(turns ? [warning] : []);
 });
 

@@ -422,9 +422,8 @@ test("a shared limit is merged, replaced and removed, but not by an encoder's un
     expect(await after(sender, nulls("name type title min max shared"))).toBe("500");
     expect(await after(sender, { shared: nulls("side min max") })).toBe("500");
   }
-  expect(await after(merging, { shared: { max: { USD: "7" } } })).toEqual({ USD: "7", JPY: "500" });
+  expect(await after(api, { shared: { max: { USD: "7" } } })).toEqual({ USD: "7", JPY: "500" });
   const removal = { shared: { max: { JPY: null } } };
-  expect((await api.send("PATCH", account, removal)).status).toBe(400);
   expect(await after(merging, removal)).toEqual({ USD: "7", JPY: "1000" });
   expect(await after(api, { shared: { max: null } })).toBe("1000");
   await after(api, { shared: { max: "500" } });

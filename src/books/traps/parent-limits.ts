@@ -30,14 +30,18 @@ export const hasLimit = ({ min, max }: { min?: unknown; max?: unknown }): boolea
   (min ?? max) != null;
 
 /** The names and patterns whose own limit stops at their names, although the chart allows accounts below those. */
-function parentRulesOf({ chart: { accounts } }: Rules): string[] {
+function parentRulesOf(rules: Rules): string[] {
+  const { accounts } = rules.chart;
   const limited = Object.keys(accounts).filter(
     (text) =>
       hasLimit(accounts[text]!) && (!text.endsWith("*") || Object.hasOwn(accounts, `${text}:*`)),
   );
-  const all = limited.length === 0 ? [] : Object.keys(accounts).map((text) => text.split(":"));
+  // Only a pattern needs all rules, and a chart has few of those.
+  let all: string[][] | undefined;
   return limited.slice(0, rulesMax).filter((text) => {
+    if (!text.includes("*")) return rules.hasBelow(text);
     const below = [...text.split(":"), "*"];
+    all ??= Object.keys(accounts).map((each) => each.split(":"));
     return all.some((parts) => overlap(parts, below));
   });
 }

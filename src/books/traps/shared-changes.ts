@@ -5,17 +5,14 @@
 import { isDeepStrictEqual } from "node:util";
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { isObject } from "../../protocol/books/chart.ts";
-import { ItemKind } from "../../protocol/books/format.ts";
 import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
-import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { SharedPattern } from "../../protocol/books/shared.ts";
-import type { ReadChannel } from "../channel.ts";
-import { visitPage } from "../totals.ts";
 import type { Defined } from "../types.ts";
 import type { Warning } from "../writes/dropped-limits.ts";
 
-/** For one pattern: the names that are tried, and the currencies and accounts that are read. */
-const [namesMax, currenciesMax, accountsMax] = [64, 8, 1024];
+/** The names that are tried for one pattern. */
+const namesMax = 64;
 
 /** No chart can spell out this part, so it stands for any other. */
 const anyPart = "\n";
@@ -50,49 +47,37 @@ function losesLimit({ text, parts, rule }: SharedPattern, before: Rules, after: 
   });
 }
 
-/** A guard without `side` has had that of its name's type, or else that of the branch's first account. */
-async function turnsGuards(
-  channel: ReadChannel,
-  { text, parts, rule: { side } }: SharedPattern,
-  before: Rules,
-): Promise<boolean> {
-  const names = namesOf(parts, Object.keys(before.inForce)).filter(
-    (name) => before.hasBranch(name) && before.shared.sideOf(name) === null,
-  );
-  const isTurned = (name: string): boolean => {
-    const type = before.of(name)?.type;
-    return type === undefined ? !before.onSide(side).hasBranch(name) : sideOf(type) !== side;
-  };
-  if (names.some(isTurned)) return true;
-  if (!names.some((name) => before.isMixed(name))) return false;
-  const query = { kind: ItemKind.listTotals, text: fixedPrefixOf(text), limit: accountsMax };
-  let isFound = false;
-  for (const currency of before.currencies.slice(0, currenciesMax).keys()) {
-    const seen = new Set<string>();
-    visitPage(await channel.read({ ...query, currency }), query.text, (account, type) => {
-      const above = account.split(":").slice(0, parts.length);
-      const branch = above.join(":");
-      if (above.length < parts.length || !overlap(above, parts) || seen.has(branch)) return;
-      seen.add(branch);
-      isFound ||= sideOf(type) !== side && before.isMixed(branch);
-    });
-  }
-  return isFound;
+/**
+ * A guard without `side` has had that of its name's type, or else that of the branch's first account. So any branch with both
+ * sides may be turned. New accounts count too, because the opposite of their side is more often a mistake than meant.
+ */
+function turnsGuards(
+  { parts, rule: { side } }: SharedPattern,
+  before: Rules | undefined,
+  after: Rules,
+): boolean {
+  return namesOf(parts, Object.keys(after.inForce)).some((name) => {
+    if (!after.hasBranch(name) || before?.shared.sideOf(name)) return false;
+    const type = after.of(name)?.type;
+    if (type !== undefined) return sideOf(type) !== side;
+    const other = side === "debit" ? "credit" : "debit";
+    return !after.onSide(side).hasBranch(name) || before?.onSide(other).hasBranch(name) === true;
+  });
 }
 
 export type SharedChanges = Pick<Defined, "sharedRemoved" | "guardsTurned">;
 
-export async function sharedChanges(
-  channel: ReadChannel,
-  before: Rules,
+export function sharedChanges(
+  before: Rules | undefined,
   after: Rules,
-): Promise<SharedChanges> {
-  const gained = before.shared.gainedBy(after.chart.shared);
+  gained: readonly string[],
+): SharedChanges {
   const sharedRemoved: string[] = [];
   const guardsTurned: string[] = [];
   for (const pattern of after.shared.patterns) {
-    if (losesLimit(pattern, before, after)) sharedRemoved.push(pattern.text);
-    if (gained.includes(pattern.text) && (await turnsGuards(channel, pattern, before)))
+    if (before !== undefined && losesLimit(pattern, before, after))
+      sharedRemoved.push(pattern.text);
+    if (gained.includes(pattern.text) && turnsGuards(pattern, before, after))
       guardsTurned.push(pattern.text);
   }
   return {
@@ -114,7 +99,7 @@ export function sharedWarnings(changes: SharedChanges, { chart }: Rules): Warnin
       const old = side === "debit" ? "credit" : "debit";
       return {
         code: "PACIOLI_GUARD_SIDE_TURNED" as const,
-        text: `${pattern} in shared makes a guard or upTo without side count ${side}s as positive on branches where it has counted ${old}s; to keep its meaning, give it side: "${old}"`,
+        text: `${pattern} in shared counts ${side}s as positive on branches whose balance may count ${old}s, so check the signs of its min and max; a guard or upTo without side does the same from now on, and to keep its meaning, give it side: "${old}"`,
         isNew: true,
       };
     }),

@@ -14,6 +14,7 @@ import {
 } from "../../protocol/books/chart.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, cellWords, ItemKind } from "../../protocol/books/format.ts";
+import { limitFields } from "../../protocol/books/inheritance.ts";
 import { writeLock, writeSettings } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Rules } from "../../protocol/books/rules.ts";
@@ -35,6 +36,7 @@ import {
 import { contentOf } from "../lane.ts";
 import { trimLimits } from "../money.ts";
 import type { Books, NullableSettings } from "../types.ts";
+import { mergedSharedLimit } from "./merge-limits.ts";
 import { isUsable, unseenRefusal } from "./names.ts";
 import { futureDate, levelTooLow } from "./refusals.ts";
 import { settingsIn } from "./shown-settings.ts";
@@ -71,7 +73,10 @@ export async function sendChange(
 const jsonOf = (settings: unknown): string =>
   canonicalJson("settings", settings, bookLimits.settingsBytes);
 
-/** The limits of a branch change one by one, as those of an account do. The ledger would keep them if the field were missing. */
+/**
+ * A branch keeps each limit and each currency that is not named. Otherwise a raise in one currency would give the others
+ * the chart's limit. The result may be empty, because the ledger keeps the limits if the field is missing.
+ */
 function mergedShared(
   name: string,
   own: Settings,
@@ -89,8 +94,11 @@ function mergedShared(
   if (!isObject(shared)) return shared ?? {};
   trimLimits(shared, rules.chart.currencies);
   refuseFault(settingsFault({ shared }, rules.chart));
-  const limits = Object.entries({ ...own.shared, ...shared });
-  return Object.fromEntries(limits.filter(([, limit]) => limit !== null));
+  const limits = limitFields.map((field) => [
+    field,
+    mergedSharedLimit(own.shared?.[field], (shared as SharedLimits)[field]),
+  ]);
+  return Object.fromEntries(limits.filter(([, limit]) => limit != null));
 }
 
 /** Those of many currencies would not fit into settings. */
@@ -128,6 +136,7 @@ export async function updateWith(
     const written: Settings = JSON.parse(jsonOf(change(name, known, rules)));
     trimLimits(written, rules.chart.currencies);
     const given = settingsIn(written, name, known, rules);
+    if (given?.shared === null && rules.shared.sideOf(name) === null) delete given.shared;
     if (given?.shared !== undefined) given.shared = mergedShared(name, known, given, rules);
     const isSharedGroup = rules.of(name) === null && rules.shared.sideOf(name) !== null;
     // The ledger stores no empty settings for a group.

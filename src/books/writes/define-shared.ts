@@ -6,15 +6,10 @@
  * to the old chart. So a call that is interrupted has loosened nothing, and its repetition goes on where it stopped.
  */
 import { RequestError } from "../../core/request-error.ts";
-import {
-  type Chart,
-  isObject,
-  type LimitPart,
-  type SharedRule,
-} from "../../protocol/books/chart.ts";
+import { type Chart, isObject, type SharedRule } from "../../protocol/books/chart.ts";
 import { checkReply, readerOf } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
-import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
+import { limitFields } from "../../protocol/books/inheritance.ts";
 import { countRows, writeCount } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
@@ -24,20 +19,11 @@ import { textOf } from "../input.ts";
 import { contentOf } from "../lane.ts";
 import { trimLimits } from "../money.ts";
 import type { ChartPart } from "../types.ts";
+import { mergedSharedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
 import { isRequestError, sharedTooEarly } from "./refusals.ts";
 
 type Shared = Chart["shared"];
-
-/** A limit by currency changes only the currencies that it names. */
-function mergedLimit(
-  known: LimitPart | undefined,
-  given: LimitPart | undefined,
-): LimitPart | undefined {
-  if (given === undefined) return known;
-  if (!isObject(given) || known === undefined) return given;
-  return { ...(isObject(known) ? known : { [laterCurrencies]: known }), ...given };
-}
 
 /** Each pattern that the part names is in force. Whatever has the wrong form passes through, so that `chartFault` names it. */
 export function mergedShared(
@@ -62,7 +48,7 @@ export function mergedShared(
     const before = merged.get(pattern) as SharedRule | undefined;
     const { counting: _, ...rule } = { ...before, ...given, side: given.side ?? before?.side };
     for (const field of limitFields) {
-      const limit = mergedLimit(before?.[field], given[field]);
+      const limit = mergedSharedLimit(before?.[field], given[field]);
       if (limit !== undefined) rule[field] = limit;
     }
     merged.set(pattern, isObject(given) ? rule : given);
@@ -119,6 +105,9 @@ export async function countOlderAccounts(
 
 /** For a failure after the first step. The call has changed the book by then, whatever became of its last request. */
 export function interrupted(error: unknown): unknown {
+  if (error instanceof Error && !isRequestError(error))
+    error.message +=
+      "; the new patterns in shared stay declared, but without limits until you repeat define";
   if (!isRequestError(error)) return error;
   const { code, reason } = error;
   const options = "cause" in error ? { cause: error.cause, reason } : { reason };

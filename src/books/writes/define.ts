@@ -126,7 +126,7 @@ async function merge(
     const dropped = new DroppedLimits(known?.rules, rules);
     if (known !== null && changes.length > 0) await checkGroupSides(channel, known.rules, rules);
     if (dryRun && known !== null) await dropped.addNames(channel);
-    const ofShared = known === null ? {} : await sharedChanges(channel, known.rules, rules);
+    const ofShared = sharedChanges(known?.rules, rules, gained);
     // A rule may state what it has inherited so far, which only matters when the wider limit changes.
     const restates =
       (after.inherit && !isDeepStrictEqual(before?.accounts, after.accounts)) ||

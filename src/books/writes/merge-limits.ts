@@ -1,5 +1,5 @@
 /**
- * Merges the limits of a chart's rule.
+ * Merges the limits of a chart's rule, and shared limits.
  *
  * Invariant: a currency is without a limit only where the caller said so. A limit for all currencies that becomes a list
  * therefore stays in it as `"*"`, and currencies that are added later get it (protocol/books/chart-notes.ts).
@@ -47,4 +47,14 @@ export function mergedLimit(
   return Object.fromEntries(
     Object.entries(merged).filter(([code, amount]) => amount !== null || isKnown(code)),
   );
+}
+
+/** The ledger reads a shared limit as it is stated, so its `"*"` and its `null`s stay. */
+export function mergedSharedLimit(
+  known: LimitPart | undefined,
+  given: LimitPart | undefined,
+): LimitPart | undefined {
+  if (given === undefined) return known;
+  if (!isObject(given) || known === undefined) return given;
+  return { ...(isObject(known) ? known : { [laterCurrencies]: known }), ...given };
 }

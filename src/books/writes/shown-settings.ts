@@ -11,7 +11,7 @@ import {
   limitIn,
   type Settings,
 } from "../../protocol/books/chart.ts";
-import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
+import { limitFields } from "../../protocol/books/inheritance.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import type { Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
@@ -32,12 +32,16 @@ function ownPart(
   return kept.length === 0 && !own ? undefined : Object.fromEntries(kept);
 }
 
-/** Only what was shown has a `side`. Undefined if the caller has changed none of its limits. */
+/**
+ * Undefined if the caller has changed none of its limits.
+ * @param wasShown - Otherwise the caller has stated them all, with a `side` as in the chart.
+ */
 function editedShared(
   { side, ...given }: SharedInForce,
   name: string,
   own: Settings["shared"],
   rules: Rules,
+  wasShown: boolean,
 ): SharedInForce | undefined {
   const shown = sharedInForce(name, own, rules);
   if (shown === null) return given;
@@ -46,7 +50,7 @@ function editedShared(
       "chart_conflict",
       `the shared limits of ${name} have the side ${shown.side}, which cannot change`,
     );
-  for (const field of limitFields) {
+  for (const field of wasShown ? limitFields : []) {
     const [limit, known] = [given[field], own?.[field]];
     if (isDeepStrictEqual(limit, shown[field])) delete given[field];
     else if (isObject(limit)) {
@@ -54,9 +58,7 @@ function editedShared(
         ([code, amount]) =>
           amountIn(known, code) != null || amount !== rules.shared.limitOf(name, field, code),
       );
-      // That is never shown, so the caller cannot have meant to drop it.
-      const later = isObject(known) ? known[laterCurrencies] : undefined;
-      given[field] = { ...(later && { [laterCurrencies]: later }), ...Object.fromEntries(kept) };
+      given[field] = Object.fromEntries(kept);
     }
   }
   return Object.keys(given).length === 0 ? undefined : given;
@@ -71,12 +73,13 @@ export function settingsIn(
 ): Settings {
   if (!isObject(written as unknown)) return written;
   const given = { ...written };
+  const wasShown = given.name !== undefined || given.type !== undefined;
   if (given.shared?.side === null) delete given.shared.side;
   if (given.shared?.side !== undefined) {
-    given.shared = editedShared(given.shared, account, own.shared, rules);
+    given.shared = editedShared(given.shared, account, own.shared, rules, wasShown);
     if (given.shared === undefined) delete given.shared;
   }
-  if (given.name === undefined && given.type === undefined) return given;
+  if (!wasShown) return given;
   const shown = namedAccount(account, own, rules);
   if (shown === null) return given;
   const { name = account, type = shown.type, groupOnly: _, ...settings } = given;

@@ -7,6 +7,7 @@ import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index
 import { namedAccount } from "../../books/named-account.ts";
 import { hasLimit, limitOnParent } from "../../books/traps/parent-limits.ts";
 import { updateWith } from "../../books/writes/change.ts";
+import { mergedSharedLimit } from "../../books/writes/merge-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";
@@ -143,17 +144,17 @@ function limitGiven(
   return limits;
 }
 
+/** It is merged here too, so that the command can show the result. */
 function sharedLimitOf(
   run: BookRun,
   side: "min" | "max",
   before: LimitPart | undefined,
 ): LimitPart {
   const limits = limitGiven(run, `shared-${side}`);
-  if (typeof limits === "string") return limits;
-  return {
-    ...(typeof before === "string" ? { "*": before } : before),
-    ...Object.fromEntries(limits),
-  };
+  return mergedSharedLimit(
+    before,
+    typeof limits === "string" ? limits : Object.fromEntries(limits),
+  )!;
 }
 
 /** The library replaces a whole limit, so the currencies that are not named are filled in. */

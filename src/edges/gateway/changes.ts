@@ -13,7 +13,7 @@ import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
 import { warnOfLimits } from "../../books/writes/dropped-limits.ts";
-import { isObject, type Settings, type SharedLimits } from "../../protocol/books/chart.ts";
+import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";
 import { malformed } from "./problem.ts";
@@ -47,17 +47,6 @@ function mergedMap(known: object | undefined, patch: object): Record<string, str
   return Object.fromEntries(merged.filter((pair): pair is [string, string] => pair[1] !== null));
 }
 
-/** `update` keeps the limit that is not named, but would replace all currencies of the other. */
-function mergedShared(own: Settings["shared"], patch: SharedLimits): SharedLimits {
-  const limits = { ...patch };
-  for (const side of sides) {
-    const [known, part] = [own?.[side], patch[side]];
-    if (isObject(part))
-      limits[side] = { ...(typeof known === "string" ? { "*": known } : known), ...part };
-  }
-  return limits;
-}
-
 /** RFC 7396, as the settings to replace. @param patch - As it was sent. `checked` lacks some of its nulls. */
 function merged(
   own: Settings,
@@ -74,7 +63,6 @@ function merged(
     const spread = () => Object.fromEntries(Object.keys(decimals).map((code) => [code, known]));
     settings[side] = mergedMap(typeof known === "string" ? spread() : known, part);
   }
-  if (checked.shared) settings.shared = mergedShared(own.shared, checked.shared);
   // These cannot be removed, so this encoder writes `null` for what is unset.
   if (patch["name"] === null || patch["type"] === null) return settings;
   if (patch["tags"] === null && own.tags) settings.tags = {};
@@ -90,9 +78,8 @@ function merged(
 function refuseRemovalOfParts(patch: Record<string, unknown>): void {
   for (const [field, setting] of Object.entries(patch)) {
     const parts = isObject(setting) ? Object.values(setting) : [];
-    // Its limits are replaced one by one.
-    if (field === "shared" && isObject(setting)) refuseRemovalOfParts(setting);
-    else if (parts.length > 0 && parts.every((part) => part === null))
+    // `update` keeps the parts of shared limits that are not named.
+    if (field !== "shared" && parts.length > 0 && parts.every((part) => part === null))
       throw malformed(`to remove a part of ${field}, send 'Content-Type: ${mergePatchType}'`);
   }
 }

@@ -237,9 +237,7 @@ export const AccountBalance = object({ account: name, ...Balance.properties }, "
 
 const SharedLimits = object(
   {
-    side: optional(
-      oneOf(["debit", "credit"], "As it was read. With it, unchanged limits stay the chart's."),
-    ),
+    side: optional(oneOf(["debit", "credit"], "As in the chart. It cannot change.")),
     min: limitOf(least, orNull(text())),
     max: limitOf(greatest, orNull(text())),
   },

@@ -134,7 +134,7 @@ export function tagsFault(tags: unknown): Fault {
 
 function limitFault(what: string, limit: unknown, currencies: Record<string, unknown>): Fault {
   if (limit === undefined || limit === null) return null;
-  const form = `${what} must be a string such as "0", or an object such as { USD: "-20.00" }`;
+  const form = `${what} must be a string such as "0", without a currency, or an object such as { USD: "-20.00" }`;
   if (!isObject(limit)) return typeof limit === "string" && limitPattern.test(limit) ? null : form;
   for (const [currency, amount] of Object.entries(limit)) {
     if (!Object.hasOwn(currencies, currency)) {
