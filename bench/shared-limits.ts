@@ -30,7 +30,7 @@ const { server } = await startFresh({ development: false });
 const connect = () => createClient({ cluster_id: 0n, replica_addresses: [server.port] });
 const clients = [connect(), connect()];
 const residentMiB = (): number =>
-  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, "utf8"))![1]) >> 10;
+  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${server.processId}/status`, "utf8"))![1]) >> 10;
 try {
   const [admin, books] = [await openBooks(clients[0]!), await openBooks(clients[1]!)];
   await admin.define({

@@ -78,6 +78,8 @@ export interface FormatLevel {
   readonly countsStarts: boolean;
   /** A chart may declare sums of branches, whose limits bind every entry. They are rows in the table of book accounts. */
   readonly sharesLimits: boolean;
+  /** That table also has a row for each name with an account below it, so that other names need no search. */
+  readonly keepsParents: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -118,6 +120,7 @@ const level1: FormatLevel = Object.freeze({
   sharesPresence: false,
   countsStarts: false,
   sharesLimits: false,
+  keepsParents: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -158,6 +161,7 @@ const level2: FormatLevel = Object.freeze({
   sharesPresence: false,
   countsStarts: false,
   sharesLimits: false,
+  keepsParents: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -223,6 +227,7 @@ const level8: FormatLevel = Object.freeze({
   fileVersion: 8,
   countsStarts: true,
   sharesLimits: true,
+  keepsParents: true,
 });
 
 /** The levels that this release can run, lowest first. */

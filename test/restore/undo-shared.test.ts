@@ -1,6 +1,7 @@
-/** An undo of books with shared limits, and `inspect integrity` on their sums. */
+/** An undo of books with shared limits, and `inspect integrity` on their sums and parent rows. */
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import type { Books } from "../../src/books/index.ts";
+import { Parents } from "../../src/ledger/books/parents.ts";
 import { Count } from "../../src/ledger/books/shared/count.ts";
 import { DraftSums } from "../../src/ledger/books/shared/draft-sums.ts";
 import { defineUntilCrash } from "../books/crashed-define.ts";
@@ -87,6 +88,23 @@ test.each([
   const { status, stdout } = await integrityOf(books, ledger, path);
   expect(stdout.match(/the sum of .* differs/g)).toEqual([
     `the sum of "${branch}" (book main) differs`,
+  ]);
+  expect(status).not.toBe(0);
+});
+
+test("inspect names an account that lacks the row of a name above it", async () => {
+  const path = fresh();
+  const { ledger, books } = await openShop(path);
+  const bug = vi.spyOn(Parents.prototype as unknown as { gather(): number }, "gather");
+  onTestFinished(() => bug.mockRestore());
+  bug.mockImplementationOnce(function (this: Parents) {
+    this["keysEnd"].fill(0);
+    return 0;
+  });
+  await books.post("savings", { lines: [line("bank", `${ada}:savings`, 1)] });
+  const { status, stdout } = await integrityOf(books, ledger, path);
+  expect(stdout.match(/above the account .* do not/g)).toEqual([
+    `above the account "${ada}:savings" do not`,
   ]);
   expect(status).not.toBe(0);
 });

@@ -5,7 +5,8 @@
  * A row's key is its name's with the currency added to word 0. Its limits are a copy: its own from its settings, and
  * otherwise those of the chart as of `chartVersion`.
  *
- * From level 8, the table also has the sums of branches (shared/sums.ts). Only their keys tell them from accounts.
+ * From level 8, the table also has the sums of branches (shared/sums.ts) and parent rows (parents.ts).
+ * Only their keys tell them from accounts.
  */
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
@@ -55,8 +56,8 @@ const { ownMin, ownMax, frozen } = BookAccountFlag;
 const { sharedDepths } = bookLimits;
 assert(sharedDepths === 4, "one word has the upper bytes of all sums");
 
-export const isSumKey = (words: Uint32Array, at: number): boolean =>
-  (words[at + 1]! & Domain.sum) === Domain.sum;
+export const isAccountKey = (words: Uint32Array, at: number): boolean =>
+  (words[at + 1]! & Domain.sum) === Domain.name;
 
 /** The row of a sum that the account at words[at] has joined, or `none`. Free slots come last. */
 export function sumOf(words: Uint32Array, at: number, slot: number): number {
@@ -159,7 +160,7 @@ export class BookAccounts {
     return u64ReadNumber(this.words(row), this.at(row) + word);
   }
 
-  /** Loads the accounts with the keys number `first` to `end` that exist, and their parts. Keys may be those of sums. */
+  /** Loads the accounts with the keys number `first` to `end` that exist, and their parts. Keys may be those of the other rows. */
   *load(keys: Uint32Array, first: number, end: number): Work {
     const { search, table, disk } = this;
     const plain = disk.state.accounts;
@@ -168,7 +169,7 @@ export class BookAccounts {
     while (!search.bring(disk.onRead)) yield;
     for (let index = first; index < end; index += 1) {
       const row = this.find(keys, index * keyWords);
-      if (row !== none && !isSumKey(keys, index * keyWords)) this.wantParts(row);
+      if (row !== none && isAccountKey(keys, index * keyWords)) this.wantParts(row);
     }
     yield* disk.bring();
   }

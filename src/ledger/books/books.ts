@@ -132,6 +132,7 @@ export class Books {
     index.follow();
     accounts.search.begin();
     disk.waits = disk.turn.earlierWaits;
+    this.parts.parents.begin();
     this.work = work;
     this.writes = writes;
   }
@@ -216,5 +217,6 @@ export class Books {
     }
     yield* directory.load(index, loaded);
     yield* this.parts.sums.load();
+    yield* this.parts.parents.load();
   }
 }

@@ -9,7 +9,8 @@
  */
 import { assert, unreachable } from "../../core/assert.ts";
 import type { EntryKernels } from "../../core/entry-kernels.ts";
-import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import { u64CompareAt, u64ReadNumber, u64WriteNumber, u128Copy } from "../../core/u128.ts";
+import { roomMax } from "../../protocol/books/envelope.ts";
 import { BookStatus, cellWords } from "../../protocol/books/format.ts";
 import { TransferFlag } from "../../protocol/records.ts";
 import { recordConstants } from "../record-constants.ts";
@@ -46,6 +47,8 @@ export class EntryKernel {
   /** Whether it may book entries of this request. It plans them in any case. */
   private mayBook = false;
   private readonly key = new Uint32Array(keyWords);
+  /** The keys of the accounts whose branches are guarded. The kernel takes no more accounts than the room has rows. */
+  private readonly guarded = new Uint32Array(roomMax * keyWords);
   private readonly start = new Uint32Array(2);
 
   constructor(
@@ -113,13 +116,14 @@ export class EntryKernel {
     }
   }
 
-  /** Leaves the items with a new account or with a sum to the twin, and searches the branches that the others guard. */
+  /** Leaves the items to the twin that have a new account, a sum, or a guard on a name with accounts below it. */
   *sift(book: Book, items: number): Work {
     const { loneTerms } = this;
-    const { accounts } = this.parts;
+    const { accounts, parents } = this.parts;
     const hasSums = !book.rules.shared.isEmpty;
     const { state, itemAccount, itemPlaces, itemBranches } = this.memory;
     const { accountRows, accountKeys, accountCurrencies } = this.memory;
+    if (parents.areCurrent) yield* this.loadParentRows(items);
     for (let item = 0; item < items; item += 1) {
       const first = itemAccount[item]!;
       for (let place = 0; place < itemPlaces[item]! && this.takes(item); place += 1) {
@@ -130,11 +134,32 @@ export class EntryKernel {
         } else if (((itemBranches[item]! >>> place) & 1) !== 0) {
           const list = List.accounts + accountCurrencies[account]!;
           const term = termOf(list, accountKeys, account * keyWords);
-          if (!loneTerms.has(term)) yield* loneTerms.search(term);
+          if (parents.lacksRow(accountKeys, account * keyWords)) loneTerms.note(term);
+          else if (parents.areKept) loneTerms.forget(term);
+          else if (!loneTerms.has(term)) yield* loneTerms.search(term);
           if (!loneTerms.has(term)) state[item] = ItemState.forTwin;
         }
       }
     }
+  }
+
+  private *loadParentRows(items: number): Work {
+    const { itemAccount, itemPlaces, itemBranches, accountKeys } = this.memory;
+    let count = 0;
+    for (let item = 0; item < items; item += 1) {
+      if (itemBranches[item] === 0 || !this.takes(item)) continue;
+      for (let place = 0; place < itemPlaces[item]!; place += 1) {
+        if (((itemBranches[item]! >>> place) & 1) === 0) continue;
+        u128Copy(
+          this.guarded,
+          count * keyWords,
+          accountKeys,
+          (itemAccount[item]! + place) * keyWords,
+        );
+        count += 1;
+      }
+    }
+    if (count > 0) yield* this.parts.parents.loadRows(this.guarded, count);
   }
 
   /** Whether it is worth calling `book` for this item. */

@@ -28,7 +28,7 @@ import { BranchAccounts } from "./branch-accounts.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
-import { Domain, keyWords, lengthOfParts } from "./keys.ts";
+import { Domain, keyWords, List, lengthOfParts, termOf } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
 import { sumRow, writeSumKey } from "./shared/sums.ts";
 
@@ -121,8 +121,11 @@ export class FindBranches {
     }
     branch.begin(typeOfSide[side] || typeOf(book, name), this.parts.countsAllHolds, false);
     this.addOwn(book, branch, currency);
-    walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
-    const records = yield* walk.load(0, planned.firstCell, recordsMax);
+    let records = 0;
+    if (!(yield* this.isAlone(place))) {
+      walk.open(book, currency, moves.memory, this.nameAt, this.length, 0);
+      records = yield* walk.load(0, planned.firstCell, recordsMax);
+    }
     for (let item = 0; item < records; item += 1) this.addOpen(branch, item);
     for (const slot of planned.openedIn(name, currency)) {
       if (this.accounts > accountsMax) break;
@@ -131,6 +134,16 @@ export class FindBranches {
     const fits = this.accounts <= accountsMax && records < recordsMax;
     this.parts.room.spend(fits ? 1 + Math.max(this.accounts, records) : recordsMax);
     return fits;
+  }
+
+  /** Whether a search could find only the account in this place. Both passes of a list get the same answer. */
+  private *isAlone(place: number): Work<boolean> {
+    const { moves, accountKeys, planned } = this.draft;
+    const { index, parents } = this.parts;
+    if (!parents.areCurrent || this.length !== moves.memory.words[this.nameAt]) return false;
+    const term = termOf(List.accounts + moves.currency(place), accountKeys, place * keyWords);
+    if ((index.opened.get(term) ?? planned.firstCell) < planned.firstCell) return false;
+    return yield* parents.hadNoneBelow(accountKeys, place * keyWords);
   }
 
   private *addSum(book: Book, branch: Branch, currency: number): Work {

@@ -91,7 +91,8 @@ export class ListTotals {
     const { rows } = walk;
     const { loaded, envelope, disk } = this.parts;
     this.readTags();
-    if ((page.flags & QueryFlag.exact) !== 0) return yield* this.writeExact(book);
+    if ((page.flags & QueryFlag.exact) !== 0 || (yield* this.hasNoneBelow(book)))
+      return yield* this.writeExact(book);
     const { memory } = envelope;
     walk.open(book, page.currency, memory, page.textAt, memory.words[page.textAt]!, page.row);
     // A branch that does not even fill a short chunk is listed faster than summed.
@@ -110,6 +111,15 @@ export class ListTotals {
       next = rows[count - 1]! + 1;
       if (disk.mustGiveWay) return page.pause(page.from, next);
     }
+  }
+
+  private *hasNoneBelow(book: Book): Work<boolean> {
+    const { index, parents, envelope } = this.parts;
+    const { textAt: nameAt, row, currency } = this.page;
+    if (!parents.areCurrent || row !== 0 || envelope.memory.words[nameAt] === 0) return false;
+    const nameKey = index.hash.of(book.number, Domain.name, envelope.memory, nameAt);
+    writeAccountKey(this.key, 0, nameKey, currency);
+    return yield* parents.hadNoneBelow(this.key, 0);
   }
 
   private *writeExact(book: Book): Work {

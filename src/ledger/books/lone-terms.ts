@@ -1,6 +1,7 @@
 /**
  * Remembers terms (keys.ts) that have exactly one record without a day. If that of an open account is among them, no
  * account is below it, so the kernel can judge an expectation on its branch without a search (find-branches.ts).
+ * From level 8, parents.ts takes the place of the search, and each request notes its terms anew.
  *
  * Invariant: a term is forgotten whenever it gains such a record. It may also lose its slot at any time, so only speed
  * depends on what is here.
@@ -25,6 +26,11 @@ export class LoneTerms {
 
   has(term: number): boolean {
     return this.slots[term & this.mask] === term;
+  }
+
+  /** For a name that parents.ts vouches for. The kernel must get no other name with this term in the request. */
+  note(term: number): void {
+    this.slots[term & this.mask] = term;
   }
 
   forget(term: number): void {

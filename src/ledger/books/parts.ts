@@ -9,6 +9,7 @@ import { DayTree } from "./day-tree.ts";
 import { type Book, Directory } from "./directory.ts";
 import { type Disk, none, type Work } from "./disk.ts";
 import { Chain, Domain } from "./keys.ts";
+import { Parents } from "./parents.ts";
 import { PlainRows } from "./plain-rows.ts";
 import { RecordIndex } from "./record-index.ts";
 import { LoadedRecords, RecordWriter } from "./records.ts";
@@ -27,6 +28,7 @@ export class BookParts {
   readonly directory: Directory;
   readonly index: RecordIndex;
   readonly accounts: BookAccounts;
+  readonly parents: Parents;
   readonly tree: DayTree;
   readonly sums: GroupSums;
   readonly plain: PlainRows;
@@ -44,6 +46,7 @@ export class BookParts {
     this.directory = new Directory(disk);
     this.index = new RecordIndex(disk, seed, memory);
     this.accounts = new BookAccounts(disk, seed, memory, accountIdsMax);
+    this.parents = new Parents(this);
     this.tree = new DayTree(disk);
     this.sums = new GroupSums(disk);
     this.plain = new PlainRows(disk);

@@ -92,6 +92,8 @@ export class RecordIndex {
   readonly hash = new TextHash();
   /** Only the kernel needs them. */
   loneTerms: LoneTerms | null = null;
+  /** By term: the first record with which this request has opened an account below that name. */
+  readonly opened = new Map<number, number>();
   /** The keys that no complete run has yet. */
   private readonly recent: TransferIds;
   /** Keys that were looked up ahead, with their cells at that time. `recent` has all that were added since. */
@@ -129,6 +131,7 @@ export class RecordIndex {
     else this.recent.follow(covered, cut);
     this.ahead.clear(lookupsMax);
     this.aheadFound = 0;
+    if (this.opened.size > 0) this.opened.clear();
   }
 
   /** After at most one op's worth of records. */
@@ -316,7 +319,9 @@ export class RecordIndex {
     const { words, bytes } = memory;
     for (let length = 1; length < words[nameAt]!; length += 1) {
       if (bytes[4 * nameAt + 4 + length] !== colon) continue;
-      this.addTerm(termOf(list, this.hash.of(this.book, Domain.name, memory, nameAt, length), 0));
+      const term = termOf(list, this.hash.of(this.book, Domain.name, memory, nameAt, length), 0);
+      this.addTerm(term);
+      if (list >= List.accounts && !this.opened.has(term)) this.opened.set(term, this.row);
     }
   }
 

@@ -2,8 +2,10 @@
 import { BookAccounts } from "../../ledger/books/book-accounts.ts";
 import { Disk, type Work } from "../../ledger/books/disk.ts";
 import { defaultReadBudgets } from "../../ledger/books/read-budgets.ts";
+import { ScanTables } from "../../ledger/books/scan-tables.ts";
 import { type SumsReport, VerifySums } from "../../ledger/books/shared/verify.ts";
 import { type TotalsReport, verifyTotals } from "../../ledger/books/totals/verify.ts";
+import { verifyParents } from "../../ledger/books/verify-parents.ts";
 import { Recycler } from "../../ledger/indexes/recycler.ts";
 import { allocateOnHeap } from "../../ledger/indexes/slabs.ts";
 import { LedgerState } from "../../ledger/ledger-state.ts";
@@ -16,12 +18,18 @@ import { openEngine } from "./grid.ts";
 /** With a cache, pages are read only on demand. So a ledger's plain accounts take no memory. */
 const pageCache = { limitBytes: 0, memory: { allocateWords: allocateOnHeap, discard: () => {} } };
 
-export type SumsAndTotals = TotalsReport & { readonly shared: SumsReport };
+export type SumsAndTotals = TotalsReport & {
+  readonly shared: SumsReport;
+  /** Accounts that lack a parent row. */
+  readonly orphans: readonly string[];
+};
 
 function* verify(disk: Disk): Work<SumsAndTotals> {
   const totals = yield* verifyTotals(disk);
   const accounts = new BookAccounts(disk, 0, new Recycler(allocateOnHeap), 0);
-  return { ...totals, shared: yield* new VerifySums(disk, accounts).run() };
+  const scan = new ScanTables(disk, accounts);
+  const shared = yield* new VerifySums(scan).run();
+  return { ...totals, shared, orphans: yield* verifyParents(scan) };
 }
 
 /** For a grid that has passed its integrity check. Null if it has no totals, or a sentence if they cannot be read. */

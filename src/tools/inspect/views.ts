@@ -473,7 +473,10 @@ function totalsProblems(totals: SumsAndTotals | string | null): string[] {
       ? `the sum of a shared limit has amounts, but no accounts: ${bug}`
       : `the sum of ${JSON.stringify(branch)} (book ${book}) differs from its accounts: ${bug}`,
   );
-  return [...ofGroups, ...ofSums];
+  const ofParents = totals.orphans.map(
+    (name) => `the names above the account ${JSON.stringify(name)} do not count it: ${bug}`,
+  );
+  return [...ofGroups, ...ofSums, ...ofParents];
 }
 
 /** What damage means where no other replica can repair it. */

@@ -1,14 +1,12 @@
 /**
  * Compares every sum with the accounts of its branch, for `inspect`. It needs only the tables, so it runs on a file at rest.
- * It finds an account's sums by its name, so it also notices an account that has not joined. Only a ledger with sums has its
- * records read. Each sum takes about 100 bytes of memory.
+ * It finds an account's sums by its name, so it also notices an account that has not joined.
+ * Each sum takes about 100 bytes of memory.
  */
 import { copyWords } from "../../../core/copy-words.ts";
-import { u64ReadNumber, u128Equal } from "../../../core/u128.ts";
-import { roomMax } from "../../../protocol/books/envelope.ts";
+import { u64ReadNumber, u128Equal, u128IsZero } from "../../../core/u128.ts";
 import {
   bookLimits,
-  cellWords,
   RecordKind,
   recordHeadWords,
   recordLayout,
@@ -16,12 +14,12 @@ import {
 import { sumFigureWords } from "../../../protocol/books/items.ts";
 import { chartAt } from "../../../protocol/books/records.ts";
 import { SharedRules } from "../../../protocol/books/shared.ts";
-import { allocateWords, textAt } from "../../../protocol/books/words.ts";
+import { textAt, type Words } from "../../../protocol/books/words.ts";
 import { recordConstants } from "../../record-constants.ts";
-import { type BookAccounts, bookAccountLayout, isSumKey, sumOf } from "../book-accounts.ts";
-import { type Disk, none, type Work } from "../disk.ts";
+import { type BookAccounts, bookAccountLayout, sumOf } from "../book-accounts.ts";
+import { none, type Work } from "../disk.ts";
 import { Domain, keyWords, lengthOfParts, TextHash } from "../keys.ts";
-import { cellsFor } from "../records.ts";
+import type { ScanTables } from "../scan-tables.ts";
 import { addAccount, depthOf, sumRow, writeSumKey } from "./sums.ts";
 
 const head = recordLayout.word;
@@ -43,7 +41,8 @@ export interface SumsReport {
 }
 
 export class VerifySums {
-  private readonly memory = allocateWords(roomMax * cellWords);
+  private readonly memory: Words;
+  private readonly accounts: BookAccounts;
   private readonly hash = new TextHash();
   private readonly key = new Uint32Array(keyWords);
   private readonly books = new Map<number, { name: string; shared: SharedRules }>();
@@ -52,70 +51,38 @@ export class VerifySums {
   private found = new Uint32Array(0);
   private readonly wrong = new Map<string, WrongSum>();
 
-  constructor(
-    private readonly disk: Disk,
-    private readonly accounts: BookAccounts,
-  ) {}
+  constructor(private readonly scan: ScanTables) {
+    this.memory = scan.memory;
+    this.accounts = scan.accounts;
+  }
 
   *run(): Work<SumsReport> {
     const { accounts, rows } = this;
-    yield* this.scanRows((row) => rows.push(row));
+    yield* this.scanSums((row) => rows.push(row));
     if (rows.length === 0) return { sums: 0, wrong: [] };
     this.found = new Uint32Array(rows.length * comparedWords);
-    yield* this.scanRecords(RecordKind.chart, (at) => this.noteChart(at));
-    yield* this.scanRecords(RecordKind.account, (at) => this.addAccount(at));
+    yield* this.scan.records(RecordKind.chart, (at) => this.noteChart(at));
+    yield* this.scan.records(RecordKind.account, (at) => this.addAccount(at));
     const differing = new Set<number>();
     let sums = 0;
-    yield* this.scanRows((row) => {
+    yield* this.scanSums((row) => {
       const at = this.placeOf(row) * comparedWords;
       const kept = accounts.words(row).subarray(accounts.at(row));
-      if (isSumKey(this.found, at)) sums += 1;
+      if (!u128IsZero(this.found, at)) sums += 1;
       for (let word = sumRow.version; word < comparedWords && differing.size < namedMax; word += 1)
         if (kept[word] !== this.found[at + word]) differing.add(row);
     });
     if (differing.size > 0) {
-      yield* this.scanRecords(RecordKind.account, (at) => this.nameSums(at, differing));
+      yield* this.scan.records(RecordKind.account, (at) => this.nameSums(at, differing));
       if (differing.size > 0) this.report("", "");
     }
     return { sums, wrong: [...this.wrong.values()] };
   }
 
-  private *scanRows(visitSum: (row: number) => void): Work {
-    const { accounts, disk } = this;
-    const { table } = accounts;
-    for (let row = table.firstRow; row < table.count; ) {
-      const end = Math.min(table.count, row + roomMax);
-      disk.store.release();
-      table.wantRange(row, end);
-      yield* disk.bring();
-      for (; row < end; row += 1)
-        if (isSumKey(accounts.words(row), accounts.at(row))) visitSum(row);
-    }
-  }
-
-  /** Visits the records of one kind in `memory`. The rows of an account are in memory then. */
-  private *scanRecords(kind: number, visit: (at: number) => void): Work {
-    const { disk, accounts } = this;
-    const { cells } = disk.books;
-    const { words } = this.memory;
-    for (let row = cells.firstRow; row < cells.count; ) {
-      const end = row + (yield* disk.fetchRun(cells, row, roomMax, words));
-      const records: number[] = [];
-      for (let at = 0; row < end && row + cellsFor(words[at + head.words]!) <= end; ) {
-        if (words[at + head.kind] === kind) records.push(at);
-        row += cellsFor(words[at + head.words]!);
-        at += cellsFor(words[at + head.words]!) * cellWords;
-      }
-      if (kind === RecordKind.account) {
-        const rows = records.map((at) => u64ReadNumber(words, at + head.row));
-        disk.store.release();
-        for (const each of rows) accounts.table.want(each);
-        yield* disk.bring();
-        for (const each of rows) accounts.wantParts(each);
-        yield* disk.bring();
-      }
-      for (const at of records) visit(at);
-    }
+  private *scanSums(visit: (row: number) => void): Work {
+    yield* this.scan.otherRows((words, at, row) => {
+      if (depthOf(words, at) > 0) visit(row);
+    });
   }
 
   private noteChart(at: number): void {
@@ -126,7 +93,7 @@ export class VerifySums {
 
   private addAccount(recordAt: number): void {
     const { accounts, memory, key, found } = this;
-    const { state } = this.disk;
+    const { state } = this.scan.disk;
     const number = memory.words[recordAt + head.book]!;
     const book = this.books.get(number)!;
     const nameAt = recordAt + recordHeadWords;

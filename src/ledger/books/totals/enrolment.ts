@@ -9,7 +9,7 @@ import { assert } from "../../../core/assert.ts";
 import { u64WriteNumber, u128Copy } from "../../../core/u128.ts";
 import { bookLimits, recordHeadWords, recordLayout } from "../../../protocol/books/format.ts";
 import { textAt } from "../../../protocol/books/words.ts";
-import { bookAccountLayout, isSumKey } from "../book-accounts.ts";
+import { bookAccountLayout, isAccountKey } from "../book-accounts.ts";
 import { none, type Work } from "../disk.ts";
 import { keyWords } from "../keys.ts";
 import type { BookParts } from "../parts.ts";
@@ -32,19 +32,43 @@ export class Enrolment {
   /** Enrols the next accounts, at most so many. */
   *run(countMax: number): Work {
     const { members } = this.groups;
-    const { accounts } = this.parts;
-    const last = Math.min(accounts.table.count, members.count + countMax);
+    const { accounts, parents } = this.parts;
+    const rows = accounts.table.count;
+    const last = Math.min(rows, members.count + countMax);
     while (members.count < last) {
       const end = Math.min(last, members.count + chunkRecords);
       yield* this.loadNames(members.count, end);
+      if (parents.areKept && parents.next === members.count) yield* parents.add(end);
       for (let item = 0; members.count < end; ) {
         const row = members.append();
-        // The row of a sum has a member too, which nothing reads.
-        if (isSumKey(accounts.words(row), accounts.at(row))) continue;
+        // Any other row has a member too, which nothing reads.
+        if (!isAccountKey(accounts.words(row), accounts.at(row))) continue;
         this.enrol(row, item);
         item += 1;
       }
     }
+    this.passParentRows(rows);
+  }
+
+  /** Adds the parent rows that `run` has left: those of accounts from before the raise, or beyond a request's room. */
+  *catchUpParents(countMax: number): Work {
+    const { accounts, parents } = this.parts;
+    const rows = accounts.table.count;
+    const last = Math.min(this.groups.members.count, parents.next + countMax);
+    for (let end = parents.next; parents.areKept && parents.next === end && end < last; ) {
+      end = Math.min(last, end + chunkRecords);
+      yield* this.loadNames(parents.next, end);
+      yield* parents.add(end);
+    }
+    this.passParentRows(rows);
+  }
+
+  /** The rows from `first` on were just added by `parents`, so neither pass has anything to do for them. */
+  private passParentRows(first: number): void {
+    const { members } = this.groups;
+    const { accounts, parents } = this.parts;
+    if (members.count === first) members.appendZeros(accounts.table.count - first);
+    parents.passOwnRows(first);
   }
 
   /** An account's key leads to the first settings of its name, which have the name and the book. */
@@ -57,7 +81,7 @@ export class Enrolment {
     for (let row = first; row < end; row += 1) {
       const words = accounts.words(row);
       const at = accounts.at(row);
-      if (isSumKey(words, at)) continue;
+      if (!isAccountKey(words, at)) continue;
       u128Copy(keys, count * keyWords, words, at);
       keys[count * keyWords]! -= words[at + field.currency]!;
       count += 1;

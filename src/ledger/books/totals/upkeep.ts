@@ -1,6 +1,7 @@
 /**
  * Decides when accounts are enrolled and postings are rolled up. Totals follow the tables of books from behind, so a
- * request executes its entries exactly as it would without them.
+ * request executes its entries exactly as it would without them. So do the parent rows (../parents.ts), which take only the
+ * room that the request has left.
  *
  * A request that posts keeps pace: it enrols as many accounts as it has opened, and writes a rollup if it has passed a
  * *border*. Whatever is left, such as all that was booked before the raise, the primary works off in pulses.
@@ -47,6 +48,10 @@ export class Upkeep {
   }
 
   get isBehind(): boolean {
+    return this.totalsAreBehind || this.parts.parents.isBehind;
+  }
+
+  private get totalsAreBehind(): boolean {
     const { disk } = this.parts;
     const { groups, rollups } = this.parts.sums;
     if (!disk.store.settings.level.keepsTotals) return false;
@@ -66,7 +71,10 @@ export class Upkeep {
 
   *pulse(): Work {
     if (!this.isBehind) return;
+    // The expiries before it have added no row to the table of book accounts.
+    this.parts.room.begin(roomMax);
     yield* this.enrolment.run(pulseAccountsMax);
+    yield* this.enrolment.catchUpParents(pulseAccountsMax);
     yield* this.rollUp(pulseRollupsMax);
   }
 
@@ -74,7 +82,7 @@ export class Upkeep {
     const { postings, sums, rollups } = this.parts.disk.books;
     if (!this.parts.sums.groups.isComplete) return;
     // Rows are counted by op, since an op may have many requests.
-    while (this.isBehind && rollups.count - rollups.opFirstRow < countMax) {
+    while (this.totalsAreBehind && rollups.count - rollups.opFirstRow < countMax) {
       const rows = roomMax - (sums.count - sums.opFirstRow);
       if (rows < rollupRowsMin) return;
       yield* this.writer.run(lastBorder(postings.count), rows);

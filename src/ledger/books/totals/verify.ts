@@ -7,7 +7,7 @@ import { u64CompareAt, u64ReadNumber } from "../../../core/u128.ts";
 import { dayMax } from "../../../protocol/books/format.ts";
 import { recordConstants } from "../../record-constants.ts";
 import { heldTotal, incomingTotal, Total } from "../amounts.ts";
-import { bookAccountLayout, bookAccountWords, isSumKey } from "../book-accounts.ts";
+import { bookAccountLayout, bookAccountWords, isAccountKey } from "../book-accounts.ts";
 import type { Disk, Work } from "../disk.ts";
 import type { Group } from "./book-groups.ts";
 import { GroupSums, groupSum, type Sums } from "./group-sums.ts";
@@ -88,8 +88,8 @@ function* sumAccounts(
     accounts.wantRange(first, end);
     groups.members.wantRange(first, end);
     yield* disk.bring();
-    const rows = Array.from({ length: end - first }, (_, index) => first + index).filter(
-      (row) => !isSumKey(rowOf(row), 0),
+    const rows = Array.from({ length: end - first }, (_, index) => first + index).filter((row) =>
+      isAccountKey(rowOf(row), 0),
     );
     count += rows.length;
     for (const row of rows) state.accounts.want(u64ReadNumber(rowOf(row), field.plainRow));
