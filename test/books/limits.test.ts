@@ -129,6 +129,12 @@ const ofTables: Record<string, Check> = {
   "Chart: # rules with *": ofChart((count) => ({
     accounts: named(count, (at) => `a${at}:*`, { type: "asset" }),
   })),
+  "Chart's shared: # patterns": ofChart((count) => ({
+    shared: named(count, (at) => `w:${at}`, { side: "debit" }),
+  })),
+  "Chart's shared: # different depths": ofChart((count) => ({
+    shared: named(count, (at) => `w${":*".repeat(at)}`, { side: "debit" }),
+  })),
   "Chart: # of JSON, including inherited limits": ofChart(chartOf, { code: "too_large", isSlow }),
   "Name: # parts": ofEntry("malformed", (count) => ({
     lines: [pay(times(count, () => "w").join(":"))],
@@ -191,7 +197,8 @@ const ofTables: Record<string, Check> = {
   "Atomic list: # accounts in that many entries, each counted once per entry": ofList((count) =>
     times(250, (at) => ({ lines: star(Math.floor((count + at) / 250)) })),
   ),
-  "Branch in a guard or upTo: # accounts in the currency, including empty ones": branchAccounts,
+  "Branch in a guard or upTo: # accounts in the currency, including empty ones, unless it is shared":
+    branchAccounts,
   "Hold: # parts, after which you can still capture or release it": check(
     "too_many_parts",
     async (count, books) => {
@@ -311,7 +318,6 @@ const ofGuide: Record<string, Check | null> = {
   "books up to # entries": listEntries,
   "more than # entries": listEntries,
   "may have # accounts": branchAccounts,
-  "up to # accounts": branchAccounts,
   "up to # items": check("malformed", (limit, books) => books.entries().page({ limit })),
   "may have # bytes": check("too_large", (bytes, books) =>
     books.findEntries({ text: text(bytes) }).page(),

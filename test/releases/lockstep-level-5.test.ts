@@ -104,7 +104,8 @@ describe("books that are raised from level 4", () => {
 
   test("the requests reach every kind of item, status, event and total", () => {
     const { kinds, statuses, feedKinds } = twins.requests.reached;
-    expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
+    const { count: _count, readSums: _readSums, ...beforeLevel8 } = ItemKind;
+    expect(kinds).toEqual(new Set([...Object.values(beforeLevel8), ...Object.values(FeedStart)]));
     // The statuses from `otherRefused` on belong to level 6.
     expect(statuses.size).toBe(BookStatus.otherRefused - 1);
     expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));

@@ -179,7 +179,8 @@ describe("books, the feed and copies at level 4", () => {
 
     // The requests reach what the level fixes.
     const { kinds, statuses, oldestFirst, newestFirst, feedKinds } = books.reached;
-    const itemKinds = Object.values(ItemKind).filter((kind) => kind !== ItemKind.entryBy);
+    const later: number[] = [ItemKind.entryBy, ItemKind.count, ItemKind.readSums];
+    const itemKinds = Object.values(ItemKind).filter((kind) => !later.includes(kind));
     expect(kinds).toEqual(new Set([...itemKinds, ...Object.values(FeedStart)]));
     const ofLevel4 = Object.values(BookStatus).filter((status) => status < BookStatus.exceedsHold);
     expect(statuses.size).toBe(ofLevel4.length);
