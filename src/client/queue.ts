@@ -9,8 +9,7 @@
  * queue asks for them: at once if it is idle, and otherwise when a request can leave. They then are a batch of their own,
  * and such batches that wait together are sent as one bundle.
  *
- * A session with a window takes several reads and writes. Any other takes one request, and while that waits for disk
- * space, the oldest reads too.
+ * A session without a window is a window of one request. While that waits for disk space, it takes a read too.
  *
  * Invariants:
  * - `batches` is in the order of turns. A batch that was sent in vain returns to its place, and takes no more calls.
@@ -100,6 +99,9 @@ interface QueueOptions {
   readonly callClock?: CallClock | undefined;
   readonly reconnect?: boolean | undefined;
 }
+
+/** Without a window, a source supplies its calls only when it is idle. */
+const noSources = new Set<Source>();
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
 const isFollowingWrite = (batch: Batch): boolean => isWrite(batch) && follows(batch);
@@ -232,16 +234,6 @@ export class Queue implements SessionOwner {
 
   onOldest(call: BatchCall): void {
     call.oldestSince = Math.min(call.oldestSince, this.turns);
-  }
-
-  /** The batches that wait for no kept turn. */
-  private get inTurn(): readonly Batch[] {
-    if (this.keptTurns.size === 0) return this.batches;
-    const turnMax = Math.min(...this.keptTurns);
-    const { letsReadPass } = this.session;
-    return this.batches.filter(
-      (batch) => batch.turn <= turnMax || (letsReadPass && !isWrite(batch)),
-    );
   }
 
   /** A ledger in this process has no round trips to save. */
@@ -409,35 +401,13 @@ export class Queue implements SessionOwner {
 
   /** Nothing has changed but for a new call. Thousands of batches may wait, so this avoids a look at each of them. */
   private sendNew(): void {
-    while (this.ready && this.filling === 0 && this.hasWork) {
-      const hasSent = this.session.hasWindow
-        ? this.sendInWindow(true) || this.sendInWindow(false)
-        : this.sendAlone();
-      if (!hasSent) return;
-    }
+    while (this.ready && this.filling === 0)
+      if (!this.sendOne(true) && !this.sendOne(false)) return;
   }
 
-  private get hasWork(): boolean {
-    return this.batches.length + this.offers[0].size + this.offers[1].size > 0;
-  }
-
-  private sendAlone(): boolean {
-    if (this.isStuck[0] || (this.sent.length > 0 && !this.session.letsReadPass)) return false;
-    const { inTurn: batches, bookLevel } = this;
-    let free = this.sent.length > 0 ? batches.filter((batch) => !isWrite(batch)) : batches;
-    // Other batches pass those that wait for the format level.
-    if (!bookLevel.reached && free.some(isForBooks)) {
-      bookLevel.inquire();
-      free = free.filter((batch) => !isForBooks(batch));
-    }
-    if (free.length > 0 && this.send(this.companyOf(free))) return true;
-    this.isStuck.fill(true);
-    return false;
-  }
-
-  private sendInWindow(writes: boolean): boolean {
+  private sendOne(writes: boolean): boolean {
     const kind = writes ? 1 : 0;
-    const sources = this.offers[kind];
+    const sources = this.session.hasWindow ? this.offers[kind] : noSources;
     if (this.isStuck[kind] || (sources.size === 0 && !this.hasBatches(writes))) return false;
     const atMs = this.roomAtMs(writes);
     if (atMs === Number.POSITIVE_INFINITY) return false;
@@ -457,13 +427,28 @@ export class Queue implements SessionOwner {
       sources.clear();
       return false;
     }
-    const { inTurn: batches, sent } = this;
-    const isAlone = batches.length === 1 && sent.length === 0;
-    const free = isAlone ? batches : unblocked(batches, sent.flatMap(membersOf), this.readRule);
-    const next = free.filter((batch) => isWrite(batch) === writes);
+    const next = this.freeBatches(writes);
     if (next.length > 0 && this.send(this.companyOf(next))) return true;
     this.isStuck[kind] = true;
     return false;
+  }
+
+  /** The reads or the writes that the order allows now. */
+  private freeBatches(writes: boolean): Batch[] {
+    const { session, sent, bookLevel } = this;
+    const turnMax =
+      writes || !session.letsReadPass ? Math.min(...this.keptTurns) : Number.POSITIVE_INFINITY;
+    let free = this.batches.filter(({ turn }) => turn <= turnMax);
+    // Other batches pass those that wait for the format level.
+    if (!bookLevel.reached && free.some(isForBooks)) {
+      bookLevel.inquire();
+      free = free.filter((batch) => !isForBooks(batch));
+    }
+    if (session.hasWindow && free.length + sent.length > 1)
+      free = unblocked(free, sent.flatMap(membersOf), this.readRule);
+    // The only place goes to the oldest batch, or a stream of one kind would keep the other out.
+    else if (sent.length === 0 && free.length > 0 && isWrite(free[0]!) !== writes) return [];
+    return free.filter((batch) => isWrite(batch) === writes);
   }
 
   private hasBatches(writes: boolean): boolean {
@@ -471,9 +456,11 @@ export class Queue implements SessionOwner {
     return false;
   }
 
-  /** When the window takes another read or write. Infinity: not before a reply. */
+  /** When the session takes another read or write. Infinity: not before a reply. */
   private roomAtMs(writes: boolean): number {
     const { session } = this;
+    if (!session.hasWindow && this.sent.length > 0)
+      return !writes && session.letsReadPass ? 0 : Number.POSITIVE_INFINITY;
     const pace = this.paces[writes ? 1 : 0];
     let [count, bytes] = [0, 0];
     for (const request of this.sent) {
