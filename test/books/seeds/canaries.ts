@@ -1,4 +1,5 @@
 /** Bugs that the client has had, or nearly. Each replaces a method until the returned function is called. */
+import { KnownChart } from "../../../src/books/known-chart.ts";
 import { Lane } from "../../../src/books/lane.ts";
 import { History } from "../../../src/client/history.ts";
 
@@ -34,15 +35,23 @@ const listForgetsEviction: Canary = {
 };
 
 const electionIsRestore: Canary = {
-  what: "an election counts as a restore",
+  what: "an election makes books repeat a read",
   objection: /^sent read, write:/,
   likelySeed: 1,
-  install: () =>
-    replace(History.prototype, {
-      isFarAhead(this: History, view: number) {
-        return this["view"] !== null && view > this["view"];
+  install() {
+    const { onReply } = History.prototype;
+    const mendHistory = replace(History.prototype, {
+      onReply(this: History, ...given: Parameters<History["onReply"]>) {
+        if (given[0] !== this["view"]) this.epoch += 1;
+        onReply.apply(this, given);
       },
-    }),
+    });
+    const mendChart = replace(KnownChart.prototype, { continues: () => false });
+    return () => {
+      mendHistory();
+      mendChart();
+    };
+  },
 };
 
 const restoreGoesUnseen: Canary = {

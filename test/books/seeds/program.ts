@@ -7,6 +7,7 @@ import { type Books, type NewEntry, openBooks } from "../../../src/books/index.t
 import { begin, checkOptions } from "../../../src/client/call.ts";
 import * as forms from "../../../src/client/forms.ts";
 import type { Queue } from "../../../src/client/queue.ts";
+import { assert } from "../../../src/core/assert.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { RequestError } from "../../../src/core/request-error.ts";
 import { isRead } from "../../../src/protocol/operations.ts";
@@ -89,6 +90,8 @@ export class Program {
 
   checkInvariants(): void {
     checkQueue(this.queue);
+    const restores = this.calls.histories.length - 1;
+    assert(this.queue.history.restores <= restores, "the client counts only real restores");
     for (const { books } of this.desks) checkChannel(channelOf(books));
   }
 
