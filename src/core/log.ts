@@ -49,6 +49,7 @@ export const logCodes = [
   "file_saved",
   "flush_weak",
   "gateway_failed",
+  "gateway_restore",
   "gateway_upstream",
   "grid_limit",
   "journal_damaged",

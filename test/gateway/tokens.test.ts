@@ -164,9 +164,8 @@ test("tokens that evict each other get right answers", async () => {
   expect((await as("one").get(`${book}/accounts/${bob}/balance?currency=USD`)).body.posted).toBe(
     "4.00 USD",
   );
-  const overdraw = () => as("two").put(`${book}/entries/much`, { lines: [line(bob, ada, 9)] });
-  expect((await overdraw()).outcome).toBe("503 outcome_unknown");
-  expect((await overdraw()).outcome).toBe("422 below_minimum");
+  const overdraft = await as("two").put(`${book}/entries/much`, { lines: [line(bob, ada, 9)] });
+  expect(overdraft.outcome).toBe("422 below_minimum");
 });
 
 test("sessions are bounded, and a wrong token displaces none", async () => {

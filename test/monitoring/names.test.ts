@@ -14,7 +14,11 @@ import { dashboardQueries, deployPath, deployText, rules } from "./files.ts";
 const registries = [
   new ServerMetrics("none.pacioli").registry,
   createFeedRegistry(new FeedStatus()),
-  createGatewayRegistry({ tallies: new Map(), admission: { workBytes: 0, bearers: new Map() } }),
+  createGatewayRegistry({
+    restores: 0,
+    tallies: new Map(),
+    admission: { workBytes: 0, bearers: new Map() },
+  }),
   createBackupRegistry(() => ({
     restorableSeconds: 0,
     isHealthy: true,

@@ -4,13 +4,14 @@
  * Invariants:
  * - The gateway judges no token and knows no rights. Each connection presents the caller's token, and tells the replica
  *   that the certificate must not stand in for it.
- * - Charts are cached within one session of one token. No answer rests on the cache alone.
- * - After an eviction, a call is repeated in a new session. Once a write may have taken effect, only a success of the
- *   repetition says more than "unknown".
+ * - Charts are cached for one token. No answer rests on the cache alone.
+ * - The client reconnects after an eviction. A write that may have taken effect is never repeated in a restored ledger.
  */
 
+import { channelOf } from "../../books/book.ts";
 import type { Books } from "../../books/types.ts";
 import { createClient, type ExtendedClient } from "../../client/client.ts";
+import { senderOf } from "../../client/raw-requests.ts";
 import type { SecurityOptions } from "../../client/security.ts";
 import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { version } from "../../core/version.ts";
@@ -30,9 +31,9 @@ export interface ClusterOptions {
   readonly tls?: SecurityOptions["tls"];
   /** For each answer of the cluster. */
   readonly timeoutMs: number;
+  /** A session has found the ledger restored. */
+  readonly onRestore?: () => void;
 }
-
-const attemptsMax = 3;
 
 /** A ledger in this process that has just answered a read. */
 const ownReplica: ReplicaStatus = {
@@ -63,6 +64,24 @@ const ownReplica: ReplicaStatus = {
 export const failedWith = (error: unknown, code: ErrorCodes): boolean =>
   error instanceof RequestError && error.code === code;
 
+/** The library repeats only entries after an eviction. This repeats other writes, once the next session has begun. */
+async function throughEviction<T>(books: Books, write: (books: Books) => Promise<T>): Promise<T> {
+  const { lineage } = channelOf(books).send;
+  const before = lineage!();
+  try {
+    return await write(books);
+  } catch (error) {
+    if (!failedWith(error, ErrorCodes.ERR_CLIENT_EVICTED)) throw error;
+    const isSameLedger = await books.chart().then(
+      () => lineage!() === before,
+      () => false,
+    );
+    if (!isSameLedger) throw error;
+    // The first attempt may be the reason for a refusal.
+    return write(books).catch(() => Promise.reject(outcomeUnknown));
+  }
+}
+
 interface Session {
   readonly client: ExtendedClient;
   readonly books: OpenBooks;
@@ -92,15 +111,16 @@ export class Bearer {
 
   /** @param use - Only reads. Like those below, it may be called again. */
   withClient<T>(use: (client: ExtendedClient) => Promise<T>): Promise<T> {
-    return this.attempt(false, ({ client }) => use(client));
+    return this.inSession(({ client }) => use(client));
   }
 
   read<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    return this.attempt(false, (session) => session.books.with(book, this.confirming(use)));
+    return this.inSession((session) => session.books.with(book, this.confirming(use)));
   }
 
   write<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
-    return this.attempt(true, (session) => session.books.with(book, this.confirming(use)));
+    const write = this.confirming((books) => throughEviction(books, use));
+    return this.inSession((session) => session.books.with(book, write));
   }
 
   /** The library refuses some input by its cached chart, which the caller may have lost the right to read. */
@@ -113,25 +133,21 @@ export class Bearer {
       });
   }
 
-  private async attempt<T>(writes: boolean, use: (session: Session) => Promise<T>): Promise<T> {
-    let uncertain = false;
-    for (let attempt = 1; ; attempt += 1) {
-      if (this.closed) throw uncertain ? outcomeUnknown : unavailable;
-      this.session ??= this.connect();
-      const { session } = this;
-      try {
-        return await use(session);
-      } catch (error) {
-        if (failedWith(error, ErrorCodes.ERR_FORBIDDEN)) this.known = true;
-        if (failedWith(error, ErrorCodes.ERR_UNAUTHENTICATED)) this.refuse();
-        const ended =
-          failedWith(error, ErrorCodes.ERR_CLIENT_EVICTED) ||
-          failedWith(error, ErrorCodes.ERR_CLIENT_CLOSED);
-        if (ended) session.books.close();
-        if (ended && this.session === session) this.session = null;
-        if (!ended || attempt === attemptsMax) throw uncertain ? outcomeUnknown : error;
-        uncertain ||= writes && (error as RequestError).outcome === "unknown";
-      }
+  /** A client closes if the cluster has refused its release or a request. Its successor takes what it has not sent. */
+  private async inSession<T>(use: (session: Session) => Promise<T>, isFirst = true): Promise<T> {
+    if (this.closed) throw unavailable;
+    this.session ??= this.connect();
+    const { session } = this;
+    try {
+      return await use(session);
+    } catch (error) {
+      if (failedWith(error, ErrorCodes.ERR_FORBIDDEN)) this.known = true;
+      if (failedWith(error, ErrorCodes.ERR_UNAUTHENTICATED)) this.refuse();
+      if (!failedWith(error, ErrorCodes.ERR_CLIENT_CLOSED)) throw error;
+      session.books.close();
+      if (this.session === session) this.session = null;
+      if ((error as RequestError).outcome !== "none" || !isFirst) throw error;
+      return this.inSession(use, false);
     }
   }
 
@@ -148,17 +164,23 @@ export class Bearer {
   private createClient(): ExtendedClient {
     const { addresses, cluster, ledger, timeoutMs } = this.options;
     if (ledger !== undefined) return { ...ledger, destroy: () => {} };
-    return createClient({
+    let restores = 0;
+    const client = createClient({
       ...this.security,
       cluster_id: cluster,
       replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
       timeoutMs,
+      reconnect: true,
       // This error comes first, because it says why.
       connectTimeoutMs: Math.ceil(0.9 * timeoutMs),
       onRequest: () => {
         this.known = true;
+        const noticed = senderOf(client)!.lineage!();
+        if (noticed > restores) this.options.onRestore?.();
+        restores = noticed;
       },
     });
+    return client;
   }
 
   /** Asks every replica, without a session. A stranger learns nothing, not even their addresses. */

@@ -213,7 +213,7 @@ const entryRoutes = [
       const mustBeNew = request.headers["if-none-match"] === "*";
       const posted = await caller.write(book, (books) => {
         const posting = post(books, key, entry, query);
-        return mustBeNew ? onlyIfNew(posting) : posting;
+        return mustBeNew ? onlyIfNew(books, posting) : posting;
       });
       reply.code(posted.replayed || query.dryRun ? 200 : 201);
       return posted;

@@ -105,6 +105,8 @@ const weighChunks: preParsingHookHandler = ({ headers, visit }, reply, body, nex
 
 export class Gateway {
   url = "";
+  /** Each token's session counts those that it notices. */
+  restores = 0;
   readonly admission: Admission;
   readonly tallies = new Map<string, Tally>();
   readonly keptTick = tickToKeep();
@@ -146,7 +148,7 @@ export class Gateway {
   private constructor(private readonly options: GatewayOptions) {
     setMaxListeners(0, this.stopping.signal);
     this.scheme = options.https === undefined ? "http" : "https";
-    this.admission = new Admission(options);
+    this.admission = new Admission({ ...options, onRestore: () => this.onRestore() });
     const app = createHttpServer(options.https, options.requestMs ?? limits.requestMs);
     this.app = app;
     this.connections = new Connections(options.connectionsMax ?? limits.connections, () =>
@@ -355,6 +357,12 @@ export class Gateway {
       this.logRarely("warn", `answering ${problem.status}: ${error.message}`, code);
     }
     return problem;
+  }
+
+  private onRestore(): void {
+    this.restores += 1;
+    const text = "the ledger was restored or replaced, so writes that were answered may be gone";
+    this.logRarely("warn", text, "gateway_restore");
   }
 
   private logRarely(level: "warn" | "error", text: string, code: LogCode): void {

@@ -10,11 +10,13 @@ import type { Gateway } from "./gateway.ts";
 import { limits } from "./limits.ts";
 
 interface Figures {
+  readonly restores: number;
   readonly tallies: Gateway["tallies"];
   readonly admission: Pick<Gateway["admission"], "workBytes" | "bearers">;
 }
 
-export function createGatewayRegistry({ tallies, admission }: Figures): Registry {
+export function createGatewayRegistry(figures: Figures): Registry {
+  const { tallies, admission } = figures;
   const registry = createRegistry();
   addCounter(
     registry,
@@ -36,6 +38,14 @@ export function createGatewayRegistry({ tallies, admission }: Figures): Registry
       labels: ["operation"],
     },
     () => [...tallies].map(([operation, { latency }]) => [{ operation }, latency]),
+  );
+  addCounter(
+    registry,
+    {
+      name: "pacioli_gateway_restores_total",
+      help: "Restores that a token's session has noticed.",
+    },
+    () => figures.restores,
   );
   addGauge(
     registry,

@@ -12,7 +12,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { NewEntry } from "../../protocol/books/values.ts";
 import { failedWith } from "./caller.ts";
 import { preconditionFailed } from "./conditions.ts";
-import { Problem, problemOf } from "./problem.ts";
+import { outcomeUnknown, Problem, problemOf } from "./problem.ts";
 import { withNulls } from "./spellings.ts";
 
 type Keyed = NewEntry & { key: string };
@@ -56,11 +56,14 @@ export async function post(books: Books, key: string, entry: NewEntry, manner: M
   return writesFor(books, manner).post(key, asMeant(entry, manner), { dryRun: manner.dryRun });
 }
 
-export async function onlyIfNew(posting: Posting): Posting {
+export async function onlyIfNew(books: Books, posting: Posting): Posting {
+  const channel = channelOf(books);
+  const { session } = channel;
   const posted = await posting.catch((error: unknown) => {
     throw hasCode(error, "key_reused") ? preconditionFailed : error;
   });
-  if (posted.replayed) throw preconditionFailed;
+  // After an eviction, it may be a replay of this request's own first attempt.
+  if (posted.replayed) throw session === channel.session ? preconditionFailed : outcomeUnknown;
   return posted;
 }
 
