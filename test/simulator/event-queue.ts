@@ -53,6 +53,26 @@ export class EventQueue {
     this.nextSequence += 1;
   }
 
+  /** Those of the chosen events that are due at this time become due now, in their order. It sorts the whole queue. */
+  hasten(dueUs: number, isChosen: (event: SimulatedEvent) => boolean): void {
+    const { heap, times, sequences } = this;
+    const waiting = heap
+      .slice(0, this.size)
+      .map((event, at) => {
+        const timeUs = times[at] === dueUs && isChosen(event) ? this.nowUs : times[at]!;
+        return { event, timeUs, sequence: sequences[at]! };
+      })
+      .slice(this.topVacant ? 1 : 0)
+      .sort((a, b) => a.timeUs - b.timeUs || a.sequence - b.sequence);
+    this.topVacant = false;
+    this.size = waiting.length;
+    for (const [at, { event, timeUs, sequence }] of waiting.entries()) {
+      heap[at] = event;
+      times[at] = timeUs;
+      sequences[at] = sequence;
+    }
+  }
+
   /** Goes to the next event's time and runs it; false when there is none. */
   runNext(): boolean {
     const { heap, times } = this;

@@ -119,3 +119,16 @@ test("a link holds so many messages, and a receiver without room gets them later
   expect(world.arrived.sort()).toEqual([1, 2]);
   expect(world.send(5)).toBe(true);
 });
+
+test("packets that a paused receiver has put off arrive in order as soon as it is resumed", () => {
+  const world = new World({ delayMeanUs: 0 });
+  const dueUs = 20_000_100;
+  world.againUs = 20_000_000;
+  for (const value of hundred) world.send(value);
+  for (const _ of hundred) world.queue.runNext();
+  world.againUs = 0;
+  world.network.redeliver(1, dueUs);
+  world.settle();
+  expect(world.arrived).toEqual(hundred);
+  expect(new Set(world.times)).toEqual(new Set([100]));
+});

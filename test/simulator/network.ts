@@ -288,6 +288,11 @@ export class Network {
     // Messages that were held back stay in flight and arrive late, as after any clog.
   }
 
+  /** The receiver has put off its packets until this time, and can take them now after all. */
+  redeliver(to: number, dueUs: number): void {
+    this.queue.hasten(dueUs, (event) => event instanceof Packet && event.to === to);
+  }
+
   /** The connection between the two is gone, with everything on it. */
   breakConnection(a: number, b: number): void {
     for (const link of [a * this.ends + b, b * this.ends + a]) {

@@ -340,6 +340,7 @@ export class Place implements Receiver, SocketHost {
   }
 
   resume(): void {
+    if (this.paused) this.owner.network.redeliver(this.end, this.pausedUntilUs);
     this.pausedUntilUs = 0;
     const held = this.held.splice(0);
     const { generation } = this;
