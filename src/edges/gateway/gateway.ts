@@ -361,7 +361,8 @@ export class Gateway {
 
   private onRestore(): void {
     this.restores += 1;
-    const text = "the ledger was restored or replaced, so writes that were answered may be gone";
+    const text =
+      "the ledger was restored or replaced, so writes that were answered may be gone, unless it was only resized";
     this.logRarely("warn", text, "gateway_restore");
   }
 

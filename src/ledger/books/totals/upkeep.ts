@@ -9,7 +9,7 @@
  * Invariants:
  * - All of it follows from the log, and none of it from the caches or from a restart.
  * - A pulse makes progress whenever the totals are behind.
- * - An op adds at most `roomMax` rows to each table.
+ * - An op adds at most `roomMax` rows to each table. Only the members, which have no index, may get a pulse's share more.
  */
 import { roomMax } from "../../../protocol/books/envelope.ts";
 import type { Work } from "../disk.ts";
