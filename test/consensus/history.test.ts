@@ -217,7 +217,9 @@ test.each([2000, 2 ** 21])(
     const { client } = cluster;
     client.view = cluster.primary!.replica.view + viewsAhead;
     cluster.primary!.receive(client.request(Operation.lookupAccounts, lookUp), fromReplica);
-    expect(cluster.evictions).toMatchObject([{ reason: EvictionReason.noSession }]);
+    // It may have learned of an election there since, and would ignore an eviction from an older view.
+    const view = client.view + 1024;
+    expect(cluster.evictions).toMatchObject([{ reason: EvictionReason.noSession, view }]);
   },
 );
 
@@ -241,7 +243,8 @@ test("a client of one restore is evicted by another, whichever has the higher vi
     views.push(cluster.primary!.replica.view);
     cluster.evictions.length = 0;
     cluster.primary!.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
-    expect(cluster.evictions).toMatchObject([{ view: Math.max(...views.slice(-2)) }]);
+    const [before, now] = views.slice(-2) as [number, number];
+    expect(cluster.evictions).toMatchObject([{ view: Math.max(before + 1024, now) }]);
   }
   expect(views[1]).not.toBe(views[0]);
 });

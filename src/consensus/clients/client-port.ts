@@ -10,7 +10,7 @@ import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
-import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { headerSize, replySlotSize, viewsMissedMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
@@ -120,7 +120,11 @@ export class ClientPort {
     }
     const { cluster, replica } = this.options;
     // Clients ignore an eviction from a view older than theirs. A request carries the client's view; a ping has 0.
-    const view = Math.max(this.state.shownView, words[frame.word.view]!);
+    const { shownView } = this.state;
+    const named = words[frame.word.view]!;
+    // A client of another restore may have learned of more views there since it made the request.
+    const margin = named - shownView > viewsMissedMax ? viewsMissedMax : 0;
+    const view = Math.max(shownView, Math.min(named + margin, 0xffff_ffff));
     writeEviction(
       message.bytes,
       message.words,
