@@ -1,9 +1,11 @@
 // @module-tag quick
-/** The tables of docs/protocol are those of the code: layouts, numbers and names. */
+/** The tables of docs/protocol are those of the code: layouts, numbers, names and times. */
 
 import { expect, test } from "vitest";
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
+import * as timeouts from "../../src/consensus/timeouts.ts";
 import type { Layout } from "../../src/core/layout.ts";
+import { tickMs } from "../../src/core/limits.ts";
 import {
   Operation,
   OperationKind,
@@ -184,4 +186,39 @@ test("quorums are those of the code", () => {
     }),
   );
   expect(rows).toHaveLength(6);
+});
+
+test("the times of elections are those of the code", () => {
+  const ticksIn = (text: string): number[] =>
+    [...text.matchAll(/([\d.]+) (m?s)\b/g)].map(
+      ([, number, unit]) => Math.round(Number(number) * (unit === "s" ? 1000 : 1)) / tickMs,
+    );
+  const rows = tablesOf("replication", "10")[0]!.map(([what, when]) => [what, ticksIn(when!)]);
+  // These times are private to the files that use them.
+  const elsewhere = expect.any(Array);
+  expect(Object.fromEntries(rows)).toEqual({
+    heartbeat: [timeouts.heartbeatTicks],
+    "levels question": elsewhere,
+    "the primary resends a prepare that lacks a quorum": elsewhere,
+    "a follower votes to leave the view": [
+      timeouts.silencePeriod.ticks,
+      timeouts.lostTicks,
+      timeouts.coldTicksMax,
+    ],
+    "a primary stops its heartbeats and prepares": [timeouts.cutOffTicks],
+    "a primary votes to leave its view": [timeouts.stalledTicks],
+    "a primary hands over": [],
+    "exit_view, join_view are repeated": [
+      ...new Set([timeouts.exitPeriod.ticks, timeouts.joinPeriod.ticks]),
+    ],
+    "they stay valid": [timeouts.forgetTicks, timeouts.logValidTicks],
+    "a new primary leaves a view that has not started": [timeouts.behindTicksMax],
+    "a replica votes against a view that has not started": [
+      timeouts.electionTicks,
+      timeouts.absentTicks,
+      timeouts.thereTicks,
+    ],
+    "headers and prepares are requested again": elsewhere,
+    "blocks and replies are requested again": elsewhere,
+  });
 });
