@@ -34,6 +34,20 @@ test.each([
   expect(history).toMatchObject({ restores, firstEpoch: 0, epoch: restores });
 });
 
+test.each([
+  ["the same name, after very many elections", "a", 140_000, 900, "a", 0],
+  ["another name", "a", 70_000, 900, "b", 1],
+  ["the same name in an older copy of the file", "a", 70_000, 400, "a", 1],
+  ["the first name, after a raise", undefined, 70_001, 900, "a", 0],
+  ["the first name, after a restore", undefined, 140_000, 900, "a", 1],
+  ["a restore to a level without names", "a", 140_000, 900, undefined, 1],
+])("a reply with %s", (_, before, view, op, name, restores) => {
+  const history = new History();
+  history.onReply(70_000, 500, 0, "register", before);
+  history.onReply(view, op, 500, "read", name);
+  expect(history).toMatchObject({ restores, name });
+});
+
 test("a ledger that refuses what it took before is another one", () => {
   const history = known();
   history.onEvicted(false);

@@ -1,7 +1,8 @@
 /**
- * Notices that a client's ledger was restored or replaced, by comparing each reply with the ones before it. A restore
- * moves the view far away from all others (server/adopt-copy.ts). A file that was formatted anew, or put back from a
- * copy, has fewer ops. It serves all sessions of a client, because a restore may or may not end the session.
+ * Notices that a client's ledger was restored or replaced. It serves all sessions of a client, because a restore may or
+ * may not end the session. A reply is from another history if its link has another name (wire/history-notice.ts), or if
+ * its op or view has gone back, as in a file that was put back from a copy. Without names, it must guess: a restore
+ * moves the view far ahead (server/adopt-copy.ts).
  *
  * Invariant: an election changes none of these numbers. Books would repeat a read for it, behind later writes.
  */
@@ -15,8 +16,9 @@ export class History {
   firstEpoch = 0;
   /** The highest op that this history has shown. */
   op = 0;
-  /** Of the last reply. Null before the first. */
-  private view: number | null = null;
+  name: string | undefined;
+  /** Of the last reply. NaN before the first. */
+  private view = Number.NaN;
   private isRefused = false;
 
   /** @param isCurable - Otherwise the ledger has refused a request that it took before, so it is another one. */
@@ -25,23 +27,25 @@ export class History {
     this.isRefused ||= !isCurable;
   }
 
-  /** Whether only a restore can have led to this view. */
-  isFarAhead(view: number): boolean {
-    return this.view !== null && view - this.view > viewsMissedMax;
+  isOther(view: number, name?: string): boolean {
+    return name && this.name ? name !== this.name : view - this.view > viewsMissedMax;
   }
 
   /** @param opKnown - `op` when the request was first sent. */
-  onReply(view: number, op: number, opKnown: number, kind: "read" | "write" | "register"): void {
+  onReply(view: number, op: number, opKnown: number, kind: Kind, name?: string): void {
     // Replies that overlap may come from an older view. A session's first reply overlaps none.
-    const viewMin = (this.view ?? view) - (kind === "register" ? 0 : viewsMissedMax);
+    const viewMin = this.view - (kind === "register" ? 0 : viewsMissedMax);
     const opMin = Math.min(opKnown, this.op) + (kind === "read" ? 0 : 1);
-    if (this.isRefused || this.isFarAhead(view) || view < viewMin || op < opMin) {
+    const isRestored = this.isRefused || this.isOther(view, name) || view < viewMin || op < opMin;
+    if (isRestored) {
       this.restores += 1;
       this.epoch += 1;
-      this.op = 0;
     }
+    if (isRestored || name) this.name = name;
     this.isRefused = false;
     this.view = view;
-    this.op = Math.max(this.op, op);
+    this.op = isRestored ? op : Math.max(this.op, op);
   }
 }
+
+type Kind = "read" | "write" | "register";

@@ -4,6 +4,7 @@
  *
  * Invariant: the view only rises, and a new view forgets the primary.
  */
+import { viewsMissedMax } from "../core/limits.ts";
 import { nextSilenceMs, silenceMs } from "../dial/silence.ts";
 import type { Link } from "./link.ts";
 import { ReadRoute } from "./read-route.ts";
@@ -28,12 +29,14 @@ export class Peers {
   private heard = 0;
   private openedAtMs = 0;
   /**
-   * Bit per replica that may yet refuse its TLS connection. It gets no request until it has answered a ping, so that
-   * calls that fail by a refusal are known to have no effect.
+   * Bit per replica that gets no request until it has answered a ping. Calls that fail by the refusal of a TLS
+   * connection are then known to have no effect, and a reply never comes before the name of its history.
    */
   private unproven = 0;
   /** By link: index of the replica that it leads to; −1 until that replica has reported it. */
   private readonly replicas: number[];
+  /** By link: what its present connection has shown. */
+  readonly shown: { view: number; history?: string }[];
   /** Index of the replica that took the last request; −1 when that was in an older view. */
   primary = -1;
   /**
@@ -58,6 +61,7 @@ export class Peers {
     this.silentTicks = allLinks.map(() => 0);
     this.patienceMs = allLinks.map(() => silenceMs);
     this.replicas = allLinks.map(() => -1);
+    this.shown = allLinks.map(() => ({ view: Number.NaN }));
     if (followerReads === undefined) return;
     const standbys = allLinks.slice(this.links.length);
     const ask = (link: Link): void => this.askForView(link);
@@ -79,6 +83,13 @@ export class Peers {
 
   isStandby({ index }: Link): boolean {
     return index >= this.links.length;
+  }
+
+  /** Whether it may be left over from before a restore, so that its evictions decide nothing. */
+  mayBeLeftOver(link: Link): boolean {
+    const viewMax = this.shown[link.index]!.view + viewsMissedMax;
+    const isLater = ({ index, open }: Link): boolean => open && this.shown[index]!.view > viewMax;
+    return this.isStandby(link) || this.links.some(isLater);
   }
 
   isUnproven({ index }: Link): boolean {
@@ -111,11 +122,12 @@ export class Peers {
     for (const link of this.allLinks) link.renew();
   }
 
-  onOpened(link: Link, nowMs: number): void {
+  onOpened(link: Link, nowMs: number, needsName: boolean): void {
     if (this.openedAtMs === 0) this.openedAtMs = nowMs;
     this.replicas[link.index] = -1;
     this.silentTicks[link.index] = 0;
-    if (link.secure) this.unproven |= 1 << link.index;
+    this.shown[link.index] = { view: Number.NaN };
+    if (link.secure || needsName) this.unproven |= 1 << link.index;
     this.askForView(link);
   }
 
@@ -128,11 +140,12 @@ export class Peers {
     this.silentTicks[index] = 0;
   }
 
-  onPong(link: Link, member: number): void {
+  onPong(link: Link, member: number, view: number): void {
     const { index } = link;
     this.unproven &= ~(1 << index);
     this.heard |= 1 << index;
     this.replicas[index] = member;
+    this.shown[index]!.view = view;
     if (member !== index) link.avoidAddress?.(this.whileLinked(member));
   }
 

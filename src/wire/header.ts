@@ -75,7 +75,10 @@ export const pongClientHeader = defineLayout(
     ["pingTimestampMonotonic", 8],
     /** See disk-notice.ts. */
     ["disksFull", 4],
-    ["reserved", 116],
+    /** See history-notice.ts. */
+    ["namesHistory", 4],
+    ["history", 8],
+    ["reserved", 104],
   ],
   128,
 );

@@ -33,6 +33,7 @@ import {
 import { writePongLevels } from "../../src/wire/cluster-size.ts";
 import { turnIntoDiskNotice } from "../../src/wire/disk-notice.ts";
 import { Command, frame, pongClientHeader, requestHeader } from "../../src/wire/header.ts";
+import { turnIntoHistoryNotice } from "../../src/wire/history-notice.ts";
 
 export interface Received {
   readonly operation: number;
@@ -83,6 +84,8 @@ export class FakeReplica {
   pongs = true;
   /** A notice precedes each pong. */
   disksFull = false;
+  /** The low word of the name that precedes each pong. */
+  history: number | null = null;
   /** Its replies stop the window. */
   stops = false;
   readonly server: Server;
@@ -201,6 +204,14 @@ export class FakeReplica {
         pongWords[pongClientHeader.word.pingTimestampMonotonic] = 1;
         writePongLevels(pongWords, { level, levelMin: 1, supported: level, max: level });
         resealHeader(pong, 0);
+      }
+      if (this.history !== null) {
+        const notice = pong.slice();
+        turnIntoHistoryNotice({ bytes: notice, words: new Uint32Array(notice.buffer) }, [
+          this.history,
+          0,
+        ]);
+        socket.write(notice);
       }
       if (this.disksFull) {
         const notice = pong.slice();

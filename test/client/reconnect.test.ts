@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Comeback } from "../../src/client/comeback.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import { requestHeader } from "../../src/wire/header.ts";
@@ -79,6 +80,41 @@ test.each([
   };
   await inTime(client.lookupAccounts([1n]));
   expect(sessions(replica)).toBe(count);
+});
+
+test("a cluster from before the restore evicts nobody while the restored one is connected", async () => {
+  const [old, restored] = [await start(), await start()];
+  Object.assign(restored, { index: 1, primary: 1, view: 70_001 });
+  const client = connect([old, restored]);
+  await inTime(client.lookupAccounts([1n]));
+  restored.onRequest = () => {};
+  old.onRequest = (received) => {
+    received.evict(EvictionReason.noSession);
+    restored.onRequest = (next) => next.reply();
+  };
+  expect(await inTime(client.lookupAccounts([1n]))).toEqual([]);
+  restored.onRequest = () => {};
+  await restored.close();
+  await expect(inTime(client.lookupAccounts([1n]))).rejects.toThrow("evicted");
+});
+
+test("a session that outlives a restore waits for the name of the history", async () => {
+  const replica = await start();
+  replica.history = 1;
+  const client = connect([replica]);
+  await inTime(client.lookupAccounts([1n]));
+  replica.onRequest = (received) => {
+    // It is still opening its file when the client comes back.
+    Object.assign(replica, { history: 2, pongs: false });
+    replica.onRequest = (next) => next.reply();
+    received.hangUp();
+  };
+  const read = client.lookupAccounts([1n]);
+  await pass(5000, () => replica.connections === 2);
+  await pass(500);
+  replica.pongs = true;
+  await inTime(read);
+  expect([senderOf(client)!.lineage!(), sessions(replica)]).toEqual([1, 1]);
 });
 
 test("an evicted client takes no session until a call needs one", async () => {

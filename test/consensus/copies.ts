@@ -38,13 +38,22 @@ export function restore(
   source: MemoryFileIo,
   fromBackup = false,
   madeAt = 0,
+  nonce?: Uint32Array,
 ): AdoptedLog {
   const io = copyOf(source);
   let adopted: AdoptedLog | null = null;
   files += 1;
   const fileId = Uint32Array.of(files, madeAt);
   adoptCopy(
-    { io, file: 0, replica: node.index, fileId, release: ownRelease, endsSessions: fromBackup },
+    {
+      io,
+      file: 0,
+      replica: node.index,
+      fileId,
+      release: ownRelease,
+      endsSessions: fromBackup,
+      nonce,
+    },
     (error, log) => {
       expect(error).toBe(null);
       adopted = log;

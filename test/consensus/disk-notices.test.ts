@@ -8,6 +8,7 @@ import { rejectionsMark } from "../../src/wire/access-messages.ts";
 import { writePingClient } from "../../src/wire/build.ts";
 import { isDiskNotice } from "../../src/wire/disk-notice.ts";
 import { Command } from "../../src/wire/header.ts";
+import { historyNameIn } from "../../src/wire/history-notice.ts";
 import { accountCodec, encodeArray, idCodec } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
@@ -33,7 +34,7 @@ test.each([
   const { primary } = start(writesWait);
   const notices: boolean[] = [];
   vi.spyOn(primary.replica.port["options"].bus, "sendOn").mockImplementation((_, pong) => {
-    notices.push(isDiskNotice(pong));
+    if (historyNameIn(pong.words) === undefined) notices.push(isDiskNotice(pong));
     return true;
   });
   const { bytes, words } = allocateMemory(headerSize);

@@ -147,7 +147,15 @@ const fields: [string, string, [number, number][], [number, number][]][] = [
       [128, 144],
     ],
   ],
-  ["pong_client", "A-22", [[137, 256]], [[108, 112]]],
+  [
+    "pong_client",
+    "A-22",
+    [
+      [137, 140],
+      [141, 256],
+    ],
+    [[108, 112]],
+  ],
   [
     "request",
     "A-03",

@@ -70,7 +70,13 @@ const tables: [string, Layout<string>, number, Record<string, [number, number]>]
     "pong_client",
     pongClientHeader,
     128,
-    { pingTimestampMonotonic: [128, 8], disksFull: [136, 4], reserved: [140, 116] },
+    {
+      pingTimestampMonotonic: [128, 8],
+      disksFull: [136, 4],
+      namesHistory: [140, 4],
+      history: [144, 8],
+      reserved: [152, 104],
+    },
   ],
   [
     "request",

@@ -56,7 +56,7 @@ const electionIsRestore: Canary = {
 
 const restoreGoesUnseen: Canary = {
   what: "a restore goes unseen",
-  objection: /^(restore|amounts|balance):/,
+  objection: /the client notices each restore/,
   likelySeed: 1,
   install: () => replace(History.prototype, { onReply: () => {} }),
 };

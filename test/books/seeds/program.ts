@@ -58,6 +58,8 @@ export class Program {
   private readonly client: object;
   private readonly random: Prng;
   private readonly desks: Desk[] = [];
+  /** Those from which the client has taken a reply. */
+  private readonly histories = new Set<number>();
   private readonly requests = new Set<string>();
   private readonly writes = new Map<string, Write>();
   private readonly reads = new Map<string, Read>();
@@ -79,6 +81,12 @@ export class Program {
       readsFromFollowers: random.chance(0.25),
     };
     ({ client: this.client, queue: this.queue } = world.connect(this.host, options));
+    const { history } = this.queue;
+    const onReply = history.onReply.bind(history);
+    history.onReply = (...given) => {
+      this.histories.add(calls.histories.length);
+      onReply(...given);
+    };
   }
 
   async openBooks(): Promise<void> {
@@ -90,8 +98,11 @@ export class Program {
 
   checkInvariants(): void {
     checkQueue(this.queue);
-    const restores = this.calls.histories.length - 1;
-    assert(this.queue.history.restores <= restores, "the client counts only real restores");
+    const { restores } = this.queue.history;
+    const met = Math.max(0, this.histories.size - 1);
+    assert(restores <= met, "the client counts only real restores");
+    if (this.world.release === undefined)
+      assert(restores === met, "the client notices each restore");
     for (const { books } of this.desks) checkChannel(channelOf(books));
   }
 

@@ -189,7 +189,7 @@ export class World {
   }
 
   /** @param endsSessions - As a restore from a backup does. */
-  restore(backup: MemoryFileIo, endsSessions: boolean): void {
+  restore(backup: MemoryFileIo, endsSessions: boolean, change?: (io: MemoryFileIo) => void): void {
     const nonce = Uint32Array.of(this.nonces.u32());
     for (const node of this.cluster.nodes) {
       this.stop(node);
@@ -200,6 +200,7 @@ export class World {
         if (error !== null) throw new Error(error);
       });
       io.run();
+      change?.(io);
       node.io = io;
     }
     for (const node of this.cluster.nodes) this.start(node);
