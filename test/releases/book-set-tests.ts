@@ -13,6 +13,7 @@ import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { freePorts } from "../support/processes/cluster.ts";
+import { assertIntact } from "../support/processes/file-damage.ts";
 import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
 import {
   cleanUp,
@@ -82,6 +83,9 @@ export function testBookSets(
       expect.arrayContaining(["record keys", "postings of accounts", "book account keys"]),
     );
   });
+
+  test("the ids, keys and balances of that file pass the integrity check", () =>
+    assertIntact([join(folder, "killed.pacioli")]));
 
   test("a server gives the same answers: killed", async () => {
     await expectAnswers(connect([await serve(copyOf("killed"))]), released.killed);

@@ -21,18 +21,21 @@ export const inspectCommand = defineCommand({
     "  grid        blocks in use, by table\n" +
     "  tables      space used by each table and index\n" +
     "  integrity   verifies all live data; exit code 1 when something is damaged",
-  options: { json: flag("JSON instead of tables") },
+  options: {
+    json: flag("JSON instead of tables"),
+    quick: flag("integrity: do not check the indexes of ids and the balances"),
+  },
   positionals: ["[TOPIC]", "FILE"],
   examples: ["pacioli inspect ledger.pacioli", "pacioli inspect integrity --json ledger.pacioli"],
   async run(values, positionals, terminal) {
     const [topic, file] = topicAndFile(positionals);
+    if (values.quick && topic !== "integrity") {
+      throw new CommandError("--quick applies only to 'pacioli inspect integrity'; leave it out.");
+    }
     const { inspectFile } = await import("../../tools/inspect/inspect.ts");
     const progress = new Progress(terminal);
-    const startMs = performance.now();
-    const { json, text, damaged } = await inspectFile(topic, userPath(file), (done, all) => {
-      if (done % 256 !== 0) return;
-      progress.show("checking", done, all, done / ((performance.now() - startMs) / 1000));
-    });
+    const path = userPath(file);
+    const { json, text, damaged } = await inspectFile(topic, path, progress.step, values.quick);
     progress.clear();
     terminal.out(values.json ? formatJson(json) : text);
     return damaged ? 1 : 0;

@@ -1,13 +1,35 @@
 /** Walks whole tables of books in bounded memory, for checks of a file at rest. It needs no index. */
+import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
 import { cellWords, RecordKind, recordLayout } from "../../protocol/books/format.ts";
-import { allocateWords } from "../../protocol/books/words.ts";
+import { allocateWords, type Words } from "../../protocol/books/words.ts";
 import { type BookAccounts, isAccountKey } from "./book-accounts.ts";
 import type { Disk, Work } from "./disk.ts";
 import { cellsFor } from "./records.ts";
 
 const head = recordLayout.word;
+
+/** Loads the records from the one in `first` on that fit `roomMax` cells, and visits them. Returns the row after them. */
+export function* visitRecords(
+  disk: Disk,
+  { words }: Words,
+  first: number,
+  visit: (at: number, row: number) => void,
+): Work<number> {
+  const end = first + (yield* disk.fetchRun(disk.books.cells, first, roomMax, words));
+  let row = first;
+  while (row < end) {
+    const at = (row - first) * cellWords;
+    const cells = cellsFor(words[at + head.words]!);
+    assert(cells > 0, "a record has a head");
+    if (row + cells > end) break;
+    visit(at, row);
+    row += cells;
+  }
+  assert(row > first, "a record fits the room of a request");
+  return row;
+}
 
 export class ScanTables {
   /** Has the record that is being visited. */
@@ -40,13 +62,10 @@ export class ScanTables {
     const { cells } = disk.books;
     const { words } = this.memory;
     for (let row = cells.firstRow; row < cells.count; ) {
-      const end = row + (yield* disk.fetchRun(cells, row, roomMax, words));
       const records: number[] = [];
-      for (let at = 0; row < end && row + cellsFor(words[at + head.words]!) <= end; ) {
+      row = yield* visitRecords(disk, this.memory, row, (at) => {
         if (words[at + head.kind] === kind) records.push(at);
-        row += cellsFor(words[at + head.words]!);
-        at += cellsFor(words[at + head.words]!) * cellWords;
-      }
+      });
       if (kind === RecordKind.account) {
         const rows = records.map((at) => u64ReadNumber(words, at + head.row));
         disk.store.release();

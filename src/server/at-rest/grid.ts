@@ -66,7 +66,7 @@ export async function openEngine(
   file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
-  overrides: Pick<Partial<StorageOptions>, "pageCache" | "onDamaged"> = {},
+  overrides: Pick<Partial<StorageOptions>, "pageCache" | "cacheBytes" | "onDamaged"> = {},
 ): Promise<StorageEngine | string> {
   const options = await gridOptions(file, layout, superblock);
   return new Promise((resolve) => {

@@ -25,7 +25,7 @@ export class TransferIndexes {
 
   constructor(
     readonly group: IndexGroup,
-    private readonly fetcher: BlockFetcher,
+    readonly fetcher: BlockFetcher,
   ) {
     const { indexes, options } = group;
     this.ids = indexes[IndexId.ids]!;

@@ -1,9 +1,9 @@
 /** Reads a data file at rest for one topic. Changes nothing. */
 import { lossRemedy } from "../../core/data-file-error.ts";
 import { UserError } from "../../core/user-error.ts";
+import { checkDerived } from "../../server/at-rest/derived/check.ts";
 import { FileAtRest, readSuperblock, usable } from "../../server/at-rest/file-at-rest.ts";
 import { checkGrid, readGrid } from "../../server/at-rest/grid.ts";
-import { checkTotals } from "../../server/at-rest/totals.ts";
 import { DataFileLayout } from "../../wal/data-file.ts";
 import {
   inspectJournal,
@@ -34,18 +34,21 @@ interface Inspection extends View {
   readonly damaged: boolean;
 }
 
+type OnProgress = (step: string, done: number, all: number) => void;
+
 /**
- * @param onProgress - Receives the blocks read and their total while the grid is checked.
+ * @param isQuick - `integrity` leaves out ids and balances.
  * @throws {UserError} when there is nothing to be inspected, or a replica runs on it.
  */
 export async function inspectFile(
   topic: InspectTopic,
   path: string,
-  onProgress: (done: number, all: number) => void,
+  onProgress: OnProgress,
+  isQuick = false,
 ): Promise<Inspection> {
   const file = new FileAtRest(path);
   try {
-    return await inspectTopic(topic, path, file, onProgress);
+    return await inspectTopic(topic, path, file, onProgress, isQuick);
   } finally {
     file.close();
   }
@@ -55,7 +58,8 @@ async function inspectTopic(
   topic: InspectTopic,
   path: string,
   file: FileAtRest,
-  onProgress: (done: number, all: number) => void,
+  onProgress: OnProgress,
+  isQuick: boolean,
 ): Promise<Inspection> {
   const summary = readSuperblock(path, file);
   if (topic === "superblock") {
@@ -100,7 +104,7 @@ async function inspectTopic(
     case "summary":
       return summarise(path, file, layout, summary, superblock);
     case "integrity":
-      return checkAll(file, layout, summary, superblock, onProgress);
+      return checkAll(file, layout, summary, superblock, onProgress, isQuick);
   }
 }
 
@@ -128,11 +132,14 @@ async function checkAll(
   layout: DataFileLayout,
   summary: SuperblockSummary,
   superblock: SuperblockContent,
-  onProgress: (done: number, all: number) => void,
+  onProgress: OnProgress,
+  isQuick: boolean,
 ): Promise<Inspection> {
   const journal = inspectJournal(file, layout, superblock);
   const replies = await readReplies(file, layout, superblock, journal);
-  const grid = await checkGrid(file, layout, superblock, onProgress);
+  const grid = await checkGrid(file, layout, superblock, (done, all) =>
+    onProgress("checking", done, all),
+  );
   const blocks = grid.damaged.map((block) => blockDamage(layout, block));
   // During a state sync, the other replicas supply both unfetched and corrupt blocks.
   const missing = isSyncing(superblock) ? blocks : [];
@@ -140,7 +147,10 @@ async function checkAll(
   if (missing.length === 0) damaged.push(...blocks);
   const fatal = journal.fatal ?? replies.fatal;
   const isReadable = blocks.length + grid.problems.length === 0 && !isSyncing(superblock);
-  const totals = isReadable ? await checkTotals(file, layout, superblock) : null;
-  const view = integrityView(superblock, fatal, grid, damaged, missing, totals, journal.doubt);
+  const parts = isQuick ? (["totals"] as const) : (["ids", "balances", "totals"] as const);
+  const derived = isReadable
+    ? await checkDerived({ file, layout, superblock }, parts, onProgress)
+    : null;
+  const view = integrityView(superblock, fatal, grid, damaged, missing, derived, journal.doubt);
   return { ...view, damaged: !view.intact };
 }

@@ -11,8 +11,9 @@ import {
 import { memberText } from "../../formats/terminal/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { releaseText } from "../../protocol/release.ts";
+import type { DerivedReport } from "../../server/at-rest/derived/check.ts";
+import type { SumsAndTotals } from "../../server/at-rest/derived/totals.ts";
 import type { GridContent } from "../../server/at-rest/grid.ts";
-import type { SumsAndTotals } from "../../server/at-rest/totals.ts";
 import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
@@ -405,10 +406,11 @@ export function integrityView(
   grid: IntegrityReport,
   damaged: readonly Damage[],
   missing: readonly Damage[],
-  totals: SumsAndTotals | string | null = null,
+  derived: DerivedReport | string | null = null,
   doubt: string | null = null,
 ): View & { readonly intact: boolean } {
-  const problems = isSyncing(superblock) ? [] : [...grid.problems, ...totalsProblems(totals)];
+  const problems = isSyncing(superblock) ? [] : [...grid.problems, ...derivedProblems(derived)];
+  const report = typeof derived === "string" ? null : derived;
   const places = damaged.length + problems.length;
   const intact = places === 0 && fatal === null;
   // A start reads the superblock first.
@@ -422,7 +424,7 @@ export function integrityView(
       "grid",
       `${formatCount(grid.blocksRead)} blocks of rows and pages read, ${formatCount(grid.blocksInUse)} in use`,
     ],
-    ...totalsFacts(totals),
+    ...(report === null ? [] : derivedFacts(report)),
     ...problems.map((problem): [string, string] => [
       unread ? "not read" : "contradiction",
       problem,
@@ -438,6 +440,8 @@ export function integrityView(
       checkpointOp: grid.checkpointOp,
       blocksRead: grid.blocksRead,
       blocksInUse: grid.blocksInUse,
+      idsChecked: report?.ids?.ids ?? null,
+      balancesChecked: report?.balances?.accounts ?? null,
       damaged,
       missing,
       problems,
@@ -449,8 +453,21 @@ export function integrityView(
   };
 }
 
-function totalsFacts(totals: SumsAndTotals | string | null): [string, string][] {
-  if (totals === null || typeof totals === "string") return [];
+function derivedFacts({ ids, balances, totals }: DerivedReport): [string, string][] {
+  const skipped = "not checked; leave out --quick";
+  const compared = (accounts: number, transfers: number): string =>
+    `${formatCount(accounts)} accounts compared with their ${formatCount(transfers)} transfers`;
+  return [
+    [
+      "ids",
+      ids === null ? skipped : `${formatCount(ids.ids)} ids and keys compared with their indexes`,
+    ],
+    ["balances", balances === null ? skipped : compared(balances.accounts, balances.transfers)],
+    ...(totals === null ? [] : totalsFacts(totals)),
+  ];
+}
+
+function totalsFacts(totals: SumsAndTotals): [string, string][] {
   const { complete, groups, accounts, shared } = totals;
   const compared = `${formatCount(groups)} groups compared with their ${formatCount(accounts)} accounts`;
   const facts: [string, string][] = [
@@ -461,9 +478,17 @@ function totalsFacts(totals: SumsAndTotals | string | null): [string, string][] 
   return facts;
 }
 
-function totalsProblems(totals: SumsAndTotals | string | null): string[] {
-  if (totals === null || typeof totals === "string") return totals === null ? [] : [totals];
-  const bug = "this is a bug; keep a copy of the data file.";
+const bug = "this is a bug; keep a copy of the data file.";
+
+function derivedProblems(derived: DerivedReport | string | null): string[] {
+  if (derived === null || typeof derived === "string") return derived === null ? [] : [derived];
+  const { ids, balances, totals } = derived;
+  const faults = [...(ids?.faults ?? []), ...(balances?.faults ?? [])];
+  const sentences = faults.map((fault) => `${fault}: ${bug}`);
+  return totals === null ? sentences : [...sentences, ...totalsProblems(totals)];
+}
+
+function totalsProblems(totals: SumsAndTotals): string[] {
   const ofGroups = totals.wrong.map(
     ({ book, currency, prefix }) =>
       `the totals of ${JSON.stringify(prefix)} (book ${book}, currency ${currency + 1}) differ from its accounts: ${bug}`,

@@ -7,6 +7,8 @@
  */
 import type { OnProgress } from "../../backup/plan.ts";
 import { blockSize } from "../../core/limits.ts";
+import { UserError } from "../../core/user-error.ts";
+import { checkDerived } from "../../server/at-rest/derived/check.ts";
 import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
 import { checkGrid, readSessions } from "../../server/at-rest/grid.ts";
 import { isCopyOf } from "../../server/at-rest/read-back.ts";
@@ -34,6 +36,28 @@ export function restoredCheck(source: StoppedFile | null, onProgress: OnProgress
       (await gridDamage(draft, source, onProgress)) ??
       (source && (await replyDamage(draft, source))),
   );
+}
+
+/**
+ * For the files of a resize that changes the format, and so builds all filters of ids again. A wrong filter has a valid
+ * checksum. The other files are copies of the first, so its ids stand for theirs.
+ * @throws {UserError}
+ */
+export function reformattedCheck(onProgress: OnProgress): DraftCheck {
+  const checkBytes = restoredCheck(null, onProgress);
+  let idsAreChecked = false;
+  const checkIds = withSuperblock(async (draft) => {
+    idsAreChecked = true;
+    const report = await checkDerived(draft, ["ids"], onProgress);
+    if (typeof report === "string") return report.replace(/\.$/, "");
+    const fault = report?.ids?.faults[0];
+    if (fault === undefined) return null;
+    throw new UserError(
+      `the new files could book a retry twice, because ${fault}; keep using the old files, which are unchanged, and ` +
+        "report this bug.",
+    );
+  });
+  return async (file) => (await checkBytes(file)) ?? (idsAreChecked ? null : checkIds(file));
 }
 
 /** For a copy that differs from its source only in the superblock. */

@@ -59,7 +59,7 @@ import {
 } from "../../server/draft-file.ts";
 import { DataFileLayout, type FormatOptions } from "../../wal/data-file.ts";
 import { superblockLayout } from "../../wal/superblock-layout.ts";
-import { copiedCheck, type DraftCheck, restoredCheck } from "./check-draft.ts";
+import { copiedCheck, type DraftCheck, reformattedCheck, restoredCheck } from "./check-draft.ts";
 import type { FileSource } from "./file-source.ts";
 import { joinDraft, needsReplay } from "./join-draft.ts";
 import type { Prepare } from "./reach.ts";
@@ -88,7 +88,8 @@ export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<Las
   const { paths, replica, replicaCount, format, onProgress } = targets;
   const base = baseFileOf(plan);
   const sizeBytes = base.sizeBytes + addedBytes(base.layout.options, format);
-  return new NewFiles(targets, restoredCheck(null, onProgress)).create(sizeBytes, async (files) => {
+  const check = format ? reformattedCheck(onProgress) : restoredCheck(null, onProgress);
+  return new NewFiles(targets, check).create(sizeBytes, async (files) => {
     const path = files.name(paths[0]!);
     const rows = await rebuild({
       plan,
@@ -124,8 +125,7 @@ export function restoreFromFile(
   };
   const isLong = replicaCount > 1 && needsReplay(log.length, source.content.format.slotCount);
   const joins = isLong || !source.hasAlone(log);
-  // In another format, no place is a copy of the source.
-  const check = restoredCheck(format === undefined ? source.file : null, onProgress);
+  const check = format ? reformattedCheck(onProgress) : restoredCheck(source.file, onProgress);
   const sizeBytes = source.file.sizeBytes + addedBytes(source.content.format, format);
   return new NewFiles(targets, check).create(sizeBytes, async (files) => {
     if (!joins && !resizes) {
