@@ -14,7 +14,8 @@ test.each([
   ["--machines --books", "--books does not apply to --machines"],
   ["--machines --replicas=1", "--machines needs a cluster; give --replicas=2 or more."],
   ["--record", "--record applies to canaries; give --canaries as well."],
-  ["--canaries --ci", "--ci chooses seeds to record; give --record as well."],
+  ["--ci", "--ci applies to canaries; give --canaries as well."],
+  ["--canaries --ci --replicas=5", "--replicas does not apply to --ci"],
   ["--canaries --record --replicas=5", "--replicas does not apply to --record"],
   ["--canaries --record --ci --canary=forget-view", "--canary does not apply to --ci"],
 ])("%s is refused", async (options, reason) => {

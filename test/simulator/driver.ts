@@ -72,7 +72,7 @@ export interface DriverOptions {
   readonly canaries: boolean;
   /** With `canaries`: renews the table of seeds, for all its goals or for `canary`. */
   readonly record?: boolean;
-  /** With `record`: only the seeds that CI checks. */
+  /** With `canaries`: only the goals of CI. Without `record`, each gets as many seeds as CI gives it. */
   readonly ci?: boolean;
   /** Of all replicas; undefined lets seeds draw. */
   readonly checksum: ChecksumImplementation | undefined;
@@ -428,8 +428,9 @@ class Driver {
           likelySeed: recorded.get(name),
           onStale(why) {
             progress.clear();
-            if (options.record) terminal.error(`${name}: ${why}\n`);
+            if (options.record || options.ci) terminal.error(`${name}: ${why}\n`);
           },
+          endsIfStale: options.ci && !options.record,
         });
         progress.clear();
         done += 1;

@@ -4,7 +4,7 @@ import { type Finding, find, type Goal, searchSeedsMax } from "../simulator/seed
 import { goals, goalsInCi, readSeeds } from "../simulator/seeds/table.ts";
 import { isNightly } from "./sweeps.ts";
 
-/** Runs the seed. If it is stale, CI fails at once; nightly and release runs warn, and search for another. */
+/** Runs the seed, and up to nine others. If all miss, CI fails; nightly and release runs warn, and search on. */
 export function runRecordedSeed(name: string): Promise<Finding> {
   const goal = goals.find((each) => each.name === name);
   if (goal === undefined) throw new Error(`there is no canary or situation '${name}'`);

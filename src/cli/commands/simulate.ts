@@ -98,7 +98,7 @@ const options = {
   }),
   canaries: flag("Check that every deliberate bug, or the one given by --canary, is found"),
   record: flag("With --canaries: replace the stale seeds in the table that the tests use"),
-  ci: flag("With --record: only the seeds that CI checks"),
+  ci: flag("With --canaries: only the seeds that CI checks"),
   twice: flag("Run every seed twice and compare the digests"),
   jobs: integer({
     help: "Processes that share the seeds",
@@ -304,14 +304,14 @@ function checkRecording(
   { canaries, record, ci }: Readonly<Record<"canaries" | "record" | "ci", boolean>>,
   given: ReadonlySet<string>,
 ): void {
-  if (ci && !record) throw new CommandError("--ci chooses seeds to record; give --record as well.");
-  if (!record) return;
-  if (!canaries) throw new CommandError("--record applies to canaries; give --canaries as well.");
+  if (!record && !ci) return;
+  const mode = record ? "--record" : "--ci";
+  if (!canaries) throw new CommandError(`${mode} applies to canaries; give --canaries as well.`);
   const unfit = Object.keys(options).find(
     (name) => given.has(name) && !forRecording.includes(name),
   );
   if (unfit !== undefined) {
-    throw new CommandError(`--${unfit} does not apply to --record; leave one of them out.`);
+    throw new CommandError(`--${unfit} does not apply to ${mode}; leave one of them out.`);
   }
   if (ci && given.has("canary")) {
     throw new CommandError("--canary does not apply to --ci; leave one of them out.");

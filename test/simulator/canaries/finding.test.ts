@@ -139,12 +139,16 @@ test("a canary whose patch is broken is not found", async () => {
 });
 
 test.each([
-  ["another checker objects", "lost", "it fails for another reason: lost"],
-  ["its seed fails anyway", "stale read", "it fails without the canary too: stale read"],
-])("a canary is not found if %s", async (_, message, text) => {
+  ["another checker objects", "lost", { text: "it fails for another reason: lost" }],
+  [
+    "its seed fails anyway",
+    "stale read",
+    { text: "it fails without the canary too: stale read", isRealBug: true },
+  ],
+])("a canary is not found if %s", async (_, message, attempt) => {
   const run = async () => ({ failure: { name: "SimulationFailure", message } }) as SeedReport;
   const goal = canaryGoal({ ...canaries[0]!, objection: /stale read/ });
-  expect(await goal.attempt(1n, { run, close() {} })).toEqual({ found: false, text });
+  expect(await goal.attempt(1n, { run, close() {} })).toEqual({ found: false, ...attempt });
 });
 
 test.each([

@@ -27,9 +27,9 @@ export function canaryGoal(canary: Omit<Canary, "install">, given: SwarmOverride
         return { found: false, text: `it fails for another reason: ${failure.message}` };
       }
       const control = await job.run(seed, { overrides, canary: undefined, twice: false });
-      return control.failure === null
-        ? { found: true, text: failure.message }
-        : { found: false, text: `it fails without the canary too: ${control.failure.message}` };
+      if (control.failure === null) return { found: true, text: failure.message };
+      const text = `it fails without the canary too: ${control.failure.message}`;
+      return { found: false, text, isRealBug: true };
     },
   };
 }

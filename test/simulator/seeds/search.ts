@@ -3,6 +3,8 @@ import type { Job } from "../jobs.ts";
 
 /** Every goal must be found within this many seeds. */
 export const searchSeedsMax = 200;
+/** Most changes only move a goal to another seed. So a recorded seed is stale only if so many miss it, itself included. */
+export const seedsBeforeStale = 10;
 
 export interface Goal {
   /** Its key in the table of seeds. */
@@ -15,6 +17,8 @@ export interface Attempt {
   readonly found: boolean;
   /** What the seed has shown, or why it does not serve. */
   readonly text: string;
+  /** The seed fails without a planted bug, which no other seed may hide. */
+  readonly isRealBug?: boolean;
 }
 
 export function reachesAll<Step>(
@@ -38,8 +42,10 @@ export interface Search {
   readonly seeds?: number;
   /** Tried before the others, if it is one of them. */
   readonly likelySeed?: bigint | undefined;
-  /** Called if the likely seed does not serve, before any other seed runs. */
+  /** Called after `seedsBeforeStale` misses, and at once for a real bug. */
   onStale?(why: string): void;
+  /** The search ends there. */
+  readonly endsIfStale?: boolean | undefined;
 }
 
 /** @returns Null if none of the seeds finds the goal. */
@@ -48,10 +54,16 @@ export async function find(job: Job, goal: Goal, search: Search): Promise<Findin
   const seeds = Array.from({ length: search.seeds ?? searchSeedsMax }, (_, index) =>
     BigInt.asUintN(64, firstSeed + BigInt(index)),
   );
+  const misses: string[] = [];
   for (const seed of new Set([...seeds.filter((each) => each === likelySeed), ...seeds])) {
-    const { found, text } = await goal.attempt(seed, job);
+    const { found, text, isRealBug } = await goal.attempt(seed, job);
     if (found) return { seed, position: seeds.indexOf(seed) + 1, text };
-    if (seed === likelySeed) search.onStale?.(`seed ${seed} is stale: ${text}`);
+    misses.push(`seed ${seed}: ${text}`);
+    if (!isRealBug && misses.length !== seedsBeforeStale) continue;
+    search.onStale?.(
+      isRealBug ? misses.at(-1)! : `${misses.length} seeds miss it, first ${misses[0]}`,
+    );
+    if (search.endsIfStale) break;
   }
   return null;
 }
