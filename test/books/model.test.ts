@@ -1,13 +1,6 @@
 /** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
 import { expect, test } from "vitest";
-import {
-  type Books,
-  type List,
-  openBooks,
-  type Report,
-  type ReportKind,
-} from "../../src/books/index.ts";
-import { type SendRequest, withSender } from "../../src/client/raw-requests.ts";
+import type { Books, List, Report, ReportKind } from "../../src/books/index.ts";
 import { idAt, sharedSituations, situations } from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
@@ -24,21 +17,8 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TransferFlag } from "../reference/records.ts";
 import { firstInCi, nightlyTest, releaseTest, sweep } from "../support/sweeps.ts";
+import { libraryOn } from "./library.ts";
 import { Rig } from "./rig.ts";
-
-function memoryOf(bytes: Uint8Array) {
-  return { bytes, words: new Uint32Array(bytes.buffer), wide: new BigUint64Array(bytes.buffer) };
-}
-
-function libraryOn(rig: Rig): Promise<Books> {
-  const send: SendRequest = async ({ operation, events, write, read }) => {
-    const body = new Uint8Array(128 * events);
-    write(memoryOf(body), 0);
-    const reply = rig.read(operation, body);
-    return read(memoryOf(reply), 0, reply.length / 128);
-  };
-  return openBooks(withSender(send, {}));
-}
 
 function createAccounts(rig: Rig, ...ids: bigint[]): void {
   const events = ids.map((id) => accountCodec.encode(makeAccount(id)));

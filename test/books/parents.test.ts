@@ -24,9 +24,7 @@ afterEach(() => vi.restoreAllMocks());
 
 function open(level: number) {
   const rig = new Rig(1, { level, twin: true, cutRows: 1000 });
-  const twin = rig["twins"][0]!;
-  twin.kernels = null;
-  Object.assign(twin.machine["bookOptions"], { kernels: null });
+  rig.dropKernelOfTwin();
   rig.send(change, chartItem(2));
   const spies = [
     vi.spyOn(BranchAccounts.prototype, "load"),

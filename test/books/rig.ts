@@ -82,6 +82,14 @@ export class Rig {
     });
   }
 
+  /** Before its first request to books. */
+  dropKernelOfTwin(): void {
+    for (const twin of this.twins) {
+      twin.kernels = null;
+      Object.assign(twin.machine["bookOptions"], { kernels: null });
+    }
+  }
+
   raise(level: number): void {
     for (const harness of [this.harness, ...this.twins]) harness.raise(level);
     this.model.level = level;
