@@ -139,6 +139,20 @@ export async function openWallets(books: Books, orders: Orders, callers: number)
   await repeat(callers, () => orders.funded < orders.wallets, deposit);
 }
 
+/** Makes so many calls, each with its number. */
+export function callInTurn(
+  calls: number,
+  callers: number,
+  work: (call: number) => Promise<unknown>,
+): Promise<void> {
+  let next = 0;
+  return repeat(
+    callers,
+    () => next < calls,
+    () => work(next++),
+  );
+}
+
 export async function repeat(
   callers: number,
   goesOn: () => boolean,

@@ -23,7 +23,7 @@ export interface Figures extends Readonly<Record<Column, number | null>> {
   readonly phase: Phase;
 }
 
-const textOf = (value: number): string =>
+export const textOf = (value: number): string =>
   Number.isFinite(value) ? value.toLocaleString("en-US", { maximumSignificantDigits: 3 }) : "";
 
 export function tableOf(ours: readonly Figures[], theirs?: readonly Figures[]): string {

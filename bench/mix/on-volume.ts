@@ -2,7 +2,7 @@
  * Preloaded into a replica of any build with the portable backend: its file behaves like a `Volume`. **Nothing is
  * durable**, because flushes are left out, so that the real disk adds no time.
  *
- * A connection to the port in VOLUME_PORT sends new limits as JSON, and gets the count of writes.
+ * A connection to the port in VOLUME_PORT sends new limits as JSON, and gets the `VolumeCounts`.
  */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -14,6 +14,15 @@ type Call = (...args: unknown[]) => void;
 
 const volume = new Volume();
 
+/** The scrubber reads by the clock, whatever the calls are. */
+function isForCall(): boolean {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 30;
+  const { stack } = new Error();
+  Error.stackTraceLimit = stackTraceLimit;
+  return !/at \w*Scrub/.test(stack!);
+}
+
 function timed(kind: "read" | "write"): Call {
   const real = fs[kind] as Call;
   const call: Call = (...args) => {
@@ -22,10 +31,16 @@ function timed(kind: "read" | "write"): Call {
     if (typeof position !== "number" || Number(fd) <= 2) return real(...args);
     const done = args.pop() as Call;
     const endMs = volume.endMs(kind, Number(bytes), performance.now());
+    const isCounted = kind === "read" && volume.limits.readMs !== undefined && isForCall();
+    const onEnd = isCounted ? volume.countRead(Number(bytes)) : undefined;
+    const end: Call = (...result) => {
+      onEnd?.();
+      done(...result);
+    };
     real(...args, (...result: unknown[]) => {
       const leftMs = Math.round(endMs - performance.now());
-      if (leftMs > 0) setTimeout(done, leftMs, ...result);
-      else done(...result);
+      if (leftMs > 0) setTimeout(end, leftMs, ...result);
+      else end(...result);
     });
   };
   // `promisify` finds the names of the results among these.
@@ -39,7 +54,7 @@ if (isMainThread) {
   createServer((socket) =>
     socket.once("data", (text) => {
       volume.limits = JSON.parse(`${text}`);
-      socket.end(`${volume.writes}`);
+      socket.end(JSON.stringify(volume));
     }),
   )
     .listen(Number(process.env["VOLUME_PORT"]), "127.0.0.1")

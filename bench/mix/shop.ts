@@ -7,20 +7,21 @@
 import { ok, strictEqual } from "node:assert";
 import type { Books, NewEntry } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { dayOf, repeat, uuidOf } from "../books/orders.ts";
+import { callInTurn, dayOf, uuidOf } from "../books/orders.ts";
 
 export const random = new Prng(42);
 export const uuid = (): string => uuidOf(random);
 export const times = <T>(length: number, make: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => make(index));
 
-const euros = (cents: number): string =>
+export const euros = (cents: number): string =>
   `${Math.floor(cents / 100)}.${String(cents % 100).padStart(2, "0")} EUR`;
 const newWallet = (): string => `customers:${uuid()}:wallet`;
-const depositCents = 1e9;
+export const depositCents = 1e9;
+export const feeCents = 75;
 const costs = times(2000, (number) => `costs:c${1000 + number}`);
 
-interface Wallet {
+export interface Wallet {
   readonly name: string;
   cents: number;
 }
@@ -34,20 +35,14 @@ export async function post(books: Books, entry: NewEntry): Promise<void> {
   ok(state === "posted" && !replayed && balances.length === 4);
 }
 
-function forEach<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  return repeat(
-    1000,
-    () => next < items.length,
-    () => work(items[next++]!),
-  );
-}
+const forEach = <T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> =>
+  callInTurn(items.length, 1000, (index) => work(items[index]!));
 
 export class Shop {
-  private readonly wallets: Wallet[];
+  protected readonly wallets: Wallet[];
   private readonly sellers: string[];
-  private bankCents = 0;
-  private feeCents = 0;
+  protected bankCents = 0;
+  protected feeCents = 0;
   private serial = 0;
 
   constructor(wallets: number) {
@@ -57,6 +52,11 @@ export class Shop {
 
   /** Defines the chart, and funds the wallets. */
   async create(books: Books): Promise<void> {
+    await this.define(books);
+    await forEach(this.wallets, ({ name }) => this.signUp(books, name));
+  }
+
+  protected async define(books: Books): Promise<void> {
     await books.define({
       zone: "UTC",
       currencies: { EUR: 2 },
@@ -68,7 +68,6 @@ export class Shop {
         "income:fees": { type: "income" },
       },
     });
-    await forEach(this.wallets, ({ name }) => this.signUp(books, name));
   }
 
   /** Adds the accounts of bills, each with a rule of its own. */
@@ -98,8 +97,8 @@ export class Shop {
   purchase(wallet = this.anyWallet()): NewEntry {
     const debit = wallet.name;
     const netCents = 200 + random.below(8000);
-    wallet.cents -= netCents + 75 + 210;
-    this.feeCents += 75;
+    wallet.cents -= netCents + feeCents + 210;
+    this.feeCents += feeCents;
     return this.described([
       { debit, credit: this.sellers[random.below(this.sellers.length)]!, amount: euros(netCents) },
       { debit, credit: "income:fees", amount: "0.75 EUR" },

@@ -18,7 +18,7 @@ import { commandOf, Launcher, type StartOptions } from "../cluster/launcher.ts";
 import { Connection } from "../gateway/load.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
 import { random, Shop, times } from "./shop.ts";
-import type { VolumeLimits } from "./volume.ts";
+import type { VolumeCounts, VolumeLimits } from "./volume.ts";
 
 export interface OpenShop {
   readonly shop: Shop;
@@ -27,6 +27,8 @@ export interface OpenShop {
 }
 
 interface Equipment {
+  /** Instead of three. */
+  readonly replicas?: number;
   /** The replicas use simulated volumes instead of the disk. */
   volumes?: VolumeLimits | undefined;
   /** The replicas reach each other through `network`. */
@@ -61,7 +63,7 @@ export class Site {
   }
 
   async format(): Promise<void> {
-    this.replicas = await Launcher.format(commandOf(this.build), 3);
+    this.replicas = await Launcher.format(commandOf(this.build), this.equipment.replicas ?? 3);
     this.ports = [...this.replicas.ports];
     this.volumePorts = await freePorts(this.ports.length + 1);
     this.httpPort = this.volumePorts.pop()!;
@@ -89,20 +91,22 @@ export class Site {
     };
   }
 
-  /** Returns the mean of the replicas' writes since their start. */
-  async limitVolumes(limits: VolumeLimits): Promise<number> {
+  /** Returns what each replica's volume has counted since its start. */
+  limitVolumes(limits: VolumeLimits): Promise<VolumeCounts[]> {
     this.equipment.volumes = limits;
-    const counts = this.volumePorts.map(async (port) => {
+    const counts = this.volumePorts.map(async (port): Promise<VolumeCounts> => {
       const socket = connect(port, "127.0.0.1").end(JSON.stringify(limits));
-      return Number(`${await once(socket, "data")}`);
+      return JSON.parse(`${await once(socket, "data")}`);
     });
-    return (await Promise.all(counts)).reduce((sum, count) => sum + count) / counts.length;
+    return Promise.all(counts);
   }
 
-  /** The same mean, or NaN on a real disk. */
+  /** The mean of the replicas' writes since their start, or NaN on a real disk. */
   async writes(): Promise<number> {
     const { volumes } = this.equipment;
-    return volumes === undefined ? Number.NaN : await this.limitVolumes(volumes);
+    if (volumes === undefined) return Number.NaN;
+    const counts = await this.limitVolumes(volumes);
+    return counts.reduce((sum, { writes }) => sum + writes, 0) / counts.length;
   }
 
   async restart(): Promise<void> {

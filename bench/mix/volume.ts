@@ -3,6 +3,18 @@ export interface VolumeLimits {
   readonly writeMs: number;
   /** Reads and writes a second; 0 for no limit. */
   readonly iops: number;
+  /** Only with this do reads take time of their own, and get counted. */
+  readonly readMs?: number;
+  readonly bytesPerSecond?: number;
+}
+
+export interface VolumeCounts {
+  /** In I/Os. */
+  readonly writes: number;
+  readonly reads: number;
+  readonly readBytes: number;
+  /** The longest chain of reads in which each began after the one before had ended. */
+  readonly waits: number;
 }
 
 /** A larger transfer counts as several I/Os. */
@@ -14,15 +26,30 @@ export class Volume {
   limits: VolumeLimits = { writeMs: 0, iops: 0 };
   /** In I/Os. */
   writes = 0;
+  reads = 0;
+  readBytes = 0;
+  waits = 0;
   private usedUntilMs = 0;
 
   /** Returns when a transfer that begins now ends. */
   endMs(kind: "read" | "write", bytes: number, nowMs: number): number {
-    const { writeMs, iops } = this.limits;
+    const { writeMs, iops, readMs = 0, bytesPerSecond = Number.POSITIVE_INFINITY } = this.limits;
     const count = Math.ceil(bytes / ioBytesMax);
     if (kind === "write") this.writes += count;
-    if (iops > 0)
-      this.usedUntilMs = Math.max(this.usedUntilMs, nowMs - savedMs) + (1000 * count) / iops;
-    return Math.max(nowMs, this.usedUntilMs) + (kind === "write" ? writeMs : 0);
+    if (iops > 0) {
+      const usedMs = Math.max((1000 * count) / iops, (1000 * bytes) / bytesPerSecond);
+      this.usedUntilMs = Math.max(this.usedUntilMs, nowMs - savedMs) + usedMs;
+    }
+    return Math.max(nowMs, this.usedUntilMs) + (kind === "write" ? writeMs : readMs);
+  }
+
+  /** Counts a read that begins now. Call the result when it ends. */
+  countRead(bytes: number): () => void {
+    const wait = this.waits + 1;
+    this.reads += 1;
+    this.readBytes += bytes;
+    return () => {
+      this.waits = Math.max(this.waits, wait);
+    };
   }
 }
