@@ -23,6 +23,7 @@ import {
   mergeInputsMax,
   type RunKernels,
 } from "../../native/sorted-runs/run-kernels.ts";
+import { KeySpans } from "./key-spans.ts";
 import { type EntryWords, entryWordsLong, entryWordsShort } from "./options.ts";
 import { addToSpan, spanRows } from "./row-masks.ts";
 
@@ -85,6 +86,8 @@ export class EntryBuffer {
   private asked = 0;
   /** The same for `sortedWords`, by unsorted segment. */
   private readonly walked = new Map<Segment, { asked: number; copy: Uint32Array | null }>();
+  /** For `tailSpan`. Most indexes never need them. */
+  private keySpans: KeySpans | null = null;
   /** The youngest row. */
   private lastRow = 0;
   /** For `appendMasks`: the row at which the youngest span ends, and the span's first entry in the tail. */
@@ -293,8 +296,14 @@ export class EntryBuffer {
     return this.tailCopy;
   }
 
+  /** Narrows down where the tail may have the key of the entry `sought`. The result is valid until the next call. */
+  tailSpan(sought: Uint32Array): { readonly first: number; readonly end: number } {
+    this.keySpans ??= new KeySpans(this.segmentEntries, this.entryWords);
+    return this.keySpans.find(this.tailWords, this.tailCount, sought);
+  }
+
   /**
-   * The same for a segment, valid as long as it is. Tasks advance only with ops, so after the last write a segment can
+   * As `sortedTail` for a segment, valid as long as it is. Tasks advance only with ops, so after the last write a segment can
    * stay unsorted for any number of reads.
    */
   sortedWords(segment: Segment): Uint32Array | null {
@@ -334,6 +343,7 @@ export class EntryBuffer {
     this.segments.push({ words: tailWords, count: tailCount, size: 0, sorted: false });
     this.tailWords = noWords;
     this.tailCount = 0;
+    this.keySpans?.clear();
   }
 
   /** Sorts the unsorted segments, and merges while four adjacent segments have the same class. */
@@ -474,6 +484,7 @@ export class EntryBuffer {
     this.segments.length = 0;
     this.inputs.length = 0;
     this.tailCount = 0;
+    this.keySpans?.clear();
     this.askedCount = 0;
     this.count = 0;
     this.lastRow = 0;
