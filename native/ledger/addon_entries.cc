@@ -81,12 +81,13 @@ napi_value call_book_entries(napi_env env, napi_callback_info info) {
   const size_t first = reader.number(books::items_max - 1);
   const size_t end = reader.number(books::items_max);
   const bool prepared = reader.number(1) == 1;
-  RunRows book_accounts(reader), plain_accounts(reader);
+  Rows<uint32_t, record_words, books::run_accounts_max + books::run_sums_max> book_accounts(reader);
+  RunRows plain_accounts(reader);
   if (!reader.ok || work == nullptr) return refuse(env);
   books::Run run;
   books::find_run(*work, first, end, &run);
   const auto all = [](size_t) { return true; };
-  book_accounts.note(run.book_rows, run.account_count, all);
+  book_accounts.note(run.book_rows, run.account_count + run.sum_count, all);
   plain_accounts.note(run.plain_rows, run.account_count, all);
   if (!book_accounts.fetch(env) || !plain_accounts.fetch(env)) return refuse(env);
   if (!book_accounts.resolve(env) || !plain_accounts.resolve(env)) return refuse(env);

@@ -25,7 +25,11 @@
   X(account_last_day, 24) X(account_freezes, 25) X(account_frozen_bytes, 26) X(flag_frozen, 4)                       \
   X(posting_day, 0) X(posting_flags, 1) X(posting_account, 2) X(posting_entry, 4) X(posting_time, 6)                 \
   X(posting_previous, 8) X(posting_tree, 10) X(posting_debit, 12) X(posting_credit, 16) X(posting_held, 20)          \
-  X(posting_debits, 24) X(posting_credits, 28) X(flag_posts, 1) X(flag_opens_day, 2)
+  X(posting_debits, 24) X(posting_credits, 28) X(flag_posts, 1) X(flag_opens_day, 2)                               \
+  X(list_entries_max, 250) X(list_bits, 0xffff'0000) X(kind_settings, 5) X(kind_account, 6) X(list_names, 3)         \
+  X(chain_followers, 1) X(shared_depths, 4) X(account_sums, 27) X(sum_version, 4) X(sum_net, 6)                      \
+  X(sum_debits_held, 11) X(sum_credits_held, 16) X(sum_min, 21) X(sum_max, 25) X(sum_flags, 29) X(sum_currency, 30)  \
+  X(sum_chart_version, 31) X(flag_by_debit, 4)
 
 namespace pacioli::books {
 

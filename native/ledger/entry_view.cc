@@ -155,7 +155,8 @@ template <bool thorough>
 bool read_content(WordReader<thorough>& reader, EntryView* entry) {
   entry->content = reader.rest();
   entry->flags = reader.word();
-  const uint32_t kind = entry->flags & ~(flag_copied | flag_extended);
+  entry->list_mark = entry->flags & list_bits;
+  const uint32_t kind = entry->flags & ~(flag_copied | flag_extended | list_bits);
   const bool settles = (kind & ~flag_has_lines) == flag_settles;
   if (!settles && (kind & ~flag_hold) != flag_has_lines) return false;
   entry->date = reader.word((1 << day_bits) - 1);

@@ -65,6 +65,8 @@ struct EntryView {
   // With its length. Empty if the request's poster applies.
   std::span<const uint32_t> poster;
   uint32_t flags;
+  // The bits of `flags` that give its place in a list, or 0.
+  uint32_t list_mark;
   uint32_t date;
   uint32_t seconds;
   Text key;

@@ -11,17 +11,25 @@ function fieldOf(addon, work, name, Type = Uint32Array) {
 }
 
 /**
- * Two entries that move 5 from "a" to "b:c", and the capture of a hold that does the same. Returns the arguments of
- * each call as they are after the calls before it.
+ * A list of two entries that move 5 from "a" to "b:c", and the capture of a hold that does the same. The first entry
+ * opens its "b:c", and its "a" has a sum. Returns the arguments of each call as they are after the calls before it.
  */
 function sample(addon, work) {
   const entry = (key) => [1, 0, 0, 1, key, 0, 0, 0, 1, 1, 0x74, 2, 0, 1, 0x61, 0, 3, 0x63_3a62];
   const item = (key) => [1, 25, ...entry(key), 1, 1 << 16, 5, 0, 0, 0, 0];
   const capture = [1, 13, 4, 0, 0, 1, 0x63, 0, 1, 0x68, 0, 0, 0, 0, 0];
-  const words = Uint32Array.of(0, ...item(0x61), ...item(0x62), ...capture);
+  const listed = (key, position) => item(key).with(2, (2 << 24) | (position << 16) | 1);
+  const words = Uint32Array.of(0, ...listed(0x61, 0), ...listed(0x62, 1), ...capture);
   const hold = Uint32Array.of(1, 42, ...Array(13).fill(0), 25, 3, ...item(0x68).slice(3));
   const field = (name, Type) => fieldOf(addon, work, name, Type);
-  for (const [name, value] of Object.entries({ items, currencies: 1, today: 9, room: 99 }))
+  for (const [name, value] of Object.entries({
+    items,
+    currencies: 1,
+    today: 9,
+    room: 99,
+    marks: 1,
+    shares: 1,
+  }))
     field(name).fill(value);
   field("key_rows", Float64Array).fill(-1, 0, items);
   field("hold_items")[0] = 2;
@@ -40,8 +48,12 @@ function sample(addon, work) {
   plain[0][4] = 5;
   plain[1][12] = 5;
   for (const name of ["account_rows", "plain_rows"])
-    field(name, Float64Array).set([0, 1, 0, 1, 0, 1]);
-  const pages = () => [Uint8Array.of(4), 1, 4, 0];
+    field(name, Float64Array).set([0, -1, 0, 1, 0, 1]);
+  field("forms").set(book[1]);
+  book.push(new Uint32Array(32));
+  book[2].set(book[1].subarray(12, 20), 21);
+  field("sum_rows", Float64Array).fill(-1, 0, 24)[0] = 2;
+  const pages = () => [Uint8Array.of(4), 2, 4, 0];
   return {
     planEntries: plan,
     planSettlements: settle,
@@ -59,6 +71,8 @@ export function entryKernel(addon) {
   const good = fresh();
   assert.equal(addon.bookEntries(...good.bookEntries), items);
   assert.equal(good.bookEntries[7][0][8], 5 * items);
+  assert.equal(good.bookEntries[4][2][6], 5);
+  assert.equal(fieldOf(addon, work, "new_plain")[16], 5);
   assert.equal(addon.findBookAccounts(...good.findBookAccounts), 6);
 
   const attempt = (name, values) => {

@@ -65,7 +65,7 @@ export interface EntryKernels {
   /**
    * Books some of the items from `first` on, below `end`, and returns how many. It changes their accounts, writes their
    * results, and leaves their rows and index entries in `work`. If it finds an invariant broken, it says so there.
-   * @param prepared - 1 if the last call has stopped for item `first` with `mustPrepare`, and that was done.
+   * @param prepared - 1 if the last call has stopped at item `first` with `mustPrepare`, and that was done.
    */
   bookEntries(
     work: Float64Array,

@@ -5,10 +5,12 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
+import { Counted } from "../../src/ledger/books/kernel-memory.ts";
 import { RecordIndex } from "../../src/ledger/books/record-index.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { paddingShift } from "../../src/protocol/books/envelope.ts";
+import { entryAt, paddingShift } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
+import { listSize } from "../../src/protocol/books/marks.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import { idAt } from "../reference/books/books.ts";
 import {
@@ -30,7 +32,7 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { everyNthSeed, firstInCi, nightlyTest, sweep } from "../support/sweeps.ts";
 import { needs } from "../support/systems.ts";
-import { chartItem, entryItem, guarded, one, times } from "./items.ts";
+import { chartItem, entryItem, guarded, listOf, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
 const addon = loadAddon()!;
@@ -53,8 +55,11 @@ function entriesInMemory({ active, entryWords }: SortedIndex): string[] {
 
 class Pair {
   readonly rig: Rig;
-  /** Entries that the kernel has booked: all, those after a stop for day trees or untouched pages, and ends of holds. */
-  readonly byKernel = { all: 0, late: 0, untouched: 0, settling: 0 };
+  /**
+   * Entries that the kernel has booked: all, those after a stop for day trees or untouched pages, ends of holds, and those
+   * of lists. The last count is that of the accounts that it has opened.
+   */
+  readonly byKernel = { all: 0, late: 0, untouched: 0, settling: 0, listed: 0, opened: 0 };
   private keys = 0;
 
   /** With an odd seed, the kernel's ledger is the one that has no caches and loses power. */
@@ -72,6 +77,9 @@ class Pair {
         this.byKernel.all += count;
         for (const keys of field(work, "item_keys").subarray(first, first + count))
           this.byKernel.settling += keys - 1;
+        for (const at of field(work, "item_at").subarray(first, first + count))
+          if (listSize(values[18][entryAt(values[18], at)]!) > 0) this.byKernel.listed += 1;
+        this.byKernel.opened += field(work, "counts")[Counted.accounts]!;
         return count;
       },
     };
@@ -139,13 +147,14 @@ function postedBy(poster: string, { content }: Item): Item {
 }
 
 /** For the books of the simulator's workload. Its own entries are seldom ordinary. */
-function ordinaryItem(pair: Pair): Item {
+function ordinaryItem(pair: Pair, linesMax = [2, 4, 12]): Item {
   const { random, workload } = pair.rig;
-  const lines = times(random.range(1, workload.pick([2, 4, 12])), (): Line => {
+  const lines = times(random.range(1, workload.pick(linesMax)), (): Line => {
     const currency = random.chance(0.8) ? 0 : 1;
     const amount = random.chance(0.01) ? amountMax : BigInt(random.below(100));
     const debit = random.chance(0.6) ? "bank" : workload.name();
-    return { debit: `${currency} ${debit}`, credit: `${currency} ${workload.name()}`, amount };
+    const credit = workload.name() + (random.chance(0.1) ? `:${random.below(3000)}` : "");
+    return { debit: `${currency} ${debit}`, credit: `${currency} ${credit}`, amount };
   });
   const open = [...pair.rig.model.openHolds];
   const target = open.length > 0 && random.chance(0.15) ? workload.pick(open) : null;
@@ -189,8 +198,7 @@ test.each(firstInCi(1, runs))(
     const { rig } = pair;
     const { random, workload } = rig;
     const rarest = (): number => {
-      const { late, untouched, settling } = pair.byKernel;
-      return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
+      return Math.min(...Object.values(pair.byKernel), rig.model.seen.get("malformed") ?? 0);
     };
     // Some seeds need more requests to reach every path often enough.
     for (let count = 1; count <= (rarest() > 20 ? 240 : 1200); count += 1) {
@@ -200,12 +208,15 @@ test.each(firstInCi(1, runs))(
       } else {
         const request = workload.request(post);
         for (let more = random.below(workload.pick([4, 20, 120])); more > 0; more -= 1) {
-          const item = ordinaryItem(pair);
+          const items = random.chance(0.15)
+            ? listOf(...times(workload.pick([2, 2, 2, 5]), () => ordinaryItem(pair, [1, 1, 2])))
+            : [ordinaryItem(pair)];
+          const item = workload.pick(items);
           const at = random.below(item.content.length);
           if (random.chance(0.1)) item.content[at] = workload.pick(oddWords);
           const place = random.below(request.items.length + 1);
           const splitsList = (request.items[place]?.content[0] ?? 0) & 0xff_0000;
-          if (!splitsList || random.chance(0.02)) request.items.splice(place, 0, item);
+          if (!splitsList || random.chance(0.02)) request.items.splice(place, 0, ...items);
         }
         pair.post(request.items, request);
       }
@@ -344,6 +355,25 @@ test("the kernel judges a branch only until an account opens below it, even in t
     2,
   ]);
   expect(pair.post([upTo(4n)])).toEqual([["expectation_failed"], 0]);
+  // Here the kernel opens the account itself.
+  const onB = () => pair.entry([one], guarded([one], "0 b", -99n, 0n));
+  expect(pair.post([onB(), pair.entry(move("b:x", "a", 99n)), onB()])).toEqual([
+    ["ok", "ok", "expectation_failed"],
+    2,
+  ]);
+  pair.compare();
+});
+
+test.each([6, 8])("at level %i, a list's guard counts an account that the list opens", (level) => {
+  const pair = openPair(level);
+  const capped = () => pair.entry([one], guarded([one], "0 a", 0n, 5n));
+  expect(pair.post(listOf(capped(), capped()))).toEqual([["ok", "ok"], 2]);
+  expect(pair.post(listOf(pair.entry(move("a:x", "b", 3n)), capped()))).toEqual([
+    ["other_refused", "expectation_failed"],
+    0,
+  ]);
+  expect(pair.post(listOf(capped(), pair.entry(move("a:x", "b", 3n))))).toEqual([["ok", "ok"], 0]);
+  expect(pair.post([capped()])).toEqual([["expectation_failed"], 0]);
   pair.compare();
 });
 
@@ -370,26 +400,157 @@ test.each([
   pair.compare();
 });
 
-test("the kernel leaves an account to its twin once it has joined a sum, also for the end of a hold", () => {
-  const pair = openPair();
+/** Declares the branches, counts their accounts, and puts their limits in force. */
+function share(pair: Pair, shared: Record<string, object>): void {
   const { rig } = pair;
-  const other = () => pair.entry([{ ...one, debit: "0 c" }]);
-  const [early, late] = pair.holds(2);
-  const define = (rule: object) => {
-    const json = JSON.stringify({ ...rig.model.byName.get("main")!.chart, shared: { a: rule } });
-    const version = rig.model.byName.get("main")!.charts.length;
-    const statuses = rig.send(change, { kind: Kind.chart, content: [version, ...text(json)] });
-    // The twin brings a new chart to each account.
-    pair.post([pair.entry([{ ...one, amount: 0n }]), other()]);
-    return statuses;
+  const define = (rules: object) => {
+    const { chart, charts } = rig.model.byName.get("main")!;
+    const json = JSON.stringify({ ...chart, shared: rules });
+    const item = { kind: Kind.chart, content: [charts.length, ...text(json)] };
+    expect(decodeResults(pair.submit(change, rig.bodyOf([item])))![0]!.status).toBe("ok");
   };
-  define({ side: "debit", counting: true });
-  expect(pair.post([pair.entry([one]), pair.entry([], early)])).toEqual([["ok", "ok"], 2]);
+  const sides = Object.keys(shared).map((name) => [name, { side: "debit", counting: true }]);
+  define(Object.fromEntries(sides));
   rig.send(change, { kind: Kind.count, content: [256] });
-  expect(define({ side: "debit", max: "3" })).toEqual(["ok"]);
-  expect(pair.post([pair.entry([one]), pair.entry([], late), other()])).toEqual([
-    ["above_maximum", "ok", "ok"],
-    1,
+  define(shared);
+}
+
+const move = (debit: string, credit: string, amount = 1n): Line[] => [
+  { debit: `0 ${debit}`, credit: `0 ${credit}`, amount },
+];
+
+test("the kernel books up to the limits of nested sums, with holds and their ends", () => {
+  const pair = openPair();
+  const everyAccount = () =>
+    pair.entry(["w:1:x", "w:1:y", "w:2:x"].flatMap((name) => move(name, "b", 0n)));
+  pair.post([everyAccount()]);
+  const [early] = pair.holds(1, move("w:1:x", "b"));
+  share(pair, { w: { side: "debit", max: "9" }, "w:*": { side: "debit", min: "-2", max: "5" } });
+  // The twin brings a new chart to each account and sum.
+  pair.post([everyAccount()]);
+  const steps: [Item, string][] = [
+    [pair.entry(move("w:1:y", "b", 4n)), "ok"],
+    [pair.entry(move("w:1:x", "b")), "above_maximum"],
+    [pair.entry([], early), "ok"],
+    [pair.entry(move("w:1:x", "w:1:y", 99n)), "ok"],
+    [pair.entry(move("w:2:x", "b", 4n), { hold: true }), "ok"],
+    [pair.entry(move("w:2:x", "b")), "above_maximum"],
+    [pair.entry(move("b", "w:1:x", 6n)), "ok"],
+    [pair.entry(move("b", "w:1:y"), { hold: true }), "ok"],
+    [pair.entry(move("b", "w:1:y")), "below_minimum"],
+  ];
+  expect(pair.post(steps.map(([item]) => item))).toEqual([steps.map(([, status]) => status), 6]);
+  // Two entries pass the limit only together, and a new account needs the names of its sums.
+  const half = () => pair.entry(move("w:1:x", "b", 4n));
+  expect(pair.post([...listOf(half(), half()), pair.entry(move("w:3", "b"))])).toEqual([
+    ["other_refused", "above_maximum", "ok"],
+    0,
+  ]);
+  pair.compare();
+});
+
+test("the kernel leaves a guard on a shared branch to its twin, but not one on an account in it", () => {
+  const pair = openPair();
+  pair.post([pair.entry(move("w:1", "a", 0n))]);
+  share(pair, { a: { side: "debit" }, w: { side: "debit" } });
+  pair.post([pair.entry([...move("w:1", "a", 0n), { ...one, amount: 0n }])]);
+  const guarding = (name: string) =>
+    pair.entry(move(name, "b"), guarded(move(name, "b"), `0 ${name}`, 1n));
+  expect(pair.post([guarding("a")])).toEqual([["ok"], 0]);
+  expect(pair.post([guarding("w:1")])).toEqual([["ok"], 1]);
+  pair.compare();
+});
+
+test("the kernel leaves a sum to its twin before that outgrows 128 bits", () => {
+  const pair = openPair();
+  const names = times(12, (index) => `w:${index}`);
+  const entry = (index: number, amount: bigint) =>
+    pair.entry(times(64, () => move(names[index]!, `b:${index}`, amount)[0]!));
+  pair.post(times(12, (index) => entry(index, 0n)));
+  share(pair, { w: { side: "debit" } });
+  pair.post(times(12, (index) => entry(index, 0n)));
+  const [statuses, byKernel] = pair.post(times(40, (index) => entry(index % 12, amountMax)));
+  expect([new Set(statuses), byKernel]).toEqual([new Set(["ok"]), 33]);
+  pair.compare();
+});
+
+test("the kernel books a list whole, and leaves no trace of one whose last entry it cannot take", () => {
+  const pair = openPair(8, { a: { type: "asset", max: "5" }, "*": { type: "asset" } });
+  const [hold] = pair.holds(1);
+  const list = (last: Item, name: string) =>
+    listOf(pair.entry([one]), pair.entry(move(name, "b")), pair.entry([], hold), last);
+  const refused = [...times(3, () => "other_refused"), "above_maximum"];
+  const alone = () => pair.entry([{ ...one, amount: 0n }]);
+  expect(pair.post([alone(), ...list(pair.entry(move("a", "b", 4n)), "n:1"), alone()])).toEqual([
+    ["ok", ...refused, "ok"],
+    2,
+  ]);
+  expect(pair.post(list(pair.entry(move("a", "b", 3n)), "n:1"))).toEqual([times(4, () => "ok"), 4]);
+  const late = pair.entry([{ ...one, amount: 0n }], { date: pair.today - 1 });
+  expect(pair.post(listOf(alone(), late))).toEqual([["ok", "ok"], 0]);
+  // A list that lacks an entry is none.
+  expect(pair.post(listOf(alone(), alone(), alone()).slice(0, 2))).toEqual([
+    ["malformed", "malformed"],
+    0,
+  ]);
+  pair.compare();
+});
+
+test("a list gets a call of its own if it fits no other, and goes to the twin if it fits none", () => {
+  const pair = openPair();
+  const list = (size: number) => listOf(...times(size, () => pair.entry([one])));
+  expect(pair.post([...list(100), ...list(128), ...list(129), ...list(2)])[1]).toBe(230);
+  const long = (size: number) =>
+    listOf(...times(size, () => pair.entry([one], { memo: "m".repeat(4000) })));
+  expect(pair.post([...long(20), ...long(20), ...long(40)])[1]).toBe(40);
+  pair.compare();
+});
+
+test("the kernel opens a name once, and only if that has a rule and no settings", () => {
+  const pair = openPair(8, {
+    a: { type: "asset" },
+    b: { type: "asset" },
+    "n:*": { type: "liability", min: "0" },
+  });
+  const inOtherCurrency = (name: string) =>
+    pair.entry([{ debit: "1 n:other", credit: `1 ${name}`, amount: 0n }]);
+  const items = [
+    pair.entry(move("n:1", "b")),
+    pair.entry(move("a", "n:1")),
+    pair.entry(move("a", "n:2:x"), { hold: true, tags: ["t"] }),
+    pair.entry(move("n:3", "n:4:y:z", 0n), { tags: ["t", "u"] }),
+    pair.entry(move("n:3", "a", 0n)),
+    inOtherCurrency("n:3"),
+    pair.entry(move("a", "unknown")),
+  ];
+  expect(pair.post(items)).toEqual([
+    ["below_minimum", "ok", "ok", "ok", "ok", "ok", "unknown_account"],
+    2,
+  ]);
+  expect(pair.post([inOtherCurrency("n:1")])).toEqual([["ok"], 0]);
+  expect(pair.byKernel.opened).toBe(5);
+  pair.compare();
+});
+
+test("the twin opens the accounts of a request's further rules", () => {
+  const names = times(70, (index) => `r${index}`);
+  const rules = ["a", "b", ...names].map((name) => [name, { type: "asset" }]);
+  const pair = openPair(8, Object.fromEntries(rules));
+  expect(pair.post(names.map((name) => pair.entry(move(name, "b"))))[1]).toBe(64);
+  pair.compare();
+});
+
+test("the kernel leaves an entry whose new account would have the id of a plain one", () => {
+  const pair = openPair();
+  const { harness } = pair.rig;
+  const opening = pair.entry(move("n", "b"));
+  const begin = harness.clock + second;
+  const taken = accountCodec.encode(makeAccount(idAt(begin + BigInt(spanOf([opening])) - 1n)));
+  pair.submit(Operation.createAccounts, encodeRequest(Operation.createAccounts, [taken]));
+  harness.clock = begin;
+  expect([pair.post([opening]), pair.post([opening])]).toEqual([
+    [[], 0],
+    [["ok"], 1],
   ]);
   pair.compare();
 });
@@ -417,14 +578,21 @@ test("the kernel stops before a total overflows", () => {
 
 test("a request ends at the same entry for every room", () => {
   const pair = openPair();
+  let names = 0;
   const kinds = [
     () => pair.entry([one]),
     () => pair.entry([one], { date: pair.today - 1 }),
     () => pair.entry(times(5, () => one)),
     () => pair.entry([one], { memo: "m".repeat(500) }),
+    // With this name, an account's records take fewer cells than are reserved for them.
+    () => pair.entry(move(`${names++}`.padEnd(52, "n"), "b")),
   ];
-  for (let rows = 1; rows < 40; rows += 1)
-    for (const make of kinds) pair.post(times(20, make), { rows });
+  for (let rows = 1; rows < 40; rows += 1) {
+    for (const make of kinds) {
+      pair.post(times(20, make), { rows });
+      pair.post(times(5, () => listOf(...times(3, make))).flat(), { rows });
+    }
+  }
   expect(pair.byKernel.all).toBeGreaterThan(500);
   pair.compare();
 });

@@ -111,23 +111,37 @@ export class PlainRows {
   }
 
   *isAccountFree(time: Uint32Array, back: number): Work<boolean> {
-    const { state, account } = this;
-    writeId(account, 0, time, back);
-    state.wantAccount(account, 0);
+    this.wantAccountId(time, back);
     yield* this.disk.bring();
-    return state.accountIds.findRow(account, 0) === none;
+    return this.lacksAccountId(time, back);
+  }
+
+  /** The two halves of `isAccountFree`, so that many ids share one wait. */
+  wantAccountId(time: Uint32Array, back: number): void {
+    writeId(this.account, 0, time, back);
+    this.state.wantAccount(this.account, 0);
+  }
+
+  lacksAccountId(time: Uint32Array, back: number): boolean {
+    writeId(this.account, 0, time, back);
+    return this.state.accountIds.findRow(this.account, 0) === none;
   }
 
   createAccount(time: Uint32Array, back: number, ledger: number, type: number): number {
-    const { state, account } = this;
+    const { account } = this;
     writeId(account, 0, time, back);
     account[ledgerWord] = ledger;
     account[codeFlagsWord] = ((AccountFlag.history | AccountFlag.closed) << 16) | type;
     writeTime(account, timestampWord, time, back);
+    return this.appendAccount(account, 0);
+  }
+
+  appendAccount(source: Uint32Array, at: number): number {
+    const { state } = this;
     const row = state.accounts.append();
-    copyWords(state.accountWords(row), state.accountAt(row), account, 0, recordWords);
-    state.accountSearch.insert(state.accountIds.hash(account, 0), account, 0, row);
-    writeTime(state.lastAccountTime, 0, time, back);
+    copyWords(state.accountWords(row), state.accountAt(row), source, at, recordWords);
+    state.accountSearch.insert(state.accountIds.hash(source, at), source, at, row);
+    copyWords(state.lastAccountTime, 0, source, at + timestampWord, 2);
     return row;
   }
 

@@ -121,7 +121,7 @@ export class PostEntries {
   }
 
   private get isForKernel(): boolean {
-    return this.kernel?.takes(this.next.item) === true;
+    return !this.list.isOpen && this.kernel?.takes(this.next.item) === true;
   }
 
   /** Moves on to the first item that the kernel has not booked. */
@@ -205,8 +205,11 @@ export class PostEntries {
     const all = kernel === null ? own : yield* kernel.settlements.plan(items, own);
     yield* accounts.load(this.accountKeys, 0, all);
     kernel?.findAccounts(all);
-    if (kernel !== null) yield* kernel.sift(book, items);
-    if (this.wantNewNames(own)) yield* index.findWanted();
+    if (kernel !== null) yield* kernel.sift(items);
+    if (this.wantNewNames(own)) {
+      yield* index.findWanted();
+      if (kernel !== null) yield* kernel.openings.plan(book, items, own);
+    }
     if (items > 1) yield* this.readAhead(all);
     this.next.begin(this.parts.envelope);
     return items;

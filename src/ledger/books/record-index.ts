@@ -321,8 +321,13 @@ export class RecordIndex {
       if (bytes[4 * nameAt + 4 + length] !== colon) continue;
       const term = termOf(list, this.hash.of(this.book, Domain.name, memory, nameAt, length), 0);
       this.addTerm(term);
-      if (list >= List.accounts && !this.opened.has(term)) this.opened.set(term, this.row);
+      if (list >= List.accounts) this.noteOpened(term, this.row);
     }
+  }
+
+  /** The record in this row opens an account below the name with this term. */
+  noteOpened(term: number, row: number): void {
+    if (!this.opened.has(term)) this.opened.set(term, row);
   }
 
   private addTerm(term: number): void {

@@ -48,7 +48,7 @@ export class Room {
       reserved.cells + cells <= this.cellsLeft &&
       reserved.transfers + transfers <= this.transfersLeft &&
       reserved.postings + postings <= this.postingsLeft &&
-      reserved.accounts + accounts <= this.accountsEnd - this.disk.books.accounts.count
+      reserved.accounts + accounts <= this.accountsLeft
     );
   }
 
@@ -77,6 +77,10 @@ export class Room {
 
   get postingsLeft(): number {
     return this.postingsEnd - this.disk.books.postings.count;
+  }
+
+  get accountsLeft(): number {
+    return this.accountsEnd - this.disk.books.accounts.count;
   }
 
   get workLeft(): number {

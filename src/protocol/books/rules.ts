@@ -27,7 +27,10 @@ function patternOf([text, rule]: [string, Rule]): Pattern {
 }
 
 function ancestorsOf(name: string): string[] {
-  return Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index));
+  const ancestors: string[] = [];
+  for (let end = name.indexOf(":"); end >= 0; end = name.indexOf(":", end + 1))
+    ancestors.push(name.slice(0, end));
+  return ancestors;
 }
 
 /** From the first part of the name to all of it. The empty name has none. */
@@ -57,6 +60,8 @@ export class Rules {
   /** Entries name a currency by its position here. */
   readonly currencies: readonly string[];
   readonly shared: SharedRules;
+  /** Looking a name up in an object would make V8 intern it. */
+  private readonly byText: ReadonlyMap<string, Rule>;
   private readonly patterns: readonly Pattern[];
   /** The names above those of the chart. */
   private groups: ReadonlySet<string> | null = null;
@@ -74,14 +79,16 @@ export class Rules {
   ) {
     this.currencies = Object.keys(chart.currencies);
     this.shared = new SharedRules(chart.shared);
-    this.patterns = Object.entries(inForce)
+    this.byText = new Map(Object.entries(inForce));
+    this.patterns = [...this.byText]
       .filter(([text]) => text.includes("*"))
       .map(patternOf)
       .sort((a, b) => (a.rank < b.rank ? -1 : a.rank > b.rank ? 1 : 0));
   }
 
   of(name: string): Rule | null {
-    if (Object.hasOwn(this.inForce, name)) return this.inForce[name]!;
+    const own = this.byText.get(name);
+    if (own !== undefined) return own;
     const parts = name.split(":");
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
   }

@@ -32,11 +32,11 @@ export const sumRow = defineWords({
 assert(sumRow.words === bookAccountWords, "sums and accounts share a table");
 
 /** From `depthShift` on, the flags have the number of parts in the branch's name. */
-const Flag = { ownMin: 1, ownMax: 2, byDebit: 4 } as const;
+export const SumFlag = { ownMin: 1, ownMax: 2, byDebit: 4 } as const;
 const depthShift = 8;
 const bounds = [
-  { field: "min", word: sumRow.min, own: Flag.ownMin },
-  { field: "max", word: sumRow.max, own: Flag.ownMax },
+  { field: "min", word: sumRow.min, own: SumFlag.ownMin },
+  { field: "max", word: sumRow.max, own: SumFlag.ownMax },
 ] as const;
 
 export function writeSumKey(
@@ -53,7 +53,7 @@ export const depthOf = (words: Uint32Array, at: number): number =>
   words[at + sumRow.flags]! >>> depthShift;
 
 export const growsByDebits = (words: Uint32Array, at: number): boolean =>
-  (words[at + sumRow.flags]! & Flag.byDebit) !== 0;
+  (words[at + sumRow.flags]! & SumFlag.byDebit) !== 0;
 
 /** Writes the row of a declared branch that no account has joined. Its key is at keys[keyAt]. */
 export function writeEmptySum(
@@ -69,7 +69,7 @@ export function writeEmptySum(
   words.fill(0, at, at + sumRow.words);
   u128Copy(words, at, keys, keyAt);
   words[at + sumRow.flags] =
-    (parts.length << depthShift) | (rule.side === "debit" ? Flag.byDebit : 0);
+    (parts.length << depthShift) | (rule.side === "debit" ? SumFlag.byDebit : 0);
   words[at + sumRow.currency] = currency;
 }
 
