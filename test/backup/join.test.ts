@@ -175,6 +175,19 @@ describe("a reader whose segments are joined meanwhile", () => {
     const catalog = await readCatalog(withFiles(copy, { list }));
     expect([catalog.problems, opsOf(catalog), listings]).toEqual([[], opsOf(original), expected]);
   });
+
+  test("reports a segment that three listings name, but that is never there", async () => {
+    const copy = copyOfBackup(split);
+    const gone = datedFiles(copy)[5]!;
+    let listings = 0;
+    const list = async (path: string) => {
+      if (path.endsWith("notes")) listings += 1;
+      return systemHost.files.list(path);
+    };
+    const stat = (path: string) => (path === gone ? null : systemHost.files.stat(path));
+    const catalog = await readCatalog(withFiles(copy, { list, stat }));
+    expect([catalog.problems.length > 0, catalog.ranges.length, listings]).toEqual([true, 2, 3]);
+  });
 });
 
 describe("damage", () => {
@@ -203,6 +216,22 @@ describe("damage", () => {
     expect(await backUp(copy)).toContain("joined 10 files");
     expect(await statusOf(copy, "verify")).toMatchObject(healthy);
   });
+
+  test.each(["EIO", "EACCES", "EMFILE", "ENOENT", "ESTALE"])(
+    "or any other failure to read a joined segment back keeps its parts: %s",
+    async (code) => {
+      const copy = copyOfBackup(doubled);
+      const unreadable = await lastJoined(copy);
+      const open: Files["open"] = (path, purpose) =>
+        path === unreadable
+          ? Promise.reject(systemError(code, "open", path))
+          : systemHost.files.open(path, purpose);
+      const round = new JoinRound(await readCatalog(withFiles(copy, { open })), () => true);
+      await round.removeParts(0);
+      expect(round.obstacles).toHaveLength(1);
+      expect(datedFiles(copy)).toHaveLength(3 + 10);
+    },
+  );
 
   test("in a part that is joined already is reported, and goes with the part", async () => {
     const copy = copyOfBackup(doubled);

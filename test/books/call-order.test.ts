@@ -108,6 +108,9 @@ describe.each([6, 7])("at level %i", (level) => {
     ["wallets", topUp(), "3.00 USD"],
     ["*:ada", topUp(), "2.00 USD"],
     [ada, { reverses: ada }, "0.00 USD"],
+    // The client compares at most 64 names. With the bank, these entries have 64 and 65.
+    ["wallets:62", { lines: times(63, (at) => line("bank", `wallets:${at}`, 1)) }, "1.00 USD"],
+    ["wallets:63", { lines: times(64, (at) => line("bank", `wallets:${at}`, 1)) }, "1.00 USD"],
   ])("the balance of %s shows an earlier post that nobody awaits", async (name, entry, posted) => {
     const { books } = await setUp(level);
     const release = delay("writes");
@@ -115,6 +118,18 @@ describe.each([6, 7])("at level %i", (level) => {
     await release();
     expect((await calls)[1].posted).toBe(posted);
   });
+
+  test.each([32, 64])(
+    "a balance shows the last of %i + 1 posts that nobody awaits",
+    async (count) => {
+      const { books } = await setUp(level);
+      const release = delay("writes");
+      const posts = times(count + 1, (at) => books.post(`${at}`, topUp(at < count ? bob : ada)));
+      const calls = Promise.all([books.balance(ada, "USD"), ...posts]);
+      await release();
+      expect((await calls)[0]).toMatchObject({ posted: "2.00 USD" });
+    },
+  );
 
   test("a read shows a post whose outcome was unknown", async () => {
     const { books } = await setUp(level);

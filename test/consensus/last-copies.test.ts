@@ -1,9 +1,11 @@
 /** A replica gives up no checkpoint that the cluster may need, and ends no state sync without the stored replies. */
 import { expect, test } from "vitest";
 import { Command } from "../../src/wire/header.ts";
+import { writePrepareLevel } from "../../src/wire/upgrade.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyRuns } from "../replica/harness.ts";
 import { type Cluster, fromClient, type Node } from "./cluster.ts";
+import { OneReplica } from "./harness.ts";
 import {
   askUntilCheckpoint,
   begin,
@@ -148,6 +150,27 @@ test("a replica whose block was reused syncs at its start, although the third is
   reach(cluster, () => cluster.level([damaged.index]), 5);
   expect(hasMoved(damaged)).toBe(true);
 });
+
+// The block is freed by the op two intervals above the checkpoint. Below level 7, peers may acknowledge one op more.
+test.each([
+  [6, 8, false],
+  [6, 9, true],
+  [7, 7, false],
+  [7, 8, true],
+])(
+  "at level %i, a denied block and the commit of op %i let a replica give up its checkpoint: %s",
+  (level, commit, moves) => {
+    const replica = new OneReplica();
+    const { stateSync, superblock, log } = replica;
+    const { buffer, byteOffset } = superblock.checkpointHeader;
+    writePrepareLevel(new Uint8Array(buffer, byteOffset), level);
+    Object.assign(stateSync["parts"], { lacksBlocks: true, lacksRefusedBlock: true });
+    // The sender's head is two ops further, but no quorum has acknowledged those.
+    const view = replica.viewMessage(log.extend(commit + 2, 0), 0, 4, 1, true);
+    stateSync.onCheckpointWhileOpening(view);
+    expect(replica.said.includes("moving to the cluster's checkpoint 4")).toBe(moves);
+  },
+);
 
 test("a syncing replica that gets no blocks serves the op from which a peer can make them", () => {
   const [cluster, primary, syncing, stuck] = begin();

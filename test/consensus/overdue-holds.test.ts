@@ -228,6 +228,26 @@ test.each([6, 7])(
   },
 );
 
+test("a write finds the till free behind as many released holds as a step lists", () => {
+  const shop = new Shop(1);
+  for (const make of [
+    (cart: number) => entryItem(`cart ${cart}`, [one], { hold: true, seconds: 60 }),
+    (cart: number) =>
+      entryItem(`end ${cart}`, [], { settles: true, link: `cart ${cart}`, hasLines: true }),
+  ]) {
+    for (const items = times(4096, make); items.length > 0; ) {
+      shop.give(shop.client, post, ...items.slice(0, 1024));
+      const results = shop.results();
+      expect(new Set(results.map(({ status }) => status))).toEqual(new Set(["ok"]));
+      items.splice(0, results.length);
+    }
+  }
+  shop.book(reserve(60));
+  shop.time.now += weekend;
+  // The first step does not reach the till's deadline, so its op must leave the entry to a later one.
+  expect([paysOut(20)(shop), shop.skipped]).toEqual([true, 1]);
+});
+
 describe("expiry costs no round trip", () => {
   /** The till's hold has just fallen due. */
   function overdue(shop: Shop): void {
