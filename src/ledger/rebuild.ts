@@ -14,11 +14,20 @@ import type { AppendTable, LedgerStore } from "./store.ts";
 
 const { recordWords, timestampWord, debitWord, creditWord, expiryWords, expiryTimestampWord } =
   recordConstants;
-/** Rows per fetch. Their blocks are read concurrently. */
-const chunkRows = 8192;
-/** Accounts and pending statuses loaded at a time, if not all are in memory. */
-const accountsAtOnce = 8192;
-const statusesAtOnce = 2 ** 18;
+
+export interface RebuildLimits {
+  /** Rows per fetch. Their blocks are read concurrently. */
+  readonly chunkRows: number;
+  /** Accounts and pending statuses loaded at a time, if not all are in memory. */
+  readonly accountsAtOnce: number;
+  readonly statusesAtOnce: number;
+}
+
+const limitsDefault: RebuildLimits = {
+  chunkRows: 8192,
+  accountsAtOnce: 8192,
+  statusesAtOnce: 2 ** 18,
+};
 
 const none: Uint32Array = new Uint32Array(0);
 const noRows: Float64Array = new Float64Array(0);
@@ -75,6 +84,7 @@ export class Rebuild {
     private readonly store: LedgerStore,
     private readonly onFetched: () => void,
     private readonly kernel: KernelCalls | null,
+    private readonly limits = limitsDefault,
   ) {}
 
   start(): void {
@@ -93,7 +103,10 @@ export class Rebuild {
       ...[transfers, expiries, usedUpIds].map((table) => table.count - table.firstRow),
     );
     // A table has fewer marks than rows, and only the last account timestamp is fetched.
-    const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
+    const rows = Math.min(
+      this.limits.chunkRows,
+      Math.max(longest, this.store.accountMarks.count, 1),
+    );
     this.rows = new Float64Array(rows);
     this.accountOffsets = new Uint32Array(2 * rows);
     this.accountsFound = new Float64Array(2 * rows);
@@ -198,7 +211,9 @@ export class Rebuild {
   private indexAccounts(): boolean {
     const { accounts } = this.state;
     while (this.next < this.end) {
-      const end = accounts.complete ? this.end : Math.min(this.end, this.next + accountsAtOnce);
+      const end = accounts.complete
+        ? this.end
+        : Math.min(this.end, this.next + this.limits.accountsAtOnce);
       if (!accounts.complete) accounts.wantRange(this.next, end);
       if (!this.store.bring(this.onFetched)) return false;
       this.indexAccountsBelow(end);
@@ -224,7 +239,7 @@ export class Rebuild {
     const { pendingStatus } = this.state;
     this.chooseEnd = this.end;
     if (this.phase !== Phase.pending || pendingStatus.complete) return true;
-    this.chooseEnd = Math.min(this.end, this.next + statusesAtOnce);
+    this.chooseEnd = Math.min(this.end, this.next + this.limits.statusesAtOnce);
     pendingStatus.wantRange(this.next, this.chooseEnd);
     return this.store.bring(this.onFetched);
   }

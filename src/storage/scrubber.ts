@@ -22,7 +22,7 @@ import type { DamagedBlock } from "./options.ts";
 export const scrubReadsMax = 16;
 
 /** References that one call of `read` may pass over, which bounds its time to about 0.1 ms. */
-const skipsMax = 2048;
+const skipsMaxDefault = 2048;
 
 const Leg = { none: 0, upper: 1, lower: 2, ended: 3 } as const;
 
@@ -43,6 +43,7 @@ export class Scrubber implements BlockSource {
   constructor(
     private readonly engine: { readonly grid: Grid; readonly state: CheckpointState },
     private readonly onDamaged: (block: DamagedBlock) => void,
+    private readonly skipsMax = skipsMaxDefault,
   ) {
     const { grid, state } = engine;
     this.reader = new BlockReader(grid, grid.io.allocate(scrubReadsMax * blockSize), null);
@@ -74,7 +75,7 @@ export class Scrubber implements BlockSource {
       this.waiting.shift();
     }
     this.readsLeft = count;
-    this.skipsLeft = skipsMax;
+    this.skipsLeft = this.skipsMax;
     this.reader.run(this, ignore);
     const started = count - this.readsLeft;
     this.readsLeft = 0;

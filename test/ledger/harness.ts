@@ -144,6 +144,8 @@ export class StoreHarness<Store extends DrivenStore> {
   clock = 1_795_000_000_000_000_000n;
   /** For later starts. Default: they alternate between the addon's kernels and their twins. */
   kernels: StateMachineOptions["kernels"] = undefined;
+  /** For later starts. */
+  rebuildLimits: StateMachineOptions["rebuildLimits"] = undefined;
   /** A test may change them between two requests. */
   readonly readBudgets = { ...defaultReadBudgets };
   /** Reads behave as if a committed op were waiting for them. */
@@ -307,6 +309,7 @@ export class StoreHarness<Store extends DrivenStore> {
       accountIdsMax,
       pulseEntriesMax,
       readBudgets: this.readBudgets,
+      rebuildLimits: this.rebuildLimits,
     });
     machine.readTurn.opWaits = () => this.opWaits;
     this.reader = { query: null };

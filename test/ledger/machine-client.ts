@@ -25,10 +25,10 @@ import type {
   QueryFilter,
   Transfer,
 } from "../reference/records.ts";
-import { type Harness, InvalidBody } from "./harness.ts";
+import { type DrivenStore, type Harness, InvalidBody, type StoreHarness } from "./harness.ts";
 
-export class MachineClient {
-  constructor(readonly harness: Harness) {}
+export class MachineClient<Driver extends StoreHarness<DrivenStore> = Harness> {
+  constructor(readonly harness: Driver) {}
 
   createAccounts(batch: readonly Account[]): CreateResult[] {
     return this.call(Operation.createAccounts, accountCodec, batch, createResultCodec);

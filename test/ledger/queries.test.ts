@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { filterSteps, sliceSteps } from "../../src/ledger/slice.ts";
 import {
+  accountCodec,
   accountFilterCodec,
   decodeArray,
   encodeArray,
@@ -379,3 +380,43 @@ test("a query over many accounts keeps few of them in memory at a time", () => {
   expect(store.accounts.broughtMax).toBeGreaterThan(50);
   expect(store.accounts.broughtMax).toBeLessThan(100);
 });
+
+test.each([
+  ["ascending", 0],
+  ["descending", 1],
+])(
+  "a query of accounts ends although hundreds appear after each slice, and has them all: %s",
+  (_, flags) => {
+    const own = new Harness(41);
+    const asker = new MachineClient(own);
+    const matching: bigint[] = [];
+    let count = 0;
+    // One more than a query scans between two ops.
+    const open = () => {
+      const ids = Array.from({ length: 513 }, () => BigInt(++count));
+      matching.push(ids[0]!, ids.at(-1)!);
+      asker.createAccounts(
+        ids.map((id) => makeAccount(id, { code: matching.includes(id) ? 2 : 1 })),
+      );
+    };
+    open();
+    // Filters without a match make the first slice too short.
+    const filters = [{ code: 2, flags }, ...Array(sliceSteps / filterSteps).fill({ code: 3 })];
+    const bodies = filters.map((fields) =>
+      queryFilterCodec.encode(makeQueryFilter({ ...fields, limit: 500 })),
+    );
+    const query = own.ask(Operation.queryAccounts, encodeRequest(Operation.queryAccounts, bodies));
+    if (!(query instanceof LeftQuery)) throw new Error("the query was answered at once");
+    const rounds = () => query["run"]["accounts"]["rounds"];
+    for (let openedIn = 0; query.reply === null; query.step()) {
+      if (rounds() > openedIn) open();
+      openedIn = rounds();
+    }
+    // Eight rounds beside the ops, and the last one between two.
+    expect(rounds()).toBe(9);
+    const [found] = splitReply(Operation.queryAccounts, query.reply)!;
+    expect(decodeArray(accountCodec, found!).map(({ id }) => id)).toEqual(
+      flags === 0 ? matching : matching.toReversed(),
+    );
+  },
+);

@@ -60,7 +60,8 @@ describe("a pass", () => {
     const addresses = sorted(world.liveAddresses());
     rot(world, addresses);
     const found: number[] = [];
-    const scrubber = new Scrubber(world.engine, (block) => found.push(block.address));
+    // Most calls end at the limit of skipped references, without a read.
+    const scrubber = new Scrubber(world.engine, (block) => found.push(block.address), 1);
     expect(scrubber.begin(addresses.at(-3)!)).toBe(addresses.length);
     while (scrubber.running) {
       scrubber.read(1);

@@ -428,6 +428,17 @@ describe("several replicas", () => {
     ]);
   });
 
+  test("damage beyond the notes' limit is counted, and every such op is still faulty", () => {
+    const line = `${"T".repeat(19)}P`;
+    const { notes } = new Disk({ cluster: true }, line).open();
+    expect(notes.slice(15)).toEqual([
+      expect.stringMatching(/^op 16 is damaged/),
+      "and 3 more journal slots are damaged",
+    ]);
+    const faulty = Array.from({ length: 19 }, (_, at) => at + 1);
+    expect(check(line, { cluster: true })).toBe(`head 20, faulty ${faulty.join(" ")}`);
+  });
+
   test("the header of a lost prepare still says what was committed", () => {
     const { commitKnown } = new Disk({ cluster: true, lag: 1 }, "PPT").open();
     expect(commitKnown).toBe(2);
