@@ -11,6 +11,7 @@ import { loadAddon } from "../../src/native/addon.ts";
 import { entryAt, paddingShift } from "../../src/protocol/books/envelope.ts";
 import { linkFlags } from "../../src/protocol/books/format.ts";
 import { listSize } from "../../src/protocol/books/marks.ts";
+import { Rules } from "../../src/protocol/books/rules.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import { idAt } from "../reference/books/books.ts";
 import {
@@ -377,6 +378,22 @@ test.each([6, 8])("at level %i, a list's guard counts an account that the list o
   pair.compare();
 });
 
+test.each([6, 8])("at level %i, a guard counts an account that its own entry opens", (level) => {
+  const pair = openPair(level);
+  const opening = (currency: number, name: string, max: bigint) => {
+    const lines: Line[] = [
+      one,
+      { debit: `${currency} ${name}`, credit: `${currency} c${max}`, amount: 9n },
+    ];
+    return pair.entry(lines, guarded(lines, "0 a", 0n, max));
+  };
+  // Neither of these is below the name.
+  expect(pair.post([opening(0, "ab", 1n), opening(1, "a:y", 2n)])).toEqual([["ok", "ok"], 2]);
+  expect(pair.post([opening(0, "a:x:y", 11n)])).toEqual([["expectation_failed"], 0]);
+  expect(pair.post([opening(0, "a:x:y", 12n)])).toEqual([["ok"], 0]);
+  pair.compare();
+});
+
 test("guards on branches end a request when its work is spent, and need level 6", () => {
   const pair = openPair(5);
   const expectations = times(8, () => guarded([one], "0 a", 0n, 99n).expectations[0]!);
@@ -553,6 +570,17 @@ test("the kernel leaves an entry whose new account would have the id of a plain 
     [["ok"], 1],
   ]);
   pair.compare();
+});
+
+test("an outdated capture to a new account reads no name of an earlier request", () => {
+  const pair = openPair();
+  const [hold] = pair.holds(1);
+  pair.post(times(4, (index) => pair.entry(move(`n${index}`, `m${index}`))));
+  const rules = vi.spyOn(Rules.prototype, "of");
+  const capture = pair.entry(move("x", "y"), { ...hold, memo: "é".repeat(300) });
+  expect(pair.post([capture], { chartVersion: 0 })).toEqual([["outdated"], 0]);
+  expect(rules.mock.calls.map(([name]) => name.length)).toEqual([]);
+  rules.mockRestore();
 });
 
 test("the names of a request's new accounts are looked up together", () => {

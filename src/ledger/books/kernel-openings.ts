@@ -3,7 +3,8 @@
  * currency: the row of an account that has that type and those limits, and nothing else.
  *
  * Invariant: an item stays ready only if each of its new accounts has a name without a record, which no earlier item of the
- * request names. So the name is still unused when the item's turn comes.
+ * request names. So the name is still unused when the item's turn comes. Nor may the account lie in a branch that the item
+ * guards, because the kernel judges a branch by one account.
  */
 import { copyWords } from "../../core/copy-words.ts";
 import type { Rule } from "../../protocol/books/chart.ts";
@@ -38,7 +39,7 @@ export class KernelOpenings {
     this.opens = new Uint8Array(memory.state.length);
   }
 
-  /** After the names of the new ones among the request's first `accounts` were looked up. */
+  /** After `EntryKernel.sift`, and after the names of the new ones among the request's first `accounts` were looked up. */
   *plan(book: Book, items: number, accounts: number): Work {
     const { opens, time } = this;
     const { plain, disk } = this.parts;
@@ -80,7 +81,8 @@ export class KernelOpenings {
     let opens = 0;
     for (let account = first; account < first + itemPlaces[item]!; account += 1) {
       if (accountRows[account] !== none) continue;
-      const form = this.isUnused[account] === 1 ? this.formOf(book, account) : none;
+      const mayOpen = this.isUnused[account] === 1 && !this.isBelowGuard(item, account);
+      const form = mayOpen ? this.formOf(book, account) : none;
       if (form === none) {
         state[item] = ItemState.forTwin;
         return 0;
@@ -91,12 +93,27 @@ export class KernelOpenings {
     return opens;
   }
 
+  private isBelowGuard(item: number, account: number): boolean {
+    const { itemAccount, itemPlaces, itemBranches, accountCurrencies } = this.memory;
+    for (let place = 0; place < itemPlaces[item]!; place += 1) {
+      if (((itemBranches[item]! >>> place) & 1) === 0) continue;
+      const guarded = itemAccount[item]! + place;
+      if (accountCurrencies[guarded] !== accountCurrencies[account]) continue;
+      if (this.nameOf(account).startsWith(`${this.nameOf(guarded)}:`)) return true;
+    }
+    return false;
+  }
+
+  private nameOf(account: number): string {
+    return textAt(this.parts.envelope.memory, this.memory.accountNames[account]!);
+  }
+
   /** Returns `none` if the account has no rule or would join a sum, or if all forms are taken. */
   private formOf(book: Book, account: number): number {
     const { rules } = this;
-    const { forms, formLedgers, accountNames, accountCurrencies } = this.memory;
+    const { forms, formLedgers, accountCurrencies } = this.memory;
     const { shared } = book.rules;
-    const name = textAt(this.parts.envelope.memory, accountNames[account]!);
+    const name = this.nameOf(account);
     const rule = book.rules.of(name);
     if (rule === null || (!shared.isEmpty && shared.depthsOf(name).length > 0)) return none;
     const currency = accountCurrencies[account]!;

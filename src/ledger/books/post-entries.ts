@@ -208,7 +208,7 @@ export class PostEntries {
     if (kernel !== null) yield* kernel.sift(items);
     if (this.wantNewNames(own)) {
       yield* index.findWanted();
-      if (kernel !== null) yield* kernel.openings.plan(book, items, own);
+      if (kernel?.mayBook) yield* kernel.openings.plan(book, items, own);
     }
     if (items > 1) yield* this.readAhead(all);
     this.next.begin(this.parts.envelope);
