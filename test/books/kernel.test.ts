@@ -513,6 +513,67 @@ test("the kernel books a list whole, and leaves no trace of one whose last entry
   pair.compare();
 });
 
+test("a list that the kernel takes back leaves no deadline, and one that is spent or torn books nothing", () => {
+  const pair = openPair(8, { a: { type: "asset", max: "50" }, "*": { type: "asset" } });
+  const alone = () => pair.entry([one]);
+  const expiring = pair.entry([one], { hold: true, seconds: 5 });
+  expect(pair.post([alone(), ...listOf(expiring, pair.entry(move("a", "b", 99n)))])).toEqual([
+    ["ok", "other_refused", "above_maximum"],
+    1,
+  ]);
+  const torn = [listOf(alone(), alone())[0]!, ...listOf(alone(), alone())];
+  expect(pair.post(torn)).toEqual([["malformed", "ok", "ok"], 2]);
+  const holds = pair.holds(6, [one], { memo: "m".repeat(1800) });
+  const releases = holds.map((hold) => pair.entry([], { ...hold, hasLines: true }));
+  expect(pair.post(listOf(...releases), { rows: 20 })).toEqual([[], 0]);
+  expect(pair.post(listOf(...releases.slice(1)), { rows: 20 })[1]).toBe(5);
+  pair.compare();
+});
+
+test("the kernel touches the pages of sums, and of every entry of a list", () => {
+  const pair = openPair();
+  const open = (prefix: string) =>
+    pair.post(times(70, (index) => pair.entry(move(`${prefix}${index}`, "b"))));
+  const alone = () => pair.entry([one]);
+  const inSum = () => pair.entry(move("w:1", "b"));
+  const far = () => pair.entry(move("n35", "b"));
+  pair.post([inSum()]);
+  open("n");
+  share(pair, { w: { side: "debit" } });
+  open("m");
+  pair.post([alone(), inSum(), far()]);
+  // After a checkpoint, the first entry touches the page of "a", "b" and "w:1" alone.
+  pair.compare();
+  expect(pair.post([alone(), inSum(), ...listOf(far(), alone())])[1]).toBe(4);
+  pair.compare();
+});
+
+test("a sum that a count has begun gets its limits from the twin", () => {
+  const pair = openPair();
+  const { rig } = pair;
+  const { chart } = rig.model.byName.get("main")!;
+  const json = JSON.stringify({ ...chart, shared: { a: { side: "debit", counting: true } } });
+  rig.send(change, { kind: Kind.chart, content: [1, ...text(json)] });
+  const twice = () => pair.post(times(2, () => pair.entry(move("a", "b", 0n))));
+  expect(twice()).toEqual([["ok", "ok"], 1]);
+  rig.send(change, { kind: Kind.count, content: [256] });
+  expect(twice()).toEqual([["ok", "ok"], 1]);
+  pair.compare();
+});
+
+test("the kernel opens no account once sums have filled the room, nor for a late entry", () => {
+  const pair = openPair();
+  const late = pair.entry(move("n", "b"), { date: pair.today - 1 });
+  expect(pair.post([late])).toEqual([["ok"], 0]);
+  const patterns = times(4, (depth) => [`w${":*".repeat(1 + depth)}`, { side: "debit" }]);
+  share(pair, Object.fromEntries(patterns));
+  pair.post([pair.entry([one])]);
+  const withSums = (n: number) => pair.entry(move(`w:${n}:x:x:x`, `w:-${n}:x:x:x`));
+  const items = [withSums(1), withSums(2), pair.entry(move("m", "b"))];
+  expect(pair.post(items, { rows: 20 })).toEqual([["ok", "ok"], 0]);
+  pair.compare();
+});
+
 test("a list gets a call of its own if it fits no other, and goes to the twin if it fits none", () => {
   const pair = openPair();
   const list = (size: number) => listOf(...times(size, () => pair.entry([one])));
