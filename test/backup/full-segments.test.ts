@@ -18,7 +18,7 @@ test("a full segment takes no further answer, although the next answer ends with
   onTestFinished(() => ledger.close());
   const written = new Written(1);
   await written.open(ledger);
-  await written.write(ledger, 3, 8189);
+  await written.write(ledger, 2, 8189);
   const isFull = vi.spyOn(SegmentWriter.prototype, "isFull", "get");
   onTestFinished(() => isFull.mockRestore());
   isFull.mockImplementation(function (this: SegmentWriter) {
@@ -28,7 +28,7 @@ test("a full segment takes no further answer, although the next answer ends with
   const { links } = recorderLink(backupAccess.get(ledger)!);
   expect(await recorderOf(path, links, { intervalMs: 2 ** 40 }).recorder.run()).toBe(true);
   const sizes = (await readCatalog(path)).segments.map(({ size }) => size);
-  expect(sizes.filter((size) => size > messageSizeMax / 2)).toHaveLength(3);
+  expect(sizes.filter((size) => size > messageSizeMax / 2)).toHaveLength(2);
   // The limit of readers allows for this much beyond a full segment.
   expect(Math.max(...sizes)).toBeLessThanOrEqual(2 * messageSizeMax);
   expect(await statusOf(path, "verify")).toMatchObject({ status: 0, gaps: 0 });

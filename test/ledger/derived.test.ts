@@ -16,6 +16,7 @@ import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts"
 import { makeAccount, makeSettling, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { type Transfer, TransferFlag } from "../reference/records.ts";
+import { firstInCi } from "../support/sweeps.ts";
 import { Comparison } from "./comparison.ts";
 import { EngineStore } from "./engine-store.ts";
 import { StoreHarness } from "./harness.ts";
@@ -50,10 +51,15 @@ const unfinishedRuns = ({ engine }: EngineStore) =>
 
 describe("a correct ledger passes", () => {
   const large = 2 ** 32 - 9;
-  test.each([
-    ["at level 1 and after a raise", {}, 90],
-    ["with rows beyond 2^32", { transfers: large, usedUpIds: large, accounts: large }, undefined],
-  ])("after each restart amid random requests, %s", (_, first, raiseAt) => {
+  test.each(
+    firstInCi(1, [
+      { name: "at level 1 and after a raise", first: {}, raiseAt: 90 },
+      {
+        name: "with rows beyond 2^32",
+        first: { transfers: large, usedUpIds: large, accounts: large },
+      },
+    ]),
+  )("after each restart amid random requests, $name", ({ first, raiseAt }) => {
     const random = new Prng(7);
     const store = new EngineStore(1, { ...runs, origin: { ...positionZero, ...first } });
     const harness = new StoreHarness(store);

@@ -84,8 +84,9 @@ export function testBookSets(
     );
   });
 
-  test("the ids, keys and balances of that file pass the integrity check", () =>
-    assertIntact([join(folder, "killed.pacioli")]));
+  variantTest("the ids, keys and balances of that file pass the integrity check", () =>
+    assertIntact([join(folder, "killed.pacioli")]),
+  );
 
   test("a server gives the same answers: killed", async () => {
     await expectAnswers(connect([await serve(copyOf("killed"))]), released.killed);

@@ -13,6 +13,7 @@ import { ada, chart, line } from "../books/shop.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../support/processes/server.ts";
+import { nightlyTest } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -50,7 +51,8 @@ function spoilFilters(): void {
   onTestFinished(() => void vi.restoreAllMocks());
 }
 
-test("every id and key is found after a change of the cluster id", async () => {
+// In CI, test/backup/move-checkpoint.test.ts shows the same with small runs.
+nightlyTest("every id and key is found after a change of the cluster id", async () => {
   const { next, status, stderr } = await resize();
   expect(status, stderr).toBe(0);
   const tables = JSON.parse((await pacioliHere(["inspect", "tables", "--json", next])).stdout);
@@ -73,8 +75,14 @@ test("inspect fails such a file in all four indexes, and --quick says what it ha
   vi.spyOn(checks, "reformattedCheck").mockReturnValue(async () => null);
   const { next } = await resize();
   vi.restoreAllMocks();
-  const { status, stdout } = await integrity(next);
-  expect(stdout.match(/(?<=lookups in the index ")[^"]+/g)).toEqual([
+  const { status, stdout } = await integrity("--json", next);
+  const { problems, ...counts } = JSON.parse(stdout);
+  expect(counts).toMatchObject({
+    intact: false,
+    idsChecked: expect.any(Number),
+    balancesChecked: 4,
+  });
+  expect(problems.join().match(/(?<=lookups in the index ")[^"]+/g)).toEqual([
     "transfer ids",
     "account ids",
     "record keys",
