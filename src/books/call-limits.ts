@@ -6,16 +6,15 @@
  * - A timer and a listener exist only between `begin` and `end`. A report's stream has one such span for each later read.
  * - Once it is stopped, the call sends nothing more. What it shares goes on while any other call is open.
  */
-import { onAbort } from "../client/abort.ts";
-import { checkTimeout } from "../client/call.ts";
+import { onStop } from "../client/abort.ts";
+import { aborted, checkTimeout } from "../client/call.ts";
 import { nodePlatform } from "../client/platform.ts";
-import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { isObject } from "../protocol/books/chart.ts";
 import type { Channel } from "./channel.ts";
 import { malformed, unsetNulls, type WithoutNull } from "./input.ts";
 import type { Waiter } from "./lane.ts";
 import { Calls } from "./open-calls.ts";
-import { isTimeout, type Timeout, Timeouts, timedOut } from "./timeouts.ts";
+import { isTimeout, Timeout, timedOut } from "./timeouts.ts";
 import type { CallOptions } from "./types.ts";
 
 export const hasLimits = (options: unknown): options is CallOptions =>
@@ -43,10 +42,6 @@ export function plainOptions<T>(options: T): WithoutNull<T> {
   return own as WithoutNull<T>;
 }
 
-const timeouts = new Timeouts<CallLimits>((passed) => {
-  for (const limits of passed) limits.expire();
-});
-
 export class CallLimits extends Calls {
   /** Replaces the client's default. Infinity: none. */
   timeoutMs: number | undefined;
@@ -55,7 +50,7 @@ export class CallLimits extends Calls {
   private readonly waiters = new Set<Waiter>();
   private readonly races = new Set<(error: unknown) => void>();
   private open = 0;
-  private timeout: Timeout<CallLimits> | null = null;
+  private timeout: Timeout | null = null;
   private listening: (() => void)[] = [];
 
   /**
@@ -89,10 +84,11 @@ export class CallLimits extends Calls {
     this.channel.calls.begin();
     this.open += 1;
     if (this.open > 1) return;
-    const { timeoutMs = Number.POSITIVE_INFINITY } = this;
     this.stoppedBy = null;
-    if (timeoutMs !== Number.POSITIVE_INFINITY) this.timeout = timeouts.add(this, timeoutMs);
-    this.listening = this.signals.map((signal) => this.listenTo(signal));
+    this.timeout = Timeout.add(this, this.timeoutMs);
+    this.listening = this.signals.map((signal) =>
+      onStop(signal, nodePlatform, () => this.stop(this.abortedBy(signal))),
+    );
   }
 
   end(): void {
@@ -109,20 +105,9 @@ export class CallLimits extends Calls {
     for (const { signal } of this.given) if (signal?.aborted) throw this.abortedBy(signal);
   }
 
-  private listenTo(signal: AbortSignal): () => void {
-    const stop = (): void => this.stop(this.abortedBy(signal));
-    // As in the client: `AbortSignal.timeout` is a timer, so replies that have arrived are read first.
-    return onAbort(signal, () =>
-      signal.reason?.name === "TimeoutError" ? nodePlatform.afterReading(stop) : stop(),
-    );
-  }
-
-  private abortedBy({ reason }: AbortSignal): unknown {
-    if (this.throwsReason) return reason;
-    return new RequestError(ErrorCodes.ERR_ABORTED, "none", "", {
-      cause: reason,
-      reason: this.channel.send.reason?.(),
-    });
+  private abortedBy(signal: AbortSignal): unknown {
+    if (this.throwsReason) return signal.reason;
+    return aborted(signal, "none", this.channel.send.reason?.());
   }
 
   expire(): void {
@@ -132,7 +117,7 @@ export class CallLimits extends Calls {
   private stop(error: unknown): void {
     if (this.stoppedBy !== null) return;
     this.stoppedBy = { error };
-    this.channel.withdraw([...this.waiters], error);
+    for (const waiter of [...this.waiters]) waiter.withdraw(error);
     for (const reject of this.races) reject(error);
   }
 

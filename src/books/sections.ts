@@ -5,6 +5,9 @@
  * Invariant: the results are those of the first items, without a gap.
  */
 import type { Section } from "../client/batch.ts";
+import type { Request } from "../client/forms.ts";
+import type { Scope } from "../client/order.ts";
+import type { LastReply, SendRequest } from "../client/raw-requests.ts";
 import { checkReply } from "../protocol/books/content.ts";
 import {
   envelopeHeadWordsMax,
@@ -26,16 +29,16 @@ export const shareSection = (a: Item, b: Item): boolean =>
 const measured = allocateWords(envelopeHeadWordsMax);
 
 export class ItemSection implements Section {
-  readonly operation: number;
   readonly cells: number;
   readonly rows: number;
   readonly room: number;
 
-  /** @param wantsAll - It gets the largest room, which leaves none for other sections. */
+  /** @param roomMin - Even if its items want less. The largest room leaves none for other sections. */
   constructor(
+    readonly operation: number,
     readonly items: readonly Item[],
     readonly head: RequestHead,
-    wantsAll: boolean,
+    roomMin: number,
   ) {
     let [words, likely, wanted] = [0, 0, 0];
     for (const item of items) {
@@ -43,9 +46,8 @@ export class ItemSection implements Section {
       likely += item.rows;
       wanted += item.rowsMax;
     }
-    this.operation = items[0]!.operation;
-    this.room = wantsAll ? roomMax : Math.min(roomMax, wanted);
-    this.rows = this.operation === Operation.readBook && !wantsAll ? likely : this.room;
+    this.room = Math.max(roomMin, Math.min(roomMax, wanted));
+    this.rows = operation === Operation.readBook && roomMin === 0 ? likely : this.room;
     const writer = new WordWriter().open(measured);
     this.writeHead(writer);
     this.cells = Math.ceil((writer.at + words) / cellWords);
@@ -72,35 +74,48 @@ export class ItemSection implements Section {
 export function sectionsOf(
   items: readonly Item[],
   headFor: (item: Item) => RequestHead,
-  wantsAll: boolean,
+  roomMin: number,
 ): ItemSection[] {
   const sections: ItemSection[] = [];
   for (let first = 0, end = 1; first < items.length; end += 1) {
-    if (end < items.length && shareSection(items[first]!, items[end]!)) continue;
-    sections.push(new ItemSection(items.slice(first, end), headFor(items[first]!), wantsAll));
+    const item = items[first]!;
+    if (end < items.length && shareSection(item, items[end]!)) continue;
+    sections.push(new ItemSection(item.operation, items.slice(first, end), headFor(item), roomMin));
     first = end;
   }
   return sections;
 }
 
-/** Whether the results end just before a section, as when its op has met overdue holds. The reply need not be sound. */
-export function skipsSection(reply: Uint32Array, sections: readonly ItemSection[]): boolean {
-  let at = 0;
-  for (const section of sections) {
-    const count = reply[at++] ?? 0;
-    if (count !== section.items.length || section === sections.at(-1)) return count === 0;
-    for (let left = count; left > 0; left -= 1) at += 2 + (reply[at + 1] ?? 0);
-    at = cellWords * Math.ceil(at / cellWords);
-  }
-  return false;
+/** The replies of the first sections, each padded to cells. */
+export interface Reply extends Words {
+  readonly last: LastReply | undefined;
 }
 
-/** @param memory - The replies of the first sections, each padded to cells. */
-export function resultsOf(
-  memory: Words,
+/** @param travelsAlone - It joins no bundle. It then has one section. */
+export function requestOf(
+  send: SendRequest,
   sections: readonly ItemSection[],
-  reply: Result["reply"],
-): Result[] {
+  travelsAlone: boolean,
+  scope?: Scope,
+): Request<Reply> {
+  return {
+    operation: sections[0]!.operation,
+    events: sections.reduce((sum, { cells }) => sum + cells, 0),
+    results: sections.reduce((sum, { room }) => sum + room, 0),
+    sections: travelsAlone ? undefined : sections,
+    scope,
+    write: (memory, at) => {
+      const writer = new WordWriter().open(memory, at);
+      for (const section of sections) section.write(writer);
+    },
+    read: (memory, at, count) => {
+      const words = memory.words.slice(at, at + count * cellWords);
+      return { words, bytes: new Uint8Array(words.buffer), last: send.lastReply?.() };
+    },
+  };
+}
+
+export function resultsOf(memory: Reply, sections: readonly ItemSection[]): Result[] {
   const { length } = memory.words;
   const reader = new WordReader().open(memory, 0, length);
   const results: Result[] = [];
@@ -109,7 +124,7 @@ export function resultsOf(
     for (let left = count; left > 0; left -= 1) {
       const status = reader.word();
       const at = reader.skip(reader.word());
-      results.push({ status, reply, memory, at, end: reader.at });
+      results.push({ status, reply: memory.last, memory, at, end: reader.at });
     }
     reader.skip(cellWords * Math.ceil(reader.at / cellWords) - reader.at);
     if (reader.at === length) break;

@@ -10,41 +10,51 @@ import { ErrorCodes, RequestError } from "../core/request-error.ts";
 /** A member may get this much more time than it asked for. Milliseconds. */
 const sharedMs = 10;
 
-export interface Timeout<T> {
-  remove(member: T): void;
+/** A lane is one member for all its items, because a place in a set would cost each of them too much. */
+interface Member {
+  /** @param count - How many of its shares have not been removed. */
+  expire(timeout: Timeout, count: number): void;
 }
 
-export class Timeouts<T> {
-  /** By their end, in units of `sharedMs`. None is empty. */
-  private readonly running = new Map<number, Timeout<T> & { readonly members: Set<T> }>();
+/** By their end, in units of `sharedMs`. None is empty. */
+const running = new Map<number, Timeout>();
 
-  constructor(private readonly onPassed: (members: T[]) => void) {}
+export class Timeout {
+  private readonly shares = new Map<Member, number>();
+  private readonly deadline: Deadline;
 
-  add(member: T, timeoutMs: number): Timeout<T> {
+  private constructor(
+    private readonly end: number,
+    waitMs: number,
+  ) {
+    const pass = (): void => {
+      this.close();
+      for (const [member, count] of this.shares) member.expire(this, count);
+    };
+    this.deadline = new Deadline(Math.min(Math.ceil(waitMs), 2 ** 31 - 1), pass, nodePlatform);
+    running.set(end, this);
+  }
+
+  /** Gives the member a share in a timeout. Null if there is no limit. */
+  static add(member: Member, timeoutMs = Number.POSITIVE_INFINITY): Timeout | null {
+    if (timeoutMs === Number.POSITIVE_INFINITY) return null;
     const nowMs = nodePlatform.nowMs();
     const end = Math.ceil((nowMs + timeoutMs) / sharedMs);
-    const timeout = this.running.get(end) ?? this.start(end, end * sharedMs - nowMs);
-    timeout.members.add(member);
+    const timeout = running.get(end) ?? new Timeout(end, end * sharedMs - nowMs);
+    timeout.shares.set(member, 1 + (timeout.shares.get(member) ?? 0));
     return timeout;
   }
 
-  private start(end: number, waitMs: number) {
-    const members = new Set<T>();
-    const close = (): void => {
-      deadline.cancel();
-      if (this.running.get(end) === timeout) this.running.delete(end);
-    };
-    const pass = (): void => {
-      close();
-      this.onPassed([...members]);
-    };
-    const deadline = new Deadline(Math.min(Math.ceil(waitMs), 2 ** 31 - 1), pass, nodePlatform);
-    const remove = (member: T): void => {
-      if (members.delete(member) && members.size === 0) close();
-    };
-    const timeout = { members, remove };
-    this.running.set(end, timeout);
-    return timeout;
+  /** Call it once for each `add`. */
+  remove(member: Member): void {
+    const left = this.shares.get(member)! - 1;
+    if (left > 0) this.shares.set(member, left);
+    else if (this.shares.delete(member) && this.shares.size === 0) this.close();
+  }
+
+  private close(): void {
+    this.deadline.cancel();
+    if (running.get(this.end) === this) running.delete(this.end);
   }
 }
 

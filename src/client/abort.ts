@@ -2,6 +2,7 @@
  * Shares one listener per `AbortSignal` among all its calls. With a listener per call, Node.js warns of a leak after
  * the tenth. The listener is removed with the last call, so a long-lived signal accumulates nothing.
  */
+import type { ClientPlatform } from "./platform.ts";
 
 interface Listening {
   readonly callbacks: Set<() => void>;
@@ -20,6 +21,13 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     signal.removeEventListener("abort", listener);
     if (signals.get(signal) === listening) signals.delete(signal);
   };
+}
+
+/** As `onAbort`. But `AbortSignal.timeout` is a timer like ours, so replies that have arrived are read first. */
+export function onStop(signal: AbortSignal, platform: ClientPlatform, stop: () => void) {
+  return onAbort(signal, () =>
+    signal.reason?.name === "TimeoutError" ? platform.afterReading(stop) : stop(),
+  );
 }
 
 function listenTo(signal: AbortSignal): Listening {

@@ -17,7 +17,7 @@ import {
 } from "../protocol/books/bundle.ts";
 import { roomMax } from "../protocol/books/envelope.ts";
 import { cellWords } from "../protocol/books/format.ts";
-import { bundleFor, operationResultSize } from "../protocol/operations.ts";
+import { bundleFor } from "../protocol/operations.ts";
 import type { Batch, BatchCall, Section } from "./batch.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Rejection } from "./link.ts";
@@ -62,9 +62,6 @@ export function packedSize(members: readonly Batch[]): number {
   );
 }
 
-export const membersOf = (request: Batch | Bundle): readonly Batch[] =>
-  request instanceof Bundle ? request.members : [request];
-
 /** The message for these batches, which were gathered. */
 export function pack(members: readonly Batch[]): Batch | Bundle {
   const first = members[0]!;
@@ -73,19 +70,12 @@ export function pack(members: readonly Batch[]): Batch | Bundle {
   return first;
 }
 
-/** Gives each call its results. A member of a bundle that has none was not executed, and stays open. */
-export function answerCalls(
-  request: Batch | Bundle,
-  reply: Memory,
-  counts: readonly number[],
-): void {
-  const isBundle = request instanceof Bundle;
-  const resultWords = operationResultSize[request.operation]! / 4;
-  let at = isBundle ? request.resultsAt : headerWords;
-  for (const [index, count] of counts.entries()) {
-    if (count > 0 || !isBundle) request.calls[index]!.answer(reply, at, count);
-    at += count * resultWords;
-  }
+/** Whether the server has named each call. If it named none, all count, or the request would be rejected forever. */
+export function namedIn(rejection: Rejection, calls: readonly BatchCall[]): boolean[] {
+  let part = 0;
+  const named = calls.map((call) => (call.sections ?? [call]).map(() => rejection.marks(part++)));
+  const namesAny = named.flat().includes(true);
+  return named.map((parts) => !namesAny || parts.includes(true));
 }
 
 export class Bundle {
@@ -138,16 +128,5 @@ export class Bundle {
       counts.push(cells);
     }
     return counts[0] === 0 ? null : counts;
-  }
-
-  /** Sets `isSuspect` for the members that the server has named. If it named none, all are. */
-  markSuspects(rejection: Rejection): void {
-    let first = 0;
-    for (const batch of this.members) {
-      batch.isSuspect = sectionsOf(batch).some((_, index) => rejection.marks(first + index));
-      first += sectionsOf(batch).length;
-    }
-    if (this.members.some(({ isSuspect }) => isSuspect)) return;
-    for (const batch of this.members) batch.isSuspect = true;
   }
 }

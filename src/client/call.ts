@@ -4,13 +4,14 @@
  */
 
 import { ErrorCodes, type Outcome, type Reason, RequestError } from "../core/request-error.ts";
-import { onAbort } from "./abort.ts";
+import { onStop } from "./abort.ts";
 import type { BatchCall } from "./batch.ts";
 import { Deadline } from "./deadline.ts";
 import { type Memory, shown } from "./fields.ts";
 import type { Request } from "./forms.ts";
 import { warnOfUnknown } from "./options.ts";
 import type { Queue } from "./queue.ts";
+import type { Ticket } from "./source.ts";
 
 /** Options that can end a call early. */
 export interface CallOptions {
@@ -77,49 +78,60 @@ export function checkOptions(options: CallOptions | undefined, timeoutMs: number
   return limits;
 }
 
-function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): RequestError {
+export function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): RequestError {
   return new RequestError(ErrorCodes.ERR_ABORTED, outcome, "", { cause: signal.reason, reason });
 }
 
 /** Keeps no reference to the application's objects, which may change as soon as the call has returned. */
-class Call<Result> implements BatchCall {
+export class Call<Result> implements BatchCall {
+  readonly events: number;
+  readonly results: number;
+  readonly sections: BatchCall["sections"];
+  readonly scope: BatchCall["scope"];
   settled = false;
   isSent = false;
   turn = 0;
   oldestSince = Number.POSITIVE_INFINITY;
+  private readonly read: ReadResults<Result>;
+  private outcome: Outcome = "unknown";
   private deadline: Deadline | null = null;
   private stopListening: (() => void) | null = null;
 
-  /**
-   * @param results - Maximum number of results.
-   * @param onSettled - Called once, before the promise settles.
-   */
   constructor(
-    readonly events: number,
-    readonly results: number,
-    readonly sections: BatchCall["sections"],
-    readonly scope: BatchCall["scope"],
-    private readonly read: ReadResults<Result>,
+    private readonly queue: Queue,
+    request: Request<Result>,
     private readonly resolve: (result: Result) => void,
     private readonly reject: (error: Error) => void,
-    private readonly onSettled: () => void,
-  ) {}
+  ) {
+    this.events = request.events;
+    this.results = request.results;
+    this.sections = request.sections;
+    this.scope = request.scope;
+    this.read = request.read;
+  }
 
-  limit({ timeoutMs, signal }: Limits, queue: Queue): void {
-    const { platform } = queue;
-    if (timeoutMs !== Number.POSITIVE_INFINITY) {
-      const onPassed = (): void =>
-        this.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(this), queue.trouble, queue.reason);
-      this.deadline = new Deadline(timeoutMs, onPassed, platform);
-    }
-    if (signal === null) return;
-    const end = (): void => {
-      if (!this.settled) this.end(aborted(signal, queue.remove(this), queue.reason));
+  ticket(): Ticket {
+    return {
+      isSent: () => this.isSent,
+      mayExecute: () => (this.settled ? this.outcome !== "none" : this.isSent),
+      abandon: () => this.timeOut(),
     };
-    this.stopListening = onAbort(signal, () => {
-      // `AbortSignal.timeout` is a timer like ours, so waiting replies are read first. Other aborts apply at once.
-      if (signal.reason?.name === "TimeoutError") platform.afterReading(end);
-      else end();
+  }
+
+  private timeOut(): void {
+    const { queue } = this;
+    if (!this.settled)
+      this.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(this), queue.trouble, queue.reason);
+  }
+
+  limit({ timeoutMs, signal }: Limits): void {
+    const { queue } = this;
+    const { platform } = queue;
+    if (timeoutMs !== Number.POSITIVE_INFINITY)
+      this.deadline = new Deadline(timeoutMs, () => this.timeOut(), platform);
+    if (signal === null) return;
+    this.stopListening = onStop(signal, platform, () => {
+      if (!this.settled) this.end(aborted(signal, queue.remove(this), queue.reason));
     });
   }
 
@@ -135,6 +147,7 @@ class Call<Result> implements BatchCall {
   }
 
   private end(error: RequestError): void {
+    this.outcome = error.outcome;
     this.settle();
     this.reject(error);
   }
@@ -143,7 +156,7 @@ class Call<Result> implements BatchCall {
     this.settled = true;
     this.deadline?.cancel();
     this.stopListening?.();
-    this.onSettled();
+    this.queue.settled();
   }
 }
 
@@ -153,15 +166,13 @@ class Call<Result> implements BatchCall {
  */
 export function begin<Result>(
   queue: Queue,
-  { operation, events, results, sections, scope, write, read }: Request<Result>,
+  request: Request<Result>,
   limits: Limits,
   resolve: (result: Result) => void,
   reject: (error: Error) => void,
-): BatchCall {
-  const call = new Call(events, results, sections, scope, read, resolve, reject, () =>
-    queue.settled(),
-  );
-  queue.add(call, operation, write);
-  call.limit(limits, queue);
+): Call<Result> {
+  const call = new Call(queue, request, resolve, reject);
+  queue.add(call, request.operation, request.write);
+  call.limit(limits);
   return call;
 }

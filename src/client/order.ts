@@ -24,8 +24,10 @@ export interface Scope {
   readonly book: string;
   /** An earlier request of its source was in flight. If that leaves a rest, this write is answered with no cells. */
   readonly follows?: boolean;
-  /** It repeats a write whose turn was kept for it. */
+  /** It repeats writes that the ledger has skipped, in the turn of their first request. */
   readonly turn?: number | undefined;
+  /** More of those writes come after its reply, so no later batch may be sent before that. */
+  readonly keepsTurn?: boolean;
   /** It reads or changes no balances but those at and below these names. Null if it may concern anything else. */
   accounts?(): readonly string[] | null;
 }
@@ -36,6 +38,7 @@ export const isAwaited = ({ calls }: Batch): boolean => calls.some(({ settled })
 const scopeOf = ({ calls }: Batch): Scope | undefined => calls[0]!.scope;
 const bookOf = (batch: Batch): string => scopeOf(batch)?.book ?? "";
 export const follows = (batch: Batch): boolean => scopeOf(batch)?.follows === true;
+export const keepsTurn = (batch: Batch): boolean => scopeOf(batch)?.keepsTurn === true;
 
 const contains = (branch: string, name: string): boolean =>
   name.startsWith(branch) && (name.length === branch.length || name[branch.length] === ":");

@@ -333,7 +333,7 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
   const send: SendRequest = async (request, onQueued) => {
     if (!evicts) return real(request, onQueued);
     [session, evicts] = [0, false];
-    onQueued!({ isSent: () => false, abandon: () => {} });
+    onQueued!({ isSent: () => false, mayExecute: () => false, abandon: () => {} });
     stop.abort();
     throw new RequestError("ERR_CLIENT_EVICTED", "none");
   };
@@ -344,6 +344,24 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
   await expect(calls[0]).rejects.toMatchObject({ code: "ERR_ABORTED", outcome: "none" });
   await calls[1];
   expect((await all(books.entries())).map(({ key }) => key)).toEqual(["top-up", "first", "kept"]);
+});
+
+test("a client of an older package cannot vouch that an aborted write has had no effect", async () => {
+  const shop = await openShop();
+  const stop = new AbortController();
+  const send: SendRequest = async (request, onQueued) => {
+    const reply = await senderOf(shop.ledger)!(request);
+    // Such a ticket says "not sent" as soon as the request has ended.
+    onQueued?.({ isSent: () => false, abandon: () => {} });
+    if (request.operation === Operation.postEntries && onQueued !== undefined) stop.abort();
+    return reply;
+  };
+  const books = await openBooks(withSender(send, {}));
+  await expect(books.post("aborted", entry, { signal: stop.signal })).rejects.toMatchObject({
+    code: "ERR_ABORTED",
+    outcome: "unknown",
+  });
+  expect(await shop.books.entry("aborted")).toMatchObject({ state: "posted" });
 });
 
 /** Books whose client has `reconnect`. The next request with that operation meets an eviction, and a restored ledger. */

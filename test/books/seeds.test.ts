@@ -1,6 +1,6 @@
 /**
  * The library of books and the client against real replicas, in seeded and simulated time (seeds/run.ts).
- * `PACIOLI_BOOKS_SEED` runs one seed in place of the usual ones.
+ * `PACIOLI_BOOKS_SEED` runs one seed, or a range such as `1-500`, in place of the usual ones.
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { lastRelease } from "../releases/modules.ts";
@@ -12,10 +12,10 @@ import { runSeed } from "./seeds/run.ts";
 vi.setConfig({ testTimeout: 300_000 });
 
 function seeds(inCi: number, nightly: number, whole: number): number[] {
-  const chosen = process.env["PACIOLI_BOOKS_SEED"];
-  if (chosen !== undefined) return [Number(chosen)];
-  const count = sized(isNightly ? nightly : inCi, whole);
-  return Array.from({ length: count }, (_, index) => index + 1);
+  const usual = [1, sized(isNightly ? nightly : inCi, whole)];
+  const [first = 1, last = first] =
+    process.env["PACIOLI_BOOKS_SEED"]?.split("-").map(Number) ?? usual;
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index);
 }
 
 test.each(seeds(1, 30, 300))("the client keeps its promises in seed %i", sweep, async (seed) => {

@@ -14,7 +14,7 @@ const stepsMax = 60 * calls;
 const ignore = (): void => {};
 let steps = 0;
 
-function step(): void {
+function step(): undefined {
   steps += 1;
   if (steps > stepsMax) throw new Error("the calls take too many steps");
 }
@@ -61,8 +61,8 @@ async function setUp(level: number) {
     read: (book: number) => toBook(Operation.readBook, book),
     transfer: () => void client.createTransfers([transfer(2n)]).catch(ignore),
     lookup: () => void client.lookupAccounts([1n]).catch(ignore),
-    /** A lane that waits for an answer, and so cannot supply its next call. */
-    lane: () => send.offer!({ writes: true, isBusy: true, hasCalls: true, supply: step }),
+    /** A lane that waits for an answer, and so cannot pack its next call. */
+    lane: () => send.schedule!({ writes: true, hasCalls: true, pack: () => step() ?? null }),
   };
   return { replica, kinds };
 }

@@ -7,7 +7,6 @@
  * - The client takes them for reads of another book, so no write of a book waits for their replies.
  * - They end after a second, so an outage keeps neither `close` nor the process waiting for longer.
  */
-import type { SendRequest } from "../../client/raw-requests.ts";
 import { CallLimits } from "../call-limits.ts";
 import { Channel, type ReadChannel } from "../channel.ts";
 import { StoppableChannel } from "../stoppable-channel.ts";
@@ -21,12 +20,9 @@ export async function readAside(
   { send, book, chart }: Channel,
   work: (channel: ReadChannel) => Promise<unknown>,
 ): Promise<number> {
-  const sendAside: SendRequest = (request, ...rest) => {
-    // No book's name has a space.
-    const scope = { book: `beside ${book}`, follows: request.scope?.follows === true };
-    return send({ ...request, scope }, ...rest);
-  };
-  const channel = new Channel(Object.assign(sendAside, send), book, "");
+  const channel = new Channel(send, book, "");
+  // No book's name has a space.
+  channel.scopeName = `beside ${book}`;
   channel.chart = chart;
   let reads = 0;
   const count = (): void => {

@@ -9,9 +9,8 @@
  * - An open book warns once of each code, and then stops looking for it.
  */
 import type { SendRequest } from "../../client/raw-requests.ts";
-import type { Channel, ReadChannel } from "../channel.ts";
+import type { Channel } from "../channel.ts";
 import { none } from "../input.ts";
-import { StoppableChannel } from "../stoppable-channel.ts";
 import { warn } from "../warnings.ts";
 import type { EncodedEntry } from "../writes/encode-entry.ts";
 import { readAside } from "./aside.ts";
@@ -29,18 +28,9 @@ const [savedMsMax, roundCostMs, readCostMs] = [60_000, 250, 10];
 /** For each code. A program may open books again and again. */
 const warningsMax = 32;
 
-const watches = new WeakMap<ReadChannel, Watch>();
 /** When the client's budget is no longer negative. */
 const solventAtMs = new WeakMap<SendRequest, number>();
 const emitted = new Map<TrapCode, Set<string>>();
-
-/** Undefined for our own tools, whose user cannot change their calls. */
-export const watchOf = (channel: ReadChannel): Watch | undefined =>
-  watches.get(channel instanceof StoppableChannel ? channel.shared : channel);
-
-export function watchTraps(channel: Channel): void {
-  watches.set(channel, new Watch(channel));
-}
 
 export class Watch {
   private readonly parents = new LimitedParents();

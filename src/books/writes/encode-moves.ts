@@ -197,23 +197,18 @@ export class Moves {
       (version === null ? 0 : ExpectFlag.version);
     if (flags === 0)
       throw new Refused("malformed", `the expectation on ${name} needs min, max or version`);
-    const stated = [min, max].flatMap((bound) => bound?.currency ?? []);
-    if (expectation.currency != null) stated.push(chart.currency(expectation.currency));
-    const accounts = this.names
-      .slice(0, this.accounts)
-      .map((each, place) => ({ name: each, currency: this.currencies[place]! }));
-    const ofLines = accounts.slice(0, this.named);
-    const used = accounts.filter((account) => account.name === name);
-    // Not the chart's only currency: once it has a second, the retry of a booked entry would be refused.
-    const meant =
-      stated.length > 0 ? stated : (used.length > 0 ? used : ofLines).map((each) => each.currency);
-    if (new Set(meant).size !== 1) {
+    const stated = expectation.currency == null ? undefined : chart.currency(expectation.currency);
+    const currency = min?.currency ?? max?.currency ?? stated ?? this.currencyFor(name);
+    if (
+      !currency ||
+      (max?.currency ?? currency) !== currency ||
+      (stated ?? currency) !== currency
+    ) {
       throw new Refused(
         "malformed",
         `the expectation on ${name} must be in one currency; say which with \`currency\``,
       );
     }
-    const currency = meant[0]!;
     const place = this.placeOf(name, currency);
     const isExact = flagOf("exact", expectation.exact);
     const statedSide = sideCodeOf(expectation.side);
@@ -222,27 +217,27 @@ export class Moves {
     this.isExtended ||= statedSide !== SideCode.none;
     this.hasSides ||= hasSide;
     if (!isExact) {
-      const named = ofLines.filter((each) => each.currency === currency).map((each) => each.name);
+      const named = this.namesOfLines.filter((_, at) => this.currencies[at] === currency);
       const index = this.expectations.length;
       const isBound = flags !== ExpectFlag.version;
-      this.guards = [
-        ...this.guards,
-        {
-          index,
-          name,
-          currency,
-          isBound,
-          hasSide,
-          version: version ?? 0n,
-          named,
-        },
-      ];
+      const guard = { index, name, currency, isBound, hasSide, version: version ?? 0n, named };
+      this.guards = [...this.guards, guard];
     }
     const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };
     this.expectations = [
       ...this.expectations,
       { place, flags, isExact, statedSide, judgedSide, version: version ?? 0n, ...bounds },
     ];
+  }
+
+  /**
+   * For an expectation that states none: that of the name's accounts, or else of the lines. Null unless there is just one.
+   * It is never the chart's only currency: once that has a second, the retry of a booked entry would be refused.
+   */
+  private currencyFor(name: string): Currency | null {
+    const used = this.currencies.slice(0, this.accounts).filter((_, at) => this.names[at] === name);
+    const meant = used.length > 0 ? used : this.currencies.slice(0, this.named);
+    return new Set(meant).size === 1 ? meant[0]! : null;
   }
 
   /** A search is faster than a map for the usual few accounts, and takes milliseconds at the limit. */

@@ -8,7 +8,6 @@ import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
 import { namedAccount } from "../../books/named-account.ts";
 import { hasLimit } from "../../books/traps/parent-limits.ts";
-import { watchOf } from "../../books/traps/watch.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
 import { define } from "../../books/writes/define.ts";
@@ -37,7 +36,7 @@ export async function defineChart(
       warn: (warning) => options.dryRun || warnOfLimits(channel.book, warning),
     }),
   );
-  if (!options.dryRun) watchOf(channel)?.afterDefine();
+  if (!options.dryRun) channel.watch?.afterDefine();
   return defined;
 }
 
@@ -100,5 +99,5 @@ export async function updateAccount(
       return isMergePatch(request) ? merged(own, patch, given, rules.chart.currencies) : given;
     }),
   );
-  if (hasLimit(given)) watchOf(channel)?.afterLimit(account);
+  if (hasLimit(given)) channel.watch?.afterLimit(account);
 }

@@ -8,7 +8,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { channelOf, openBook } from "../../books/book.ts";
-import { watchTraps } from "../../books/traps/watch.ts";
+import { Watch } from "../../books/traps/watch.ts";
 import type { Books } from "../../books/types.ts";
 import { levelLatest, levelOfBooks } from "../../core/format-level.ts";
 
@@ -60,7 +60,7 @@ export class OpenBooks {
 
   private async open<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
     const opening = openBook(this.client, { book }).then((opened) => {
-      watchTraps(channelOf(opened));
+      channelOf(opened).watch = new Watch(channelOf(opened));
       return opened;
     });
     this.opening.set(book, opening);

@@ -3,8 +3,7 @@
  * left to run. They are here, and not methods, so that no application loads them. checker.ts has those about order.
  */
 import type { Channel } from "../../../src/books/channel.ts";
-import type { Lane } from "../../../src/books/lane.ts";
-import { membersOf } from "../../../src/client/bundle.ts";
+import type { Lane, Waiter } from "../../../src/books/lane.ts";
 import { isAwaited, isWrite, unblocked } from "../../../src/client/order.ts";
 import type { Queue } from "../../../src/client/queue.ts";
 import type { Session } from "../../../src/client/session.ts";
@@ -39,6 +38,20 @@ export function checkQueue(queue: Queue): void {
     sent.every((request) => session.carries(request)),
     "the session has each request in flight",
   );
+  for (const [source, calls] of queue["taken"]) {
+    const own = calls.filter(({ settled }) => !settled);
+    assert(own.length > 0, "a busy source has an open request");
+    assert(
+      own.every((call) => open.includes(call)),
+      "each request of a source either waits or is in flight",
+    );
+    assert(rises(own.map(({ turn }) => turn)), "a source's requests have their turns in order");
+    if (source.writes)
+      assert(
+        own.slice(0, -1).every(({ isSent }) => isSent),
+        "a write follows only writes that are in flight",
+      );
+  }
   assert(queue["filling"] === 0, "no batch is being written");
   if (queue["ready"] && sent.length === 0 && queue["bookLevel"].reached)
     assert(waiting.length === 0 || queue["alarm"] !== null, "an idle session gets what waits");
@@ -47,7 +60,11 @@ export function checkQueue(queue: Queue): void {
     assert(count <= (session.hasWindow ? lanesMax : 1), "the session has room for its requests");
   }
   if (session.hasWindow && queue["isStuck"][1]) {
-    const free = unblocked(waiting, sent.flatMap(membersOf), queue["readRule"]);
+    const free = unblocked(
+      waiting,
+      sent.flatMap(({ members }) => members),
+      queue["readRule"],
+    );
     assert(sent.length > 0 || !free.some(isWrite), "writes are stuck only behind a request");
   }
   checkSession(session);
@@ -65,23 +82,34 @@ function checkSession(session: Session): void {
     assert(after[0] === writes[index - 1], "a write waits for the write before it");
 }
 
-export function checkChannel(channel: Channel): void {
-  for (const lane of [channel["writes"], channel["reads"], channel["probes"]]) checkLane(lane);
-  if (channel.calls.isIdle)
-    assert(!channel["writes"]["waiters"].some(({ ended }) => !ended), "only a call has a write");
+export function checkChannel(channel: Channel, queue: Queue): void {
+  for (const lane of [channel["writes"], channel["reads"], channel["probes"]])
+    checkLane(lane, queue);
+  if (channel.calls.isIdle) assert(channel["writes"]["oldest"] === null, "only a call has a write");
 }
 
-function checkLane(lane: Lane): void {
-  const isOpen = ({ ended }: { ended: boolean }): boolean => !ended;
-  const waiting = lane["waiters"].slice(lane["first"]).filter(isOpen);
-  const flights = lane["flights"];
-  const all = [...waiting, ...flights.flatMap(({ waiters }) => waiters.filter(isOpen))];
-  assert(new Set(all).size === all.length, "an item is in one place");
+function checkLane(lane: Lane, queue: Queue): void {
+  const waiters: Waiter[] = [];
+  for (let waiter = lane["oldest"]; waiter !== null; waiter = waiter.later) {
+    assert(waiter.earlier === (waiters.at(-1) ?? null), "an item is in one place");
+    assert(!waiter.ended, "an item that has ended has left its lane");
+    waiters.push(waiter);
+  }
+  assert(lane["newest"] === (waiters.at(-1) ?? null), "the newest item is the last");
+  const calls = queue["taken"].get(lane)?.filter(({ settled }) => !settled) ?? [];
+  const requestOf = ({ packed }: Waiter): number =>
+    calls.findIndex(({ scope }) => scope === packed?.request.scope);
+  const next = lane["unpacked"] === null ? waiters.length : waiters.indexOf(lane["unpacked"]);
+  assert(next >= 0, "the first unpacked item is in the lane");
   assert(
-    waiting.every(({ flight }) => flight === null),
+    waiters.slice(next).every((waiter) => requestOf(waiter) < 0),
     "an item that waits is in no request",
   );
-  assert(waiting.length === 0 || lane.isBusy, "an idle lane has supplied its items");
-  assert(!flights.at(-1)?.hasEnded, "items wait outside the lane only for later requests");
-  assert(lane["skipped"] === null || lane.isBusy, "an idle lane keeps no turn");
+  const requests = waiters.map(requestOf).filter((index) => index >= 0);
+  assert(rises(requests), "requests have the items in the order of their calls");
+  assert(new Set(requests).size === calls.length, "an open request has an open item");
+  assert(
+    waiters.length === 0 || calls.length > 0 || lane["pauses"] > 0,
+    "the queue has taken the items of an idle lane",
+  );
 }

@@ -103,7 +103,7 @@ export class Program {
     assert(restores <= met, "the client counts only real restores");
     if (this.world.release === undefined)
       assert(restores === met, "the client notices each restore");
-    for (const { books } of this.desks) checkChannel(channelOf(books));
+    for (const { books } of this.desks) checkChannel(channelOf(books), this.queue);
   }
 
   private onSent(message: Uint8Array): void {
