@@ -4,6 +4,7 @@
  */
 import type { Channel } from "../../../src/books/channel.ts";
 import type { Lane, Waiter } from "../../../src/books/lane.ts";
+import type { BatchCall } from "../../../src/client/batch.ts";
 import { isAwaited, isWrite, unblocked } from "../../../src/client/order.ts";
 import type { Queue } from "../../../src/client/queue.ts";
 import type { Session } from "../../../src/client/session.ts";
@@ -38,20 +39,6 @@ export function checkQueue(queue: Queue): void {
     sent.every((request) => session.carries(request)),
     "the session has each request in flight",
   );
-  for (const [source, calls] of queue["taken"]) {
-    const own = calls.filter(({ settled }) => !settled);
-    assert(own.length > 0, "a busy source has an open request");
-    assert(
-      own.every((call) => open.includes(call)),
-      "each request of a source either waits or is in flight",
-    );
-    assert(rises(own.map(({ turn }) => turn)), "a source's requests have their turns in order");
-    if (source.writes)
-      assert(
-        own.slice(0, -1).every(({ isSent }) => isSent),
-        "a write follows only writes that are in flight",
-      );
-  }
   assert(queue["filling"] === 0, "no batch is being written");
   if (queue["ready"] && sent.length === 0 && queue["bookLevel"].reached)
     assert(waiting.length === 0 || queue["alarm"] !== null, "an idle session gets what waits");
@@ -96,7 +83,7 @@ function checkLane(lane: Lane, queue: Queue): void {
     waiters.push(waiter);
   }
   assert(lane["newest"] === (waiters.at(-1) ?? null), "the newest item is the last");
-  const calls = queue["taken"].get(lane)?.filter(({ settled }) => !settled) ?? [];
+  const calls = checkRequests(lane, queue);
   const requestOf = ({ packed }: Waiter): number =>
     calls.findIndex(({ scope }) => scope === packed?.request.scope);
   const next = lane["unpacked"] === null ? waiters.length : waiters.indexOf(lane["unpacked"]);
@@ -112,4 +99,22 @@ function checkLane(lane: Lane, queue: Queue): void {
     waiters.length === 0 || calls.length > 0 || lane["pauses"] > 0,
     "the queue has taken the items of an idle lane",
   );
+}
+
+/** Returns the lane's open requests. */
+function checkRequests(lane: Lane, queue: Queue): BatchCall[] {
+  const taken = queue["taken"].get(lane) ?? [];
+  const open = taken.filter(({ settled }) => !settled);
+  assert(open.length > 0 || taken.length === 0, "a busy lane has an open request");
+  const known = [...queue["batches"], ...queue["sent"]].flatMap(({ calls }) => calls);
+  assert(
+    open.every((call) => known.includes(call)),
+    "each request of a lane either waits or is in flight",
+  );
+  assert(rises(open.map(({ turn }) => turn)), "a lane's requests have their turns in order");
+  assert(
+    !lane.writes || open.slice(0, -1).every(({ isSent }) => isSent),
+    "a write follows only writes that are in flight",
+  );
+  return open;
 }
