@@ -607,6 +607,8 @@ test("the kernel opens a name once, and only if that has a rule and no settings"
   ]);
   expect(pair.post([inOtherCurrency("n:1")])).toEqual([["ok"], 0]);
   expect(pair.byKernel.opened).toBe(5);
+  // A name has the same key whichever currency opens it.
+  expect(pair.post([inOtherCurrency("n:5")])).toEqual([["ok"], 1]);
   pair.compare();
 });
 

@@ -595,6 +595,37 @@ test("an atomic list is booked whole, repeated, or refused whole", async () => {
   ]);
 });
 
+test("an atomic list shows each kind of entry as its repetition does", async () => {
+  const { api, book } = await shop();
+  const lines = [{ ...line(ada, bob, 4), memo: "Lamp" }, line(ada, "income:fees", 1)];
+  const holds = ["capture", "release", "part", "divert"].map((key) => ({ key, lines, hold: {} }));
+  const lists = [
+    [
+      { key: "in", ...topUp, date: "2024-01-10", memo: "é", tags: { a: "b" }, data: { n: [1] } },
+      { key: "sale", lines, expect: [{ account: "wallets", min: "0.00 USD", side: "credit" }] },
+      ...holds,
+    ],
+    [
+      { key: "captured", settles: "capture" },
+      { key: "released", settles: "release", action: "release" },
+      { key: "parted", settles: "part", action: "release-part", lines: [line(ada, bob, 1)] },
+      { key: "diverted", settles: "divert", lines: [line(ada, "wallets:new", 2)] },
+      { key: "refund", reverses: "sale" },
+      { key: "sweep", lines: [{ ...line(ada, bob, 999), upTo: ada }] },
+      { key: "yen", lines: [line("bank", bob, "7 JPY")], hold: { seconds: 3600 } },
+    ],
+  ];
+  for (const entries of lists) {
+    const post = async () =>
+      (await api.send("POST", `${book}/entries`, { atomic: true, entries })).body.results;
+    const first: { entry: object }[] = await post();
+    expect(first).toMatchObject(entries.map(() => ({ status: 201 })));
+    expect(await post()).toEqual(
+      first.map(({ entry }) => ({ status: 200, entry: { ...entry, replayed: true } })),
+    );
+  }
+});
+
 test("a pattern has a balance, accounts are found by theirs, and a branch limits a line", async () => {
   const { api, book } = await shop();
   await api.put(`${book}/entries/in`, { lines: [line("bank", ada, 100), line("bank", bob, 7)] });
