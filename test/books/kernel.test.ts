@@ -227,7 +227,11 @@ test.each(firstInCi(1, runs))(
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
-    expect(rarest()).toBeGreaterThan(20);
+    // In some seeds, hardly any list or new account suits the kernel. The seeds of a small book count those.
+    const { late, untouched, settling } = pair.byKernel;
+    expect(Math.min(late, untouched, settling, rig.model.seen.get("malformed")!)).toBeGreaterThan(
+      20,
+    );
   },
 );
 
@@ -417,24 +421,90 @@ test.each([
   pair.compare();
 });
 
+function define(pair: Pair, shared: object): void {
+  const { rig } = pair;
+  const { chart, charts } = rig.model.byName.get("main")!;
+  const json = JSON.stringify({ ...chart, shared });
+  const item = { kind: Kind.chart, content: [charts.length, ...text(json)] };
+  expect(decodeResults(pair.submit(change, rig.bodyOf([item])))![0]!.status).toBe("ok");
+}
+
 /** Declares the branches, counts their accounts, and puts their limits in force. */
 function share(pair: Pair, shared: Record<string, object>): void {
-  const { rig } = pair;
-  const define = (rules: object) => {
-    const { chart, charts } = rig.model.byName.get("main")!;
-    const json = JSON.stringify({ ...chart, shared: rules });
-    const item = { kind: Kind.chart, content: [charts.length, ...text(json)] };
-    expect(decodeResults(pair.submit(change, rig.bodyOf([item])))![0]!.status).toBe("ok");
-  };
   const sides = Object.keys(shared).map((name) => [name, { side: "debit", counting: true }]);
-  define(Object.fromEntries(sides));
-  rig.send(change, { kind: Kind.count, content: [256] });
-  define(shared);
+  define(pair, Object.fromEntries(sides));
+  pair.rig.send(change, { kind: Kind.count, content: [256] });
+  define(pair, shared);
 }
 
 const move = (debit: string, credit: string, amount = 1n): Line[] => [
   { debit: `0 ${debit}`, credit: `0 ${credit}`, amount },
 ];
+
+/** Most entries suit the kernel, and meet each other in a few branches with narrow limits. */
+function denseEntries(pair: Pair): () => Item {
+  const { random, workload, model } = pair.rig;
+  const names = ["a", "b", "c", "w:1", "w:2", "w:1:x", "l:1"];
+  const name = (): string => {
+    const known = workload.pick(random.chance(0.5) ? names.slice(-8) : names);
+    if (random.chance(0.85)) return known;
+    const above = random.chance(0.5) ? [] : known.split(":", 4);
+    names.push([...above, `n${names.length}`].join(":"));
+    return names.at(-1)!;
+  };
+  return () => {
+    const currency = random.chance(0.9) ? 0 : 1;
+    const lines = times(random.range(1, 2), (): Line => {
+      const amount = BigInt(random.below(6));
+      return { debit: `${currency} ${name()}`, credit: `${currency} ${name()}`, amount };
+    });
+    const open = [...model.openHolds];
+    if (open.length > 0 && random.chance(0.1)) {
+      const link = workload.pick(open).entry.key;
+      return pair.entry(random.chance(0.7) ? [] : lines, { settles: true, link });
+    }
+    const hold = random.chance(0.15);
+    const [min, max] = [-BigInt(random.below(40)), BigInt(random.below(40))];
+    return pair.entry(lines, {
+      hold,
+      seconds: hold ? workload.pick([0, 5, 500]) : 0,
+      date: random.chance(0.05) ? pair.today - random.below(3) : 0,
+      ...(random.chance(0.35) ? guarded(lines, lines[0]!.debit, min, max) : {}),
+    });
+  };
+}
+
+test.each(
+  firstInCi(1, [
+    [1, 8],
+    [2, 8],
+    [3, 6],
+    [6, 7],
+  ]),
+)("lists, new accounts, guards and sums in a small book of seed %i, at level %i", (seed, level) => {
+  const pair = new Pair(seed, level);
+  const { rig } = pair;
+  const { random } = rig;
+  const accounts = { "*": { type: "asset" }, "l:*": { type: "liability", min: "-9" } };
+  rig.send(change, chartItem(2, accounts));
+  const entry = denseEntries(pair);
+  const sharing = (outer: object, inner: object) =>
+    define(pair, { w: { side: "debit", ...outer }, "w:*": { side: "credit", ...inner } });
+  for (let count = 1; count <= 200; count += 1) {
+    const items = times(random.range(1, 8), () =>
+      random.chance(0.4) ? listOf(...times(random.range(2, 4), entry)) : [entry()],
+    );
+    pair.post(items.flat(), random.chance(0.4) ? { rows: random.range(2, 30) } : {});
+    if (count % 40 === 0) rig.sleep(10n * second);
+    if (count % 70 === 0) rig.restart();
+    if (level < 8 || count < 60 || count > 120) continue;
+    if (count === 60) sharing({ counting: true }, { counting: true });
+    if (count % 6 === 0) rig.send(change, { kind: Kind.count, content: [count < 120 ? 2 : 256] });
+    if (count === 120) sharing({ min: "-30", max: "30" }, { min: "-15" });
+  }
+  pair.compare();
+  expect(Math.min(pair.byKernel.listed, pair.byKernel.opened)).toBeGreaterThan(20);
+});
 
 test("the kernel books up to the limits of nested sums, with holds and their ends", () => {
   const pair = openPair();
@@ -551,9 +621,7 @@ test("the kernel touches the pages of sums, and of every entry of a list", () =>
 test("a sum that a count has begun gets its limits from the twin", () => {
   const pair = openPair();
   const { rig } = pair;
-  const { chart } = rig.model.byName.get("main")!;
-  const json = JSON.stringify({ ...chart, shared: { a: { side: "debit", counting: true } } });
-  rig.send(change, { kind: Kind.chart, content: [1, ...text(json)] });
+  define(pair, { a: { side: "debit", counting: true } });
   const twice = () => pair.post(times(2, () => pair.entry(move("a", "b", 0n))));
   expect(twice()).toEqual([["ok", "ok"], 1]);
   rig.send(change, { kind: Kind.count, content: [256] });
