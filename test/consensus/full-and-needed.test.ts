@@ -4,6 +4,7 @@ import { Command } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
+import { stayOutWhileAbandoning } from "../simulator/canaries/room.ts";
 import { firstInCi } from "../support/sweeps.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
 import { commandOf, otherClient, reach, replaceFile, votes, wait } from "./schedules.ts";
@@ -12,7 +13,8 @@ import { gridAt, grow, mebibyte, Volume, withSmallDisk } from "./volume.ts";
 
 const { checkpointInterval, slotCount } = tinyFormat;
 
-test("a full follower whose state sync turns to a newer checkpoint still votes, so a lost file is rebuilt", () => {
+/** Replica 0 is full, and its state sync turns to a newer checkpoint. */
+function withAbandonedFetch(): [Cluster, Node] {
   const cluster = withSmallDisk(0, gridAt + 2 * mebibyte);
   const full = cluster.nodes[0]!;
   full.stop();
@@ -30,12 +32,25 @@ test("a full follower whose state sync turns to a newer checkpoint still votes, 
   cluster.loses = () => false;
   wait(cluster, 5);
   expect(full.replica.fetching!["abandoning"]).toBe(true);
+  return [cluster, full];
+}
+
+test("a full follower whose state sync turns to a newer checkpoint still votes, so a lost file is rebuilt", () => {
+  const [cluster, full] = withAbandonedFetch();
   const lost = cluster.nodes[2]!;
   replaceFile(lost);
   reach(cluster, () => votes(lost), 20);
   // The move was called off, so the fetch goes on once there is room.
   full.disk!.limitBytes = Number.POSITIVE_INFINITY;
   reach(cluster, () => cluster.level([0, 1, 2]));
+});
+
+test("with the canary abandoning-has-no-vote, that file is not rebuilt", () => {
+  const [cluster, full] = withAbandonedFetch();
+  stayOutWhileAbandoning(full.parts!);
+  const lost = cluster.nodes[2]!;
+  replaceFile(lost);
+  expect(cluster.until(() => votes(lost), 20)).toBe(false);
 });
 
 /** Replica 0 has been full for so long that it acknowledges few more ops, or none. */

@@ -25,6 +25,8 @@ export interface WallClocks {
   readonly pulseBorder: boolean;
 }
 
+export type GivenClocks = Partial<Omit<WallClocks, "baseNs">>;
+
 const stoppedNs = 1_000_000_000;
 
 /** In this century, with a fine clock. */
@@ -48,14 +50,14 @@ export function rightTime({ baseNs }: WallClocks, nowUs: number): bigint {
  * Some seeds have clocks that show whole seconds: events and expiries meet at the same nanosecond then. Some begin in
  * the year 2191.
  */
-export function drawClocks(seed: bigint): WallClocks {
+export function drawClocks(seed: bigint, given?: GivenClocks): WallClocks {
   const random = stream(seed, Stream.clock);
   const baseNs = random.chance(0.1) ? lateBaseNs : usualClocks.baseNs;
   const stepUs = random.chance(0.35) ? 1_000_000 : 1;
   const borderNs = stepUs === 1 && random.chance(0.2) ? random.range(1, 8) : 0;
   const aimed = stepUs > 1 && random.chance(0.25);
   const pulseBorder = stepUs === 1 && borderNs === 0 && random.chance(0.3);
-  return { baseNs, stepUs, borderNs, aimed, pulseBorder };
+  return { baseNs, stepUs, borderNs, aimed, pulseBorder, ...given };
 }
 
 /** Skew and jumps together stay below it, to either side. Microseconds. */

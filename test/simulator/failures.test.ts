@@ -11,7 +11,7 @@ import { runRecordedSeed } from "../support/recorded-seed.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
 import { loseRepeatedReply } from "./canaries/sessions.ts";
 import { type DriverOptions, drive } from "./driver.ts";
-import { wrongRow } from "./seeds/situations.ts";
+import { wrongRowWithout as without, wrongRow } from "./seeds/situations.ts";
 import type { Summary } from "./totals.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-failures-"));
@@ -62,7 +62,7 @@ async function simulate(seed: bigint, options: Partial<DriverOptions>): Promise<
 test("a wrong answer: which row and field, what became of its op, and what had been done", async () => {
   const canary = "wall-clock-expiry";
   const { seed } = await runRecordedSeed("wrong-row-from-primary");
-  const { code, out, error } = await simulate(seed, { canary });
+  const { code, out, error } = await simulate(seed, { canary, without });
   expect(code).toBe(1);
   expect(error).toMatch(wrongRow);
   const [, op] = /op (\d+): the answer/.exec(error)!;
@@ -70,7 +70,9 @@ test("a wrong answer: which row and field, what became of its op, and what had b
   expect(error).toMatch(new RegExp(`execute +op ${op} [a-z_]+ `));
   expect(error).toMatch(new RegExp(`reply c\\d+ [0-9a-f]{8}/\\d+ [a-z_]+ op ${op} `));
   expect(error).toMatch(/^r0 +primary +\d+ +\d+/m);
-  expect(error).toContain(`simulate --seed=${seed} --replicas=1 --canary=${canary} --log\n`);
+  expect(error).toContain(
+    `simulate --seed=${seed} --replicas=1 --without=${without.join(",")} --canary=${canary} --log\n`,
+  );
   expect(error).not.toMatch(/ping/);
   expect(out).toMatch(/^operations committed +[1-9]/m);
   expect(out).toMatch(/^restarts +[1-9]/m);
@@ -122,7 +124,7 @@ test("the disks of a seed that failed are data files, each at its replica's chec
   const canary = "wall-clock-expiry";
   const { seed } = await runRecordedSeed("wrong-row-from-primary");
   const saveDisks = join(folder, "disks");
-  const { error } = await simulate(seed, { canary, saveDisks });
+  const { error } = await simulate(seed, { canary, without, saveDisks });
   const path = join(saveDisks, "r0.pacioli");
   expect(error).toContain(`pacioli inspect ${path}`);
   const [, checkpoint] = /^r0 +primary +\d+ +\d+ +\d+ +\d+ +(\d+)/m.exec(error)!;
@@ -130,7 +132,7 @@ test("the disks of a seed that failed are data files, each at its replica's chec
   expect(summary.text).toMatch(new RegExp(`^checkpoint +op ${checkpoint},`, "m"));
   const { text } = await inspectFile("integrity", path, () => {});
   expect(text).toContain("everything is intact");
-  const again = await simulate(seed, { canary, saveDisks });
+  const again = await simulate(seed, { canary, without, saveDisks });
   expect(again).toMatchObject({ code: 1, out: "" });
   expect(again.error).toContain("it has files in it; name a new folder");
 });

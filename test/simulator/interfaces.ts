@@ -16,6 +16,8 @@ import type { Queue } from "../../src/client/queue.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { ConnectedClients } from "./checkers/connected-clients.ts";
+import type { GivenClocks } from "./clock.ts";
+import type { GivenMix } from "./workload/mix.ts";
 
 /** What the clients of fillings.ts do, by endpoint. */
 export const roles = ["writer", "reader", "visitor"] as const;
@@ -40,6 +42,11 @@ export interface LoadOptions {
   readonly eventsMax: number;
   /** The seed may have themes (workload/themes.ts), and the steps of time that go with them. */
   readonly themed?: boolean;
+  /** Each of the next four replaces what the seed has drawn. */
+  readonly narrow?: boolean;
+  readonly clocks?: GivenClocks;
+  readonly mix?: GivenMix;
+  readonly flurryShare?: number;
   /** Share of the requests that go to books, once the format level has them. */
   readonly bookShare?: number;
   /** From that level on, clients also copy records and read the feed. */

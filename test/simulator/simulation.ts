@@ -224,7 +224,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     disk.garbles = this.wideBudget;
     const format = this.formatOf(index);
     disk.load(this.imageOf(index, 0));
-    const wallClocks = drawClocks(this.seed);
+    const wallClocks = drawClocks(this.seed, this.swarm.load.clocks);
     const clock = new ReplicaClock(this.queue, wallClocks);
     if (wallClocks.aimed) clock.aim = new PulseAim(() => this.load.expiries?.() ?? []);
     clock.driftPpm = drawn.driftPpm;

@@ -12,6 +12,7 @@ import { type CutPosition, positionZero } from "../../src/storage/runs/cut-posit
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
 import { defaultPreset, type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
 import { drawAmnesia } from "./amnesia.ts";
+import type { BackupPlan } from "./backup/world.ts";
 import { drawStopUs } from "./clean-stops.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
@@ -132,8 +133,9 @@ export interface Swarm {
 }
 
 export interface SwarmOverrides {
-  /** The seed simulates backups instead (`backup/`). Only `replicas`, `checksum` and `without` apply to it. */
+  /** The seed simulates backups instead (`backup/`). Only `replicas`, `checksum`, `without` and `backupPlan` apply to it. */
   readonly backup?: boolean;
+  readonly backupPlan?: BackupPlan;
   /** The seed simulates resizes and promotions instead (`resize/`). */
   readonly resize?: boolean;
   /** The seed gives replicas several machines instead (`machines/`). Default: one seed in five does. */
@@ -161,6 +163,14 @@ export interface SwarmOverrides {
   readonly trials?: readonly Trial[];
   /** The only faults are full disks and absent members, and clients must be answered in time (`fillings.ts`). */
   readonly fillings?: boolean;
+  /** The only faults are these. Otherwise the seed is calm. */
+  readonly faults?: Partial<FaultOptions>;
+  /** Each of the next five replaces what the seed has drawn (`seeds/directed.ts`). */
+  readonly load?: Partial<LoadOptions>;
+  readonly rollout?: Partial<RolloutPlan>;
+  readonly runs?: Partial<Omit<Swarm["runs"], "origin">>;
+  readonly writeBlocks?: number;
+  readonly ops?: number;
   /** Of all replicas. */
   readonly checksum?: ChecksumImplementation;
   /** Kinds that are left out, by the names of `faultNames`; all other draws stay the same. */
@@ -367,7 +377,9 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const replicaCount = overrides.replicas ?? drawnReplicas;
   const trials = drawTrials(seed, overrides);
   const combines = trials.some(([kind]) => kind === "combined");
-  const isPlain = trials.length === 0 && overrides.outages === undefined && !overrides.calm;
+  const busy = overrides.outages !== undefined;
+  const calm = busy || overrides.calm === true || overrides.faults !== undefined;
+  const isPlain = trials.length === 0 && !calm;
   const share = combines ? longJournalShare.combined : isPlain ? longJournalShare.ordinary : 0;
   const isLong =
     overrides.longJournal ??
@@ -386,12 +398,13 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const short = journals[random.below(journals.length)]!;
   const journal = isLong ? longJournal : short;
   const clientsDrawn = clientsMaxes[random.below(clientsMaxes.length)]!;
-  const busy = overrides.outages !== undefined;
-  const clientsMax = busy ? Math.max(...clientsMaxes) : clientsDrawn;
+  const clientsMax =
+    overrides.load?.clientsMax ?? (busy ? Math.max(...clientsMaxes) : clientsDrawn);
   const extraOps = random.below(2 * short.slotCount);
-  const opsMin = isLong ? checkpointInterval + 5 * (extraOps + 10) : 2 * short.slotCount + extraOps;
+  const opsMin =
+    overrides.ops ??
+    (isLong ? checkpointInterval + 5 * (extraOps + 10) : 2 * short.slotCount + extraOps);
 
-  const calm = busy || overrides.calm === true;
   const without = overrides.without ?? [];
   const streamsDrawn = stream(seed, Stream.socket).chance(0.2);
   const drawnLoad = drawLoad(random, clientsMax);
@@ -427,6 +440,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     pulseEntriesMax,
     bookShare,
     copies,
+    ...overrides.load,
   };
   const replicas: ReplicaOptions[] = [];
   for (let index = 0; index < replicaCount + standbys; index += 1) {
@@ -440,10 +454,24 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     const pageCache = more.chance(0.4);
     const cacheFiltersBytes = filterCaches[more.below(filterCaches.length)]!;
     const memory = { ...drawn.memory, cacheAccountsBytes, cacheFiltersBytes };
-    replicas.push({ ...drawn, memory, longPrepareSize, checksum, grouping, timing, pageCache });
+    const runs = { ...drawn.runs, writeBlocks: overrides.writeBlocks ?? drawn.runs.writeBlocks };
+    replicas.push({
+      ...drawn,
+      memory,
+      runs,
+      longPrepareSize,
+      checksum,
+      grouping,
+      timing,
+      pageCache,
+    });
   }
   const trial = calm || without.includes("rollout") ? "none" : "drawn";
-  const rollout = drawRollout(stream(seed, Stream.rollout), overrides.mixed ? "mixed" : trial);
+  const drawnRollout = drawRollout(stream(seed, Stream.rollout), overrides.mixed ? "mixed" : trial);
+  const rollout = {
+    ...(bookShare > 0 || copies ? towardsBooks(drawnRollout) : drawnRollout),
+    ...overrides.rollout,
+  };
   const safetyUs = random.range(60, 600) * second;
   const network = drawNetwork(random, calm);
   const origin =
@@ -453,13 +481,16 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   return {
     replicaCount,
     standbys,
-    streams: overrides.streams ?? (streamsDrawn || programs > 0),
+    streams: overrides.streams ?? (streamsDrawn || load.programs > 0),
     preset: { ...journal, clientsMax, blockSize, pageSize, formatVersion },
-    runs: drawRuns(
-      stream(seed, Stream.swarm, runsStream),
-      eventsMax + (bookShare > 0 ? bookEvents : 0),
-      origin,
-    ),
+    runs: {
+      ...drawRuns(
+        stream(seed, Stream.swarm, runsStream),
+        load.eventsMax + (bookShare > 0 ? bookEvents : 0),
+        origin,
+      ),
+      ...overrides.runs,
+    },
     load,
     opsMin,
     opsMax: opsMin,
@@ -468,11 +499,13 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(
-      calm ? noFaults : drawFaults(seed, random, replicaCount, hasWideBudget(rollout)),
+      calm
+        ? { ...noFaults, ...overrides.faults }
+        : drawFaults(seed, random, replicaCount, hasWideBudget(rollout)),
       without,
     ),
     trials,
-    rollout: bookShare > 0 || copies ? towardsBooks(rollout) : rollout,
+    rollout,
     replicas,
   };
 }

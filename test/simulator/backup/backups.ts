@@ -143,6 +143,7 @@ export class Backups {
       intervalMs: logarithmicRange(random, 500, 4000),
       baseEveryMs: logarithmicRange(random, 2000, 60_000),
       baseBytesPerSecond: logarithmicRange(random, 2 ** 18, 2 ** 25),
+      ...world.overrides.backupPlan?.settings,
     };
     world.note("bak", "start", JSON.stringify(settings));
     if (settings.follow) world.reach("following backup");

@@ -1,4 +1,5 @@
 /** Deliberate bugs in src/backup that the seeds must find. Each replaces one method while a seed runs. */
+
 import { BulkWriter } from "../../../src/backup/bulk-writer.ts";
 import { LogCopy } from "../../../src/backup/copy-log.ts";
 import { Health } from "../../../src/backup/health.ts";
@@ -8,8 +9,10 @@ import { Replicas } from "../../../src/backup/replicas.ts";
 import { removeStored } from "../../../src/backup/stored-files.ts";
 import { Upkeep } from "../../../src/backup/upkeep.ts";
 import type { Canary } from "../canaries/canary.ts";
+import * as directed from "../seeds/directed.ts";
 
-interface BackupCanary extends Pick<Canary, "name" | "what" | "objection" | "replicasMin"> {
+interface BackupCanary
+  extends Pick<Canary, "name" | "what" | "objection" | "replicasMin" | "overrides"> {
   /** @returns A function that removes the bug. */
   install(): () => void;
 }
@@ -96,6 +99,7 @@ export const backupCanaries: readonly BackupCanary[] = [
     name: "keep-too-little",
     what: "pruning removes moments after its cutoff",
     replicasMin: 1,
+    overrides: directed.prunedBackup,
     install: () =>
       patch(
         Upkeep.prototype,
@@ -139,6 +143,7 @@ export const backupCanaries: readonly BackupCanary[] = [
     name: "never-scrub",
     what: "a following backup does not read its files again",
     replicasMin: 1,
+    overrides: directed.rottingBackup,
     install: () => patch(Health.prototype, "keepScrubbing", () => async () => {}),
   },
 ];

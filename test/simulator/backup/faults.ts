@@ -42,10 +42,14 @@ export const backupFaultKinds = Object.keys(kinds) as Kind[];
 
 export function startFaults(scenario: Scenario, untilUs: number): void {
   const { world } = scenario;
+  const { backupPlan, without } = world.overrides;
   for (const kind of backupFaultKinds) {
     const random = world.random(kind);
-    if (!random.chance(kinds[kind][0]) || world.overrides.without?.includes(kind)) continue;
-    world.loop.spawn(new Fault(scenario, kind, random, untilUs).repeat());
+    const [share, seconds] = kinds[kind];
+    const drawn = random.chance(share) ? seconds : undefined;
+    const meanSeconds = backupPlan ? backupPlan.faults[kind] : drawn;
+    if (meanSeconds === undefined || without?.includes(kind)) continue;
+    world.loop.spawn(new Fault(scenario, kind, random, untilUs).repeat(meanSeconds));
   }
 }
 
@@ -57,10 +61,10 @@ class Fault {
     private readonly untilUs: number,
   ) {}
 
-  async repeat(): Promise<void> {
+  async repeat(meanSeconds: number): Promise<void> {
     const { loop } = this.scenario.world;
     for (;;) {
-      await loop.sleep(exponential(this.random, kinds[this.kind][1] * second));
+      await loop.sleep(exponential(this.random, meanSeconds * second));
       if (loop.nowUs >= this.untilUs) return;
       const forUs = Math.min(
         logarithmicRange(this.random, second / 4, 20 * second),

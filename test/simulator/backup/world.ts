@@ -58,6 +58,15 @@ export const journals = [
 /** Of the folder on the backup's machine, and of the copy on another. */
 export const folderPath = "/backup/ledger";
 
+/** Replaces what a seed has drawn. */
+export interface BackupPlan {
+  /** The only kinds of faults, with their mean intervals in seconds. */
+  readonly faults: Readonly<Record<string, number>>;
+  readonly keepMs: number | null;
+  /** Of every run of the backup. */
+  readonly settings: { readonly follow: boolean; readonly baseEveryMs: number };
+}
+
 export class World {
   readonly loop = new Loop();
   /** A resize may change it. */
@@ -96,7 +105,8 @@ export class World {
     this.checksum = overrides.checksum ?? "native";
     this.spoolOps = logarithmicRange(random, 1, 100);
     this.spoolsAlways = random.chance(0.3);
-    this.keepMs = random.chance(0.6) ? logarithmicRange(random, 1000, 20_000) : null;
+    const keepMs = random.chance(0.6) ? logarithmicRange(random, 1000, 20_000) : null;
+    this.keepMs = overrides.backupPlan ? overrides.backupPlan.keepMs : keepMs;
     this.linkUs = logarithmicRange(random, 100, 20_000);
     this.joinEveryMs = logarithmicRange(random, 500, 5000);
     const { replicaCount, slotCount } = this.format;

@@ -1,5 +1,7 @@
 /** Bugs of a replica that has forgotten its head or lost its file. */
+
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -28,6 +30,7 @@ const sameNonce: Canary = {
   name: "same-nonce",
   what: "every start asks with the same nonce, so an old answer counts",
   replicasMin: 3,
+  overrides: directed.echoes,
   install({ replica }) {
     replica.questions["nonce"].fill(1);
   },

@@ -7,6 +7,7 @@ import {
   RecordKind,
   recordLayout,
 } from "../../../src/protocol/books/format.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -54,18 +55,21 @@ export const bookCanaries: readonly Canary[] = [
       posts["takeKey"] = () => replacing(books["parts"].index, "findRecent", () => none, takeKey);
     },
   ),
-  bookCanary(
-    "reversal-starts-afresh",
-    "a reversal ignores what partial ones have taken",
-    (books) => {
-      const links = books["posts"]["links"];
-      const loadLeft = links["loadLeft"].bind(links);
-      links["loadLeft"] = function* (row, left) {
-        yield* loadLeft(row, left);
-        if (left === links["draft"].link.left) yield* loadLeft(none, left);
-      };
-    },
-  ),
+  {
+    ...bookCanary(
+      "reversal-starts-afresh",
+      "a reversal ignores what partial ones have taken",
+      (books) => {
+        const links = books["posts"]["links"];
+        const loadLeft = links["loadLeft"].bind(links);
+        links["loadLeft"] = function* (row, left) {
+          yield* loadLeft(row, left);
+          if (left === links["draft"].link.left) yield* loadLeft(none, left);
+        };
+      },
+    ),
+    overrides: directed.entries,
+  },
   bookCanary("start-forgets-lock", "a start reopens the locked period", (books) => {
     const { directory } = books["parts"];
     const load = directory.load.bind(directory);
@@ -109,14 +113,17 @@ export const bookCanaries: readonly Canary[] = [
       tree.through = (root, day) => through(root, day - 1);
     },
   ),
-  bookCanary(
-    "past-hold-ended",
-    "a list of past holds omits those that have ended since",
-    (books) => {
-      const lists = books["reads"]["lists"];
-      lists["isFollowed"] = (item) => lists["related"][item] !== none;
-    },
-  ),
+  {
+    ...bookCanary(
+      "past-hold-ended",
+      "a list of past holds omits those that have ended since",
+      (books) => {
+        const lists = books["reads"]["lists"];
+        lists["isFollowed"] = (item) => lists["related"][item] !== none;
+      },
+    ),
+    overrides: directed.entries,
+  },
   bookCanary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
     const { room, disk } = books["parts"];
     const spend = room.spend.bind(room);
@@ -135,27 +142,37 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  bookCanary("floor-ignores-holds", "a line with upTo also takes what holds reserve", (books) => {
-    const asked = books["posts"]["draft"]["asked"];
-    const workOut = asked.workOut.bind(asked);
-    // Of each side's eight words, the first four are what it holds.
-    asked.workOut = (entry, line, totals, branch) =>
-      workOut(
-        entry,
-        line,
-        totals
-          .subarray(0, 16 * books["posts"]["draft"].count)
-          .map((word, at) => (at % 8 < 4 ? 0 : word)),
-        branch,
-      );
-  }),
-  bookCanary(
-    "retry-compares-booked",
-    "a retry is compared with the amounts that were worked out",
-    (books) => {
-      books["posts"]["draft"].entry["isWorkedOut"] = () => false;
-    },
-  ),
+  {
+    ...bookCanary(
+      "floor-ignores-holds",
+      "a line with upTo also takes what holds reserve",
+      (books) => {
+        const asked = books["posts"]["draft"]["asked"];
+        const workOut = asked.workOut.bind(asked);
+        // Of each side's eight words, the first four are what it holds.
+        asked.workOut = (entry, line, totals, branch) =>
+          workOut(
+            entry,
+            line,
+            totals
+              .subarray(0, 16 * books["posts"]["draft"].count)
+              .map((word, at) => (at % 8 < 4 ? 0 : word)),
+            branch,
+          );
+      },
+    ),
+    overrides: directed.entries,
+  },
+  {
+    ...bookCanary(
+      "retry-compares-booked",
+      "a retry is compared with the amounts that were worked out",
+      (books) => {
+        books["posts"]["draft"].entry["isWorkedOut"] = () => false;
+      },
+    ),
+    overrides: directed.entries,
+  },
   bookCanary("force-spreads", "force passes all settings of all accounts of its entry", (books) => {
     const posts = books["posts"];
     posts["draft"].forces = () => posts["draft"].entry.has(EntryFlag.forces);
@@ -185,8 +202,8 @@ export const bookCanaries: readonly Canary[] = [
   {
     name: "write-meets-overdue-hold",
     what: "below level 7, a request is logged although the hold of a book is overdue",
-    overrides: { books: true },
     replicasMin: 1,
+    overrides: directed.entriesAtLevel5,
     install({ replica }) {
       replica.primary["gate"].admits = () => true;
     },

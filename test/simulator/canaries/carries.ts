@@ -1,6 +1,8 @@
 /** Bugs at the borders between the words of a wide number: a lost carry or borrow, a sign bit, a word left out. */
+
 import { u64CompareAt, u128Compare } from "../../../src/core/u128.ts";
 import { accountRecord, TransferFlag, transferRecord } from "../../../src/protocol/records.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -47,6 +49,7 @@ const expiryTimeNoBorrow: Canary = {
   name: "expiry-time-no-borrow",
   what: "an expiry's timestamp does not borrow from the upper word of its pulse's",
   replicasMin: 1,
+  overrides: directed.pulsesOnBorder,
   install({ stateMachine }) {
     const expiry = stateMachine["expiry"];
     const expire = expiry.expire.bind(expiry);
@@ -62,6 +65,7 @@ const maxIgnoresLowWord: Canary = {
   name: "max-ignores-low-word",
   what: "a post recognizes AMOUNT_MAX by its upper three words",
   replicasMin: 1,
+  overrides: directed.mistakes,
   install({ stateMachine }) {
     const twoPhase = stateMachine["creates"]["transfers"]["twoPhase"];
     const create = twoPhase.create.bind(twoPhase);
@@ -80,6 +84,7 @@ const postDropsCarry: Canary = {
   name: "post-drops-carry",
   what: "a post adds the two halves of its amount without the carry between them",
   replicasMin: 1,
+  overrides: directed.vastAmounts,
   install({ stateMachine }) {
     const twoPhase = stateMachine["creates"]["transfers"]["twoPhase"];
     const state = stateMachine["state"];

@@ -1,6 +1,8 @@
 /** Bugs in the order of checks, which show only in an event with two errors, and in the limits of queries. */
+
 import { accountRecord, PendingStatus, transferRecord } from "../../../src/protocol/records.ts";
 import { AccountStatus, TransferStatus } from "../../../src/protocol/status.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { patchQueries } from "./patch.ts";
 
@@ -43,6 +45,7 @@ const accountCodeFirst: Canary = {
   name: "account-code-first",
   what: "an account's code is checked before its ledger",
   replicasMin: 1,
+  overrides: directed.wrongAccounts,
   install({ stateMachine }) {
     const accounts = stateMachine["creates"]["accounts"];
     const create = accounts.create.bind(accounts);
@@ -59,6 +62,7 @@ const signedChangesLimit: Canary = {
   name: "signed-changes-limit",
   what: "the limit of change events is read as a signed number",
   replicasMin: 1,
+  overrides: directed.wideLimits,
   install({ stateMachine }) {
     patchQueries(stateMachine, (run) => {
       const filter = run["changes"]["filter"];

@@ -2,11 +2,13 @@
  * Bugs in what our own client leaves behind when a call is cancelled or a timer is no longer needed. They harm other
  * calls, or later ones. The replicas are correct.
  */
+
 import type { BatchCall } from "../../../src/client/batch.ts";
 import type { Timer } from "../../../src/client/platform.ts";
 import type { Queue } from "../../../src/client/queue.ts";
 import { headerSize } from "../../../src/core/limits.ts";
 import { operationResultSize } from "../../../src/protocol/operations.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 function ofClient(name: string, what: string, installClient: (client: Queue) => void): Canary {
@@ -69,26 +71,29 @@ const cancelledShiftsResults = ofClient(
  * The only call of a request times out, and the cluster executes the request anyway. The next request does not
  * follow that one, so the cluster drops it forever.
  */
-const abandonRequest = ofClient(
-  "abandon-request",
-  "cancelling the only call in flight frees the session for the next request",
-  (client) => {
-    const session = client["session"];
-    const remove = client.remove.bind(client);
-    client.remove = (call) => {
-      const outcome = remove(call);
-      const sent = client["sent"].find(({ calls }) => calls.length === 1 && calls[0] === call);
-      const flight = sent && session["flights"].of(sent);
-      if (flight !== undefined) {
-        client["land"]((request) => request === sent);
-        session["cancel"](flight);
-        client["recall"]();
-        client["sendNext"]();
-      }
-      return outcome;
-    };
-  },
-);
+const abandonRequest = {
+  ...ofClient(
+    "abandon-request",
+    "cancelling the only call in flight frees the session for the next request",
+    (client) => {
+      const session = client["session"];
+      const remove = client.remove.bind(client);
+      client.remove = (call) => {
+        const outcome = remove(call);
+        const sent = client["sent"].find(({ calls }) => calls.length === 1 && calls[0] === call);
+        const flight = sent && session["flights"].of(sent);
+        if (flight !== undefined) {
+          client["land"]((request) => request === sent);
+          session["cancel"](flight);
+          client["recall"]();
+          client["sendNext"]();
+        }
+        return outcome;
+      };
+    },
+  ),
+  overrides: directed.waitingCalls,
+};
 
 /**
  * A call waits for the session, is sent, and is still in flight when `connectTimeoutMs` ends. It fails with

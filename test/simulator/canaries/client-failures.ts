@@ -1,5 +1,7 @@
 /** Bugs in what our own client does after a failover, a timeout or an eviction. The replicas are correct. */
+
 import { Connection } from "../../../src/client/connection.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 const oneReplica: Canary = {
@@ -39,6 +41,7 @@ const evictionSaysNone: Canary = {
   name: "eviction-says-none",
   what: "a call in flight at an eviction is reported as not executed",
   replicasMin: 3,
+  overrides: directed.evictedPrograms,
   install: () => {},
   installClient(client) {
     const evicted = client.evicted.bind(client);
@@ -53,6 +56,7 @@ const evictionForgetsQueue: Canary = {
   name: "eviction-forgets-queue",
   what: "an eviction leaves queued calls unsettled",
   replicasMin: 3,
+  overrides: directed.evictedPrograms,
   install: () => {},
   installClient(client) {
     const evicted = client.evicted.bind(client);
@@ -67,6 +71,7 @@ const removeFromFirstBatch: Canary = {
   name: "remove-from-first-batch",
   what: "a cancelled call is still sent unless it is in the first queued batch",
   replicasMin: 3,
+  overrides: directed.waitingCalls,
   install: () => {},
   installClient(client) {
     const remove = client.remove.bind(client);
@@ -81,6 +86,7 @@ const keepPartialMessage: Canary = {
   name: "keep-partial-message",
   what: "a new connection keeps the partial message of the old one",
   replicasMin: 3,
+  overrides: directed.brokenConnections,
   install: () => {},
   installClient(client) {
     for (const link of client["session"]["peers"].links) {

@@ -1,6 +1,8 @@
 /** Bugs in how our own client keeps the order of calls that overlap (src/client/order.ts). The replicas are correct. */
+
 import { isWrite } from "../../../src/client/order.ts";
 import type { Queue } from "../../../src/client/queue.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 function ofClient(
@@ -12,40 +14,49 @@ function ofClient(
   return { name, what, objection, replicasMin: 3, install: () => {}, installClient };
 }
 
-const readNamesNoWrite = ofClient(
-  "read-names-no-write",
-  "a read does not wait for the writes in flight",
-  /misses the earlier/,
-  (client) => {
-    const requestsBefore = client["requestsBefore"].bind(client);
-    client["requestsBefore"] = (reads) => requestsBefore(reads).filter((one) => !isWrite(one));
-  },
-);
+const readNamesNoWrite = {
+  ...ofClient(
+    "read-names-no-write",
+    "a read does not wait for the writes in flight",
+    /misses the earlier/,
+    (client) => {
+      const requestsBefore = client["requestsBefore"].bind(client);
+      client["requestsBefore"] = (reads) => requestsBefore(reads).filter((one) => !isWrite(one));
+    },
+  ),
+  overrides: directed.busyPrograms,
+};
 
-const writePassesRead = ofClient(
-  "write-passes-read",
-  "a write does not wait for the reads in flight",
-  /sees the later/,
-  (client) => {
-    const send = client["send"].bind(client);
-    client["send"] = (members) => {
-      const isSent = send(members);
-      if (isSent && !isWrite(members[0]!))
-        Object.assign(members[0]!.calls[0]!, { scope: { book: "", follows: true } });
-      return isSent;
-    };
-  },
-);
+const writePassesRead = {
+  ...ofClient(
+    "write-passes-read",
+    "a write does not wait for the reads in flight",
+    /sees the later/,
+    (client) => {
+      const send = client["send"].bind(client);
+      client["send"] = (members) => {
+        const isSent = send(members);
+        if (isSent && !isWrite(members[0]!))
+          Object.assign(members[0]!.calls[0]!, { scope: { book: "", follows: true } });
+        return isSent;
+      };
+    },
+  ),
+  overrides: directed.busyPrograms,
+};
 
-const readsInAnyOrder = ofClient(
-  "reads-in-any-order",
-  "a read does not wait for the reads in flight",
-  /lookup \d+ (is answered after|is older than)/,
-  (client) => {
-    const requestsBefore = client["requestsBefore"].bind(client);
-    client["requestsBefore"] = (reads) => requestsBefore(reads).filter(isWrite);
-  },
-);
+const readsInAnyOrder = {
+  ...ofClient(
+    "reads-in-any-order",
+    "a read does not wait for the reads in flight",
+    /lookup \d+ (is answered after|is older than)/,
+    (client) => {
+      const requestsBefore = client["requestsBefore"].bind(client);
+      client["requestsBefore"] = (reads) => requestsBefore(reads).filter(isWrite);
+    },
+  ),
+  overrides: directed.busyPrograms,
+};
 
 const windowSentAnew = ofClient(
   "window-sent-anew",

@@ -1,6 +1,8 @@
 /** Bugs that show only when two timestamps are exactly equal. */
+
 import { u64CompareAt } from "../../../src/core/u128.ts";
 import { transferRecord } from "../../../src/protocol/records.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { patchQueries } from "./patch.ts";
 
@@ -33,6 +35,7 @@ const importAtBatchTime: Canary = {
   name: "import-at-batch-time",
   what: "an imported event may have its batch's timestamp",
   replicasMin: 1,
+  overrides: directed.importsAtOneTime,
   install({ stateMachine }) {
     const creates = stateMachine["creates"];
     const check = creates["checkTimestamp"].bind(creates);
@@ -71,6 +74,7 @@ const emptyInstant: Canary = {
   name: "empty-instant",
   what: "a filter with equal minimum and maximum timestamps is invalid",
   replicasMin: 1,
+  overrides: directed.queries,
   install({ stateMachine }) {
     patchQueries(stateMachine, (run) => {
       for (const { filter } of [run["transfers"]["scan"], run["accounts"]["scan"]]) {

@@ -1,7 +1,9 @@
 /** Bugs in the expiry step of an op. */
+
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { eventsMax } from "../../../src/protocol/operations.ts";
 import { noExpiry } from "../../../src/wire/expiry.ts";
+import * as directed from "../seeds/directed.ts";
 import { bookCanary } from "./books.ts";
 import type { Canary } from "./canary.ts";
 
@@ -54,6 +56,7 @@ const bugs: readonly Canary[] = [
     name: "skip-outlasts-op",
     what: "after a step has left an overdue hold, later ops skip their entries too",
     replicasMin: 1,
+    overrides: directed.entries,
     install({ stateMachine }) {
       stateMachine.beginOp = () => {};
     },
@@ -72,6 +75,7 @@ const bugs: readonly Canary[] = [
     what: "the primary leaves out the expiry step if it expects no overdue hold",
     objection: /has no expiry step/,
     replicasMin: 1,
+    overrides: directed.entries,
     install({ replica }) {
       const holds = replica.primary["holds"];
       const rowsFor = holds.rowsFor.bind(holds);
@@ -80,4 +84,4 @@ const bugs: readonly Canary[] = [
   },
 ];
 
-export const expiryCanaries = bugs.map((bug): Canary => ({ ...bug, overrides: { books: true } }));
+export const expiryCanaries = bugs.map((bug): Canary => ({ overrides: { books: true }, ...bug }));

@@ -1,4 +1,5 @@
 /** Mistakes of the state machine. */
+
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import {
   u64AddNumber,
@@ -13,6 +14,7 @@ import type { TransferCreator } from "../../../src/ledger/transfers.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
 import { accountRecord, transferRecord } from "../../../src/protocol/records.ts";
 import { TransferStatus } from "../../../src/protocol/status.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 export const wallClockExpiry: Canary = {
@@ -100,6 +102,7 @@ export const codeBeforeLedger: Canary = {
   name: "code-before-ledger",
   what: "of a post with another ledger and another code, the code is named",
   replicasMin: 1,
+  overrides: directed.mistakes,
   install(parts) {
     const twoPhase = creatorOf(parts)["twoPhase"];
     const mismatch = twoPhase["mismatch"].bind(twoPhase);
@@ -133,6 +136,7 @@ export const ledgerBeforeUserData: Canary = {
   name: "ledger-before-user-data",
   what: "of a transfer that exists with another user_data_32 and another ledger, the ledger is named",
   replicasMin: 1,
+  overrides: directed.mistakes,
   install(parts) {
     const existing = creatorOf(parts)["existing"];
     const compare = existing["compareOrdinary"].bind(existing);
@@ -166,11 +170,14 @@ function overflows(
   };
 }
 
-export const creditsOverflow = overflows(
-  "credits-overflow",
-  "pending and posted credits together may exceed 128 bits",
-  (status) => (status === TransferStatus.overflowsCredits ? 0 : status),
-);
+export const creditsOverflow = {
+  ...overflows(
+    "credits-overflow",
+    "pending and posted credits together may exceed 128 bits",
+    (status) => (status === TransferStatus.overflowsCredits ? 0 : status),
+  ),
+  overrides: directed.vastAmounts,
+};
 
 export const fullOverflows = overflows(
   "full-overflows",
@@ -187,8 +194,7 @@ export const shortWayTooFar: Canary = {
   name: "short-way-too-far",
   what: "sums are not checked as long as all amounts are below 2^127",
   replicasMin: 1,
-  // It takes three vast amounts on one account. Without faults and books, a seed has the most transfers.
-  overrides: { replicas: 1, calm: true, without: ["books", "copies", "night", "rollout"] },
+  overrides: directed.vastAmounts,
   install(parts) {
     const creator = creatorOf(parts);
     const checkOverflow = creator["checkOverflow"].bind(creator);
@@ -224,6 +230,7 @@ export const expiresLate: Canary = {
   name: "expires-late",
   what: "what expires at the very time of a post can be posted",
   replicasMin: 1,
+  overrides: directed.exactExpiries,
   install(parts) {
     const twoPhase = creatorOf(parts)["twoPhase"];
     const state = parts.stateMachine["state"];

@@ -1,6 +1,8 @@
 /** Bugs in what levels 6 and 7 add to books: lists, branches and sides. */
+
 import { Phase } from "../../../src/ledger/books/entry-list.ts";
 import { BookStatus, queryRowMax, recordLayout } from "../../../src/protocol/books/format.ts";
+import * as directed from "../seeds/directed.ts";
 import { bookCanary } from "./books.ts";
 import type { Canary } from "./canary.ts";
 
@@ -50,35 +52,44 @@ export const markCanaries: readonly Canary[] = [
       page.postings = loaded.row(recordLayout.word.postingsBefore);
     };
   }),
-  bookCanary(
-    "branch-misses-opened",
-    "a branch misses an account that an earlier entry of the list has opened",
-    (books) => {
-      books["posts"]["draft"].planned.openedIn = () => [];
-    },
-  ),
-  bookCanary(
-    "branch-ignores-holds",
-    "a branch ignores the holds of accounts that the entry does not name",
-    (books) => {
-      for (const branch of books["posts"]["draft"]["branches"]) {
-        const addOther = branch.addOther.bind(branch);
-        branch.addOther = (account, at, totals, totalsAt) => {
-          // Of each side's eight words, the first four are what it holds.
-          const own = totals.subarray(totalsAt, totalsAt + 16);
-          addOther(
-            account,
-            at,
-            own.map((word, index) => (index % 8 < 4 ? 0 : word)),
-            0,
-          );
-        };
-      }
-    },
-  ),
-  bookCanary("marks-before-raise", "level 5 books what only level 6 may", (books) => {
-    Object.defineProperty(books["parts"], "marksEntries", { value: true });
-  }),
+  {
+    ...bookCanary(
+      "branch-misses-opened",
+      "a branch misses an account that an earlier entry of the list has opened",
+      (books) => {
+        books["posts"]["draft"].planned.openedIn = () => [];
+      },
+    ),
+    overrides: directed.entries,
+  },
+  {
+    ...bookCanary(
+      "branch-ignores-holds",
+      "a branch ignores the holds of accounts that the entry does not name",
+      (books) => {
+        for (const branch of books["posts"]["draft"]["branches"]) {
+          const addOther = branch.addOther.bind(branch);
+          branch.addOther = (account, at, totals, totalsAt) => {
+            // Of each side's eight words, the first four are what it holds.
+            const own = totals.subarray(totalsAt, totalsAt + 16);
+            addOther(
+              account,
+              at,
+              own.map((word, index) => (index % 8 < 4 ? 0 : word)),
+              0,
+            );
+          };
+        }
+      },
+    ),
+    overrides: directed.entries,
+  },
+  {
+    ...bookCanary("marks-before-raise", "level 5 books what only level 6 may", (books) => {
+      Object.defineProperty(books["parts"], "marksEntries", { value: true });
+    }),
+    overrides: directed.entriesAtLevel5,
+  },
   bookCanary("guard-passes-backwards", "a guard without a side works backwards", (books) => {
     books["posts"]["rules"]["backwards"].passes = () => false;
   }),

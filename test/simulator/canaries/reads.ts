@@ -1,4 +1,5 @@
 /** Mistakes in reads that skip the log. Each lets a client see an older state than one that was seen before. */
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 export const readCanaries: readonly Canary[] = [
@@ -7,6 +8,7 @@ export const readCanaries: readonly Canary[] = [
     what: "a primary answers reads without asking whether its view still stands",
     objection: /is a stale read/,
     replicasMin: 3,
+    overrides: directed.staleReads,
     install({ replica }) {
       Object.defineProperty(replica.readIndex, "hasQuorum", { value: true });
     },
@@ -16,6 +18,7 @@ export const readCanaries: readonly Canary[] = [
     what: "a new primary answers reads before it has committed the log that its view began with",
     objection: /is a stale read/,
     replicasMin: 3,
+    overrides: directed.staleReads,
     install({ replica }) {
       const { primary } = replica;
       const begin = primary.begin.bind(primary);

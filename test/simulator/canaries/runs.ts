@@ -2,6 +2,7 @@
  * Mistakes about sorted runs, and about what a checkpoint has of them. Those of all replicas alike
  * show in replies alone; those that depend on a machine's memory or kernels show in checkpoints.
  */
+
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { assert } from "../../../src/core/assert.ts";
 import { BuildTask } from "../../../src/native/sorted-runs/build-task.ts";
@@ -18,6 +19,7 @@ import type { IndexGroup } from "../../../src/storage/runs/index-group.ts";
 import { levelRuns } from "../../../src/storage/runs/options.ts";
 import type { Run } from "../../../src/storage/runs/run.ts";
 import type { RunMerge } from "../../../src/storage/runs/run-merge.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary, CanaryContext } from "./canary.ts";
 
 /** The same kernels, but for some of them. */
@@ -255,6 +257,7 @@ const walkBlockBefore: Canary = {
   name: "walk-block-before",
   what: "the row of a key that begins a block is looked for in the block before",
   replicasMin: 1,
+  overrides: directed.queries,
   install({ storage }) {
     onRun(storage, (run) => {
       const fenceAbove = run.fenceAbove.bind(run);
@@ -404,6 +407,7 @@ const staleQueue: Canary = {
   name: "stale-queue",
   what: "the queue of writes finds an older block at an address",
   replicasMin: 1,
+  overrides: directed.reusedAddresses,
   install({ storage }) {
     const { writes } = storage.indexes.group;
     writes["forget"] = () => {};

@@ -2,9 +2,11 @@
  * Bugs in what decides a tie: between two equal timestamps, or between two checks that both fail. One more is about
  * which rows count towards a query's limit.
  */
+
 import { u64CompareAt } from "../../../src/core/u128.ts";
 import { accountRecord, TransferFlag, transferRecord } from "../../../src/protocol/records.ts";
 import { decidedCreated, TransferStatus } from "../../../src/protocol/status.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { patchQueries } from "./patch.ts";
 
@@ -73,6 +75,7 @@ const markNeverEqual: Canary = {
   name: "mark-never-equal",
   what: "a search for a time misses an exact match at a row that has a mark",
   replicasMin: 1,
+  overrides: directed.queries,
   install({ stateMachine }) {
     const { accountTimes, transferTimes, expiryTimes } = stateMachine["state"];
     for (const times of [accountTimes, transferTimes, expiryTimes]) times.isMark = () => false;
@@ -148,6 +151,7 @@ const limitCountsCandidates: Canary = {
   name: "limit-counts-candidates",
   what: "rows that a query fetches and then rejects count towards its limit",
   replicasMin: 1,
+  overrides: directed.queries,
   install({ stateMachine }) {
     patchQueries(stateMachine, (run) => {
       const queries = run["transfers"];

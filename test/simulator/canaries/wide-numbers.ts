@@ -1,6 +1,8 @@
 /** Bugs in arithmetic on 32-bit words. They show only near 2^128 or in the upper bits of a field. */
+
 import { accountRecord, transferRecord } from "../../../src/protocol/records.ts";
 import { TransferStatus } from "../../../src/protocol/status.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -43,6 +45,7 @@ const signedBalancing: Canary = {
   name: "signed-balancing",
   what: "balancing treats funds of 2^127 or more as negative",
   replicasMin: 1,
+  overrides: directed.vastAmounts,
   install({ stateMachine }) {
     const creator = stateMachine["creates"]["transfers"];
     const cap = creator["cap"].bind(creator);
@@ -57,6 +60,7 @@ const inheritByLowWord: Canary = {
   name: "inherit-by-low-word",
   what: "a post inherits user_data_64 if its lower half is zero",
   replicasMin: 1,
+  overrides: directed.mistakes,
   install({ stateMachine }) {
     const twoPhase = stateMachine["creates"]["transfers"]["twoPhase"];
     const state = stateMachine["state"];

@@ -1,6 +1,8 @@
 /** Mistakes in sessions that have several requests in flight. */
+
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 function canary(name: string, what: string, install: Canary["install"]): Canary {
@@ -44,14 +46,17 @@ export const windowCanaries: readonly Canary[] = [
     hasOwnTest: true,
     install: outliveSessions,
   },
-  canary(
-    "window-begins-twice",
-    "a repeated write is queued again behind a stopped window",
-    ({ replica }) => {
-      const { clientsInFlight } = replica.primary;
-      clientsInFlight.lastOf = () => 0;
-    },
-  ),
+  {
+    ...canary(
+      "window-begins-twice",
+      "a repeated write is queued again behind a stopped window",
+      ({ replica }) => {
+        const { clientsInFlight } = replica.primary;
+        clientsInFlight.lastOf = () => 0;
+      },
+    ),
+    overrides: directed.repeatedWindows,
+  },
   canary("window-repeats-latest", "only a session's latest reply is sent again", ({ sessions }) => {
     sessions.windows.find = () => null;
   }),

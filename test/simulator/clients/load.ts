@@ -42,7 +42,7 @@ class SimulatedLoad implements Load {
 
   constructor(private readonly world: World) {
     const { clientsMax, clients, programs } = world.options;
-    const wallClocks = drawClocks(world.seed);
+    const wallClocks = drawClocks(world.seed, world.options.clocks);
     this.wallClocks = wallClocks;
     this.checkers = new Checkers({
       clientsMax,
@@ -62,7 +62,7 @@ class SimulatedLoad implements Load {
       ...drawManners(world.random("load.manners")),
       ...(world.options.hasRoles ? { offenceShare: 0, crashShare: 0, beatUs: 0 } : {}),
     };
-    const themes = world.options.themed ? new Themes(world.seed) : null;
+    const themes = world.options.themed ? new Themes(world.seed, world.options) : null;
     const [bookRequest, copyRequest] = [this.bookRequests(), this.copyRequests()];
     const instead = (bodySizeMax: number) => copyRequest(bodySizeMax) ?? bookRequest(bodySizeMax);
     const now = () => this.checkers.timestamps.last;
@@ -89,7 +89,7 @@ class SimulatedLoad implements Load {
 
   private flurrySizes(): () => number {
     const random = this.world.random("load.windows");
-    const share = [0, 0.03, 0.1, 0.5][random.below(4)]!;
+    const share = this.world.options.flurryShare ?? [0, 0.03, 0.1, 0.5][random.below(4)]!;
     return () =>
       this.checkers.ledger.books.level >= 7 && this.keepsBooks && random.chance(share)
         ? random.range(2, 24)

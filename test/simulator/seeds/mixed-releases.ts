@@ -27,13 +27,14 @@ function mixedWith(
   const overrides = {
     replicas: 3,
     mixed: true,
+    // Many restarts in a long trial let both releases lead.
+    rollout: { oldRelease: release, halfwayOps: 0, beginShare: 0.5, restartOps: 8 },
     without: ["night", "themes", "lost-head", "rebuild-gap", "echo", ...without],
   };
   return {
     name,
     what: `primaries of ${release} and of this release lead, a member goes back, and the level is raised`,
     attempt(seed) {
-      if (drawSwarm(seed, overrides).rollout.oldRelease !== release) return otherRollout;
       const { coverage, result } = runPassing(seed, overrides);
       // A mixed seed cannot reach it, so it must not report it as missed.
       if (largeRowsSituation in coverage) throw new Error(`seed ${seed} counts large rows`);

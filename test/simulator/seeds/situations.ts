@@ -5,21 +5,22 @@
 
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { Simulation, SimulationOptions } from "../simulation.ts";
-import { drawSwarm } from "../swarm.ts";
+import { drawSwarm, type SwarmOverrides } from "../swarm.ts";
+import { cleanStops, damagedStops } from "./directed.ts";
 import { mixedReleases } from "./mixed-releases.ts";
 import { type Goal, reachesAll } from "./search.ts";
 import { wrongCheckpoints } from "./wrong-checkpoints.ts";
 
 function runSingleServer(
   seed: bigint,
-  without: readonly string[],
+  kind: SwarmOverrides,
   onLog: SimulationOptions["onLog"] = null,
 ): SeedReport {
-  const overrides = { replicas: 1, without };
+  const overrides = { ...kind, replicas: 1 };
   const report = runSeed(seed, { overrides, canary: undefined, twice: false }, onLog);
   if (report.failure === null) return report;
   throw new Error(
-    `simulate --seed=${seed} --replicas=1 --without=${without.join(",")} fails: ${report.failure.message}`,
+    `seed ${seed} with ${JSON.stringify(overrides)} fails: ${report.failure.message}`,
   );
 }
 
@@ -28,7 +29,7 @@ const everyEndOfAStop: Goal = {
   what: "stops complete, run out of time and are cut short, also with requests in flight",
   attempt(seed) {
     let log = "";
-    runSingleServer(seed, ["night", "rollout"], ({ event, detail }) => {
+    runSingleServer(seed, cleanStops, ({ event, detail }) => {
       if (/stop|^log$|^open$/.test(event)) log += `${event}: ${detail}\n`;
     });
     const ends = [
@@ -45,7 +46,7 @@ const damageAfterAStop: Goal = {
   name: "damage-after-a-stop",
   what: "damage after a clean stop prevents one start, and not another",
   attempt(seed) {
-    const { coverage } = runSingleServer(seed, ["night", "rollout", "books"]);
+    const { coverage } = runSingleServer(seed, damagedStops);
     const outcomes = [
       "damage after a clean stop: the server refuses to start",
       "damage after a clean stop: the server starts with every op",
@@ -56,6 +57,9 @@ const damageAfterAStop: Goal = {
 
 export const wrongRow = /op \d+: the answer is not the reference's: .*row \d+ .*: \w+ is .+, not /;
 
+/** Damage would spoil the saved disk, and only plain requests have rows in their answers. */
+export const wrongRowWithout = ["superblock", "stop-rot", "books"];
+
 const wrongRowFromPrimary: Goal = {
   name: "wrong-row-from-primary",
   what: "a restarted server with the canary wall-clock-expiry answers with a wrong row",
@@ -65,13 +69,15 @@ const wrongRowFromPrimary: Goal = {
     const onEnd = ({ places }: Simulation): void => {
       isPrimary = places[0]!.parts?.replica.isNormalPrimary === true;
     };
-    const options = { overrides: { replicas: 1 }, canary: "wall-clock-expiry", twice: false };
+    const options = {
+      overrides: { replicas: 1, without: wrongRowWithout },
+      canary: "wall-clock-expiry",
+      twice: false,
+    };
     if (drawSwarm(seed, options.overrides).load.programs > 0)
       return { found: false, text: "it has programs, whose replies are not logged" };
     const { failure, unfinished } = runSeed(seed, options, null, { onEnd });
     if (failure === null) return { found: false, text: "it passes with the canary" };
-    if (Object.keys(unfinished?.faults ?? {}).some((name) => name.includes("superblock")))
-      return { found: false, text: "its disk may have damage" };
     return wrongRow.test(failure.message) &&
       isPrimary &&
       (unfinished?.replicas["restarts"] ?? 0) > 0

@@ -6,11 +6,13 @@ import type { Prng } from "../../../src/core/prng.ts";
 import { Operation } from "../../reference/operations.ts";
 import { Palette } from "./palette.ts";
 
+type Weights<T> = readonly (readonly [T, number])[];
+
 /** A choice with weights; those of 0 are never chosen. */
 export class Choice<T> {
   private readonly total: number;
 
-  constructor(private readonly options: readonly (readonly [T, number])[]) {
+  constructor(private readonly options: Weights<T>) {
     let total = 0;
     for (const [, weight] of options) total += weight;
     this.total = total;
@@ -76,6 +78,25 @@ export interface Mix {
   readonly amountMax: number;
   /** Share of query limits that are as large as they may be. */
   readonly wideShare: number;
+}
+
+/** Parts of a mix as plain data, which can be sent to a job. */
+export interface GivenMix
+  extends Partial<Omit<Mix, "operations" | "transferKinds" | "accountFlags" | "palette">> {
+  readonly operations?: Weights<number>;
+  readonly transferKinds?: Weights<number>;
+}
+
+export function overrideMix(
+  mix: Mix,
+  { operations, transferKinds, ...numbers }: GivenMix = {},
+): Mix {
+  return {
+    ...mix,
+    ...numbers,
+    operations: operations ? new Choice(operations) : mix.operations,
+    transferKinds: transferKinds ? new Choice(transferKinds) : mix.transferKinds,
+  };
 }
 
 /** Now and then a share is 0, or large. */

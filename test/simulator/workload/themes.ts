@@ -7,6 +7,7 @@
 import type { Prng } from "../../../src/core/prng.ts";
 import { type Transfer, TransferFlag } from "../../reference/records.ts";
 import { drawClocks } from "../clock.ts";
+import type { LoadOptions } from "../interfaces.ts";
 import { stream } from "../streams.ts";
 import { anyOf, IdPattern, type Mix, SizePattern } from "./mix.ts";
 
@@ -41,12 +42,13 @@ export class Themes {
   private readonly holdsShare: number;
   private readonly random: Prng;
 
-  constructor(seed: bigint) {
+  constructor(seed: bigint, given: Pick<LoadOptions, "narrow" | "clocks"> = {}) {
     const random = stream(seed, "load.themes");
     this.random = random;
-    this.narrow = random.chance(0.15);
+    const narrow = random.chance(0.15);
+    this.narrow = given.narrow ?? narrow;
     this.loneShare = this.narrow ? 0.15 : random.chance(0.25) ? 0.6 : 0;
-    this.holdsShare = drawClocks(seed).pulseBorder ? 0.3 : 0;
+    this.holdsShare = drawClocks(seed, given.clocks).pulseBorder ? 0.3 : 0;
   }
 
   adjust(mix: Mix): Mix {

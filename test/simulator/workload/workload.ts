@@ -14,7 +14,7 @@ import type { Account, Transfer } from "../../reference/records.ts";
 import { AccountMaker } from "./accounts.ts";
 import { CopyMaker } from "./copies.ts";
 import { Knowledge } from "./knowledge.ts";
-import { drawMix, type Mix, SizePattern } from "./mix.ts";
+import { drawMix, type GivenMix, type Mix, overrideMix, SizePattern } from "./mix.ts";
 import { ReadMaker } from "./reads.ts";
 import type { Themes } from "./themes.ts";
 import { type CoarseClock, TransferMaker } from "./transfers.ts";
@@ -27,6 +27,7 @@ export interface WorkloadOptions {
   /** Of the clocks that stamp requests, if they are so coarse that it shows. */
   readonly coarseClock?: CoarseClock | null;
   readonly themes?: Themes | null;
+  readonly mix?: GivenMix;
   /** The time of the last op. Only copies need it. */
   readonly now?: () => bigint;
   /** A request that takes the place of the next one, or null. */
@@ -58,7 +59,7 @@ export class Workload {
     ledger: ReferenceLedger,
     drawn: Mix = drawMix(random),
   ) {
-    const mix = options.themes?.adjust(drawn) ?? drawn;
+    const mix = overrideMix(options.themes?.adjust(drawn) ?? drawn, options.mix);
     this.mix = mix;
     this.knowledge = new Knowledge(ledger);
     this.accounts = new AccountMaker(random, mix, this.knowledge);
