@@ -56,7 +56,9 @@ test("after a restore, no write is repeated, and the gateway says why", async ()
   await first.stop();
   await ServerProcess.start(file, { port: first.port });
   const post = () => posting.api.put(`${book}/entries/sent`, entry);
-  expect((await post()).outcome).toBe("503 outcome_unknown");
+  const failed = await post();
+  expect(failed.outcome).toBe("503 outcome_unknown");
+  expect(failed.body.detail).toMatch(/restored .* check your earlier writes/);
   expect((await locking.api.put(`${book}/lock`, lock)).outcome).toBe("503 outcome_unknown");
   expect((await locking.api.get(`${book}/chart`)).body.lockedThrough).toBeUndefined();
   expect((await post()).status).toBe(201);

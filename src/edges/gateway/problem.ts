@@ -4,7 +4,9 @@
  * Invariant: a 4xx status says that this request changed nothing and never will. A write that may have taken effect is
  * a 503, whatever stopped it.
  */
+
 import { STATUS_CODES } from "node:http";
+import { restoredDetail } from "../../books/channel.ts";
 import {
   ErrorCodes,
   type HistoryChanged,
@@ -92,6 +94,8 @@ export function problemOf(error: unknown, writes: boolean): Problem | null {
   if (error instanceof Problem) return error;
   if (error instanceof Refused) return problemOfRefusal(error, writes);
   if (!(error instanceof RequestError)) return null;
+  if (writes && error.message.includes(restoredDetail))
+    return new Problem(outcomeUnknown.status, outcomeUnknown.code, restoredDetail);
   if (writes && error.outcome === "unknown") return withReason(outcomeUnknown, error);
   switch (error.code) {
     case ErrorCodes.ERR_UNAUTHENTICATED:
