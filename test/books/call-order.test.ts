@@ -187,6 +187,27 @@ describe.each([6, 7])("at level %i", (level) => {
     await expectInTurn(books, second, { settles: "hold" }, "201.00 USD");
   });
 
+  test("skipped writes keep their turn when the post before them is aborted", async () => {
+    const { books } = await setUp(level);
+    await books.post("hold", { hold: {}, lines: times(200, () => line("bank", ada, 1)) });
+    const stop = new AbortController();
+    const requests = new Set<string>();
+    vi.spyOn(Connection.prototype, "send").mockImplementation(function (this: Connection, bytes) {
+      send.call(this, bytes);
+      if (Buffer.from(bytes).includes("first")) requests.add(bytes.subarray(0, 16).join());
+      // The first request lacked room, so the second has only this post.
+      if (requests.size === 2) queueMicrotask(() => stop.abort());
+    });
+    const [first, , , last] = await Promise.all([
+      books.post("first", { settles: "hold" }, { signal: stop.signal }).catch((error) => error),
+      books.lock({ through: "2020-01-01" }),
+      books.post("last", topUp(bob)),
+      books.entry("last"),
+    ]);
+    expect(first).toMatchObject({ code: "ERR_ABORTED", outcome: "unknown" });
+    expect(last).toMatchObject({ key: "last" });
+  });
+
   test.each(["a changed chart", "an entry that needs more room"])(
     "posts keep their order behind %s",
     async (cause) => {
