@@ -177,18 +177,21 @@ export const bookCanaries: readonly Canary[] = [
     const posts = books["posts"];
     posts["draft"].forces = () => posts["draft"].entry.has(EntryFlag.forces);
   }),
-  bookCanary(
-    "start-forgets-freezes",
-    "after a start, frozenBelow misses the accounts that have not seen it",
-    (books) => {
-      const { directory } = books["parts"];
-      const load = directory.load.bind(directory);
-      directory.load = function* (index, loaded) {
-        yield* load(index, loaded);
-        for (const book of directory["byNumber"]) book.freezes = 0;
-      };
-    },
-  ),
+  {
+    ...bookCanary(
+      "start-forgets-freezes",
+      "after a start, frozenBelow misses the accounts that have not seen it",
+      (books) => {
+        const { directory } = books["parts"];
+        const load = directory.load.bind(directory);
+        directory.load = function* (index, loaded) {
+          yield* load(index, loaded);
+          for (const book of directory["byNumber"]) book.freezes = 0;
+        };
+      },
+    ),
+    overrides: directed.entriesWithRestarts,
+  },
   bookCanary(
     "rollup-ignores-dates",
     "a rollup adds every posting to the newest day of its group",

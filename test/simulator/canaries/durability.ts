@@ -4,6 +4,7 @@ import { largeMessageSize } from "../../../src/bus/message-pool.ts";
 import type { IoBuffer } from "../../../src/io/io.ts";
 import { frame } from "../../../src/wire/header.ts";
 import { memoryBuffer } from "../../wal/memory-file-io.ts";
+import * as directed from "../seeds/directed.ts";
 import { type Canary, later } from "./canary.ts";
 
 export const ackBeforeDurable: Canary = {
@@ -28,6 +29,7 @@ export const trustPageCache: Canary = {
   name: "trust-page-cache",
   what: "a start reads from memory what a failed sync did not save",
   replicasMin: 1,
+  overrides: directed.failedSyncs,
   install(_parts, { place }) {
     place.disk.dropPages = () => {};
   },

@@ -10,6 +10,7 @@ const pulseSkipsEqual: Canary = {
   name: "pulse-skips-equal",
   what: "a pulse skips a transfer that expires at the pulse's timestamp",
   replicasMin: 1,
+  overrides: directed.exactExpiries,
   install({ stateMachine }) {
     const due = stateMachine["expiry"]["due"];
     const mayTake = due["mayTake"].bind(due);
@@ -22,6 +23,7 @@ const queueSkipsEqual: Canary = {
   name: "queue-skips-equal",
   what: "at level 1 alone, a pulse skips a transfer that expires at the pulse's timestamp",
   replicasMin: 1,
+  overrides: directed.exactExpiriesAtLevel1,
   install({ stateMachine, storage }) {
     const due = stateMachine["expiry"]["due"];
     const mayTake = due["mayTake"].bind(due);

@@ -57,6 +57,7 @@ export const kernelKeepsChain: Canary = {
   name: "kernel-keeps-chain",
   what: "when the kernel undoes a chain, its first amount stays in the posted debits",
   replicasMin: 2,
+  overrides: directed.brokenChains,
   install({ stateMachine }) {
     const state = stateMachine["state"];
     const { kernel } = stateMachine["prefetches"];

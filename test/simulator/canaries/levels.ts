@@ -1,4 +1,5 @@
 /** Mistakes about format levels, the raise from one to the next, and what level 2 adds. */
+
 import {
   levelFirst,
   levelLatest,
@@ -6,6 +7,7 @@ import {
   settingsOf,
 } from "../../../src/core/format-level.ts";
 import { frame } from "../../../src/wire/header.ts";
+import * as directed from "../seeds/directed.ts";
 import { type Canary, later } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
@@ -129,6 +131,7 @@ const raiseDropsHolds: Canary = {
   name: "raise-drops-holds",
   what: "pending transfers from before the raise never expire",
   replicasMin: 1,
+  overrides: directed.holdsAtRaise,
   install({ stateMachine }) {
     const state = stateMachine["state"];
     const { closeQueue } = state;

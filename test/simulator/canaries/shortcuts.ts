@@ -71,6 +71,12 @@ function overlooking(name: string, field: "userData64" | "userData32", word: num
 export const shortcutCanaries: readonly Canary[] = [
   packFirstSheet,
   packSkipsRow,
-  overlooking("lone-user-data-32", "userData32", userData32Word),
-  overlooking("lone-user-data-64", "userData64", userData64Word + 1),
+  {
+    ...overlooking("lone-user-data-32", "userData32", userData32Word),
+    overrides: directed.narrowRows,
+  },
+  {
+    ...overlooking("lone-user-data-64", "userData64", userData64Word + 1),
+    overrides: directed.narrowRows,
+  },
 ];

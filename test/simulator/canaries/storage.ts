@@ -1,11 +1,14 @@
 /** Mistakes about blocks of the grid. */
+
 import { blockLayout } from "../../../src/storage/format.ts";
+import * as directed from "../seeds/directed.ts";
 import type { Canary } from "./canary.ts";
 
 export const anyAddress: Canary = {
   name: "any-address",
   what: "a block that is sound by itself is served for any reference",
   replicasMin: 2,
+  overrides: directed.misdirectedBlocks,
   install(parts) {
     const { seals } = parts.storage.grid;
     // It says which block this is, whether the whole or a part of it was read.

@@ -76,7 +76,7 @@ export const importsAtOneTime = atLevel(
   ),
 );
 
-/** Holds expire at the very time of an event. */
+/** Holds expire at the very time of an event or a pulse. */
 export const exactExpiries = atLevel(
   3,
   events(
@@ -95,6 +95,8 @@ export const exactExpiries = atLevel(
     },
   ),
 );
+
+export const exactExpiriesAtLevel1 = atLevel(1, exactExpiries);
 
 /** The expiries of one pulse cross a multiple of 2^32 ns. */
 export const pulsesOnBorder = atLevel(
@@ -115,6 +117,22 @@ export const pulsesOnBorder = atLevel(
 
 /** Rows that are packed, among which single ones use a word that no other does. */
 export const narrowRows = events({}, { themed: true, narrow: true });
+
+/** Chains that fail after some of their events. */
+export const brokenChains = events({
+  chainShare: 0.8,
+  badShare: 0.1,
+  transferKinds: [[TransferKind.plain, 1]],
+});
+
+/** Level 1 keeps its holds in a queue, and the raise finds some that are open. */
+export const holdsAtRaise: SwarmOverrides = {
+  ...events(
+    { transferKinds, timeoutShare: 0.9, timeoutMax: 10 },
+    { eventsMax: 10, thinkUs: 2 * second, burst: 0 },
+  ),
+  rollout: { halfwayLevel: 1, halfwayOps: 20 },
+};
 
 const queryOperations = [
   [Operation.createTransfers, 2],
@@ -174,6 +192,11 @@ export const entries: SwarmOverrides = {
 
 export const entriesAtLevel5 = atLevel(5, entries);
 
+export const entriesWithRestarts: SwarmOverrides = {
+  ...entries,
+  faults: { crashUs: 2 * second, downMeanUs: second / 10, downMax: 1 },
+};
+
 /** Clients repeat their windows before the replica can have answered. */
 export const repeatedWindows: SwarmOverrides = {
   ...entries,
@@ -218,6 +241,15 @@ export const echoes: SwarmOverrides = {
   ...only({ lostHeadUs: 2 * second, rebuildGapUs: 8 * second, echoShare: 1 }, idleClients),
   streams: false,
 };
+
+const busyClients = { ...idleClients, thinkUs: second / 2 };
+
+export const failedSyncs = only({ failedSyncUs: 2 * second }, busyClients);
+
+export const misdirectedBlocks = only(
+  { misdirectedReadUs: second / 2, misdirectedWriteUs: second, crashUs: 3 * second },
+  { ...busyClients, eventsMax: 20 },
+);
 
 export const cleanStops = only({ stopUs: second }, { ...idleClients, thinkUs: 4 * second });
 
