@@ -2,6 +2,9 @@
 /** Several requests in flight (docs/protocol/wire.md §7.6): their pace and order, and what failures do to them. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Pace } from "../../src/client/pace.ts";
+import { offer, senderOf } from "../../src/client/raw-requests.ts";
+import type { Source } from "../../src/client/source.ts";
+import { Operation, operationEventSize } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import { requestHeader } from "../../src/wire/header.ts";
 import type { Received } from "./fake-replica.ts";
@@ -47,6 +50,43 @@ async function setUp({ level = 7, ...options }: { level?: number; reconnect?: bo
 
 function answer(requests: readonly Received[]): void {
   for (const request of requests) request.reply();
+}
+
+/** Like a lane, with one request for each id. `executes` judges each reply that the queue hands over. */
+function sourceOf(client: object, operation: number, executes: (count: number) => boolean) {
+  const open: number[] = [];
+  let packed = 0;
+  const source: Source = {
+    writes: operation === Operation.createTransfers,
+    get hasCalls() {
+      return open.some((id) => id > packed);
+    },
+    pack(follows, turn) {
+      const id = open.find((each) => !follows || each > packed);
+      if (id === undefined) return null;
+      packed = id;
+      return {
+        ticket: null,
+        request: {
+          ...{ operation, events: 1, results: 1, scope: { book: "shop", follows, turn } },
+          write: ({ words }, at) => {
+            words.fill(0, at, at + operationEventSize[operation]! / 4)[at] = id;
+          },
+          read: (_memory, _at, count) => count,
+        },
+        answer(count: number) {
+          if (executes(count)) open.splice(open.indexOf(id), 1);
+          return open.includes(id);
+        },
+        fail: () => {},
+      };
+    },
+  };
+  const add = (id: number): void => {
+    open.push(id);
+    offer(senderOf(client)!, source);
+  };
+  return { open, add };
 }
 
 test("eight writes form a chain, and later calls gather", async () => {
@@ -118,6 +158,24 @@ test("what was behind a reply that stops the window goes into new requests", asy
   expect(await ends).toEqual(["ok", "ERR_TIMEOUT unknown", "ok", "ok"]);
 });
 
+test("a source whose writes were behind such a reply starts again in the turn of its oldest", async () => {
+  const { replica, client, write, next } = await setUp();
+  const { open, add } = sourceOf(client, Operation.createTransfers, (count) => count > 0);
+  add(1);
+  const ends = [write(2)];
+  add(3);
+  ends.push(write(4));
+  add(5);
+  const sent = await next(1, 2, 3, 4, 5);
+  sent[0]!.reply();
+  replica.stops = true;
+  sent[1]!.reply();
+  replica.stops = false;
+  answer(await next(3, 4, 5));
+  expect(await Promise.all(ends)).toEqual(["ok", "ok"]);
+  await until(() => open.length === 0);
+});
+
 test("a rejection counts once the writes before it are answered, and spares those behind it", async () => {
   const { writes, next } = await setUp();
   const ends = writes(1, 2, 3);
@@ -165,6 +223,16 @@ test("a read that has seen less than the one before it is sent anew", async () =
   answer((await next(1, 2)).reverse());
   answer(await next(2));
   expect(await ends).toEqual(["ok", "ok"]);
+});
+
+test("a source's read is sent anew if the one before it has left calls", async () => {
+  const { client, next } = await setUp();
+  let replies = 0;
+  const { open, add } = sourceOf(client, Operation.lookupTransfers, () => ++replies > 1);
+  for (const id of [1, 2]) add(id);
+  answer(await next(1, 2));
+  answer(await next(1, 2));
+  await until(() => open.length === 0);
 });
 
 test("a read stops waiting for writes when the disks are full", async () => {
