@@ -31,21 +31,24 @@ export function bookCanary(name: string, what: string, patch: (books: Books) => 
 }
 
 export const bookCanaries: readonly Canary[] = [
-  bookCanary(
-    "retry-by-length",
-    "an entry with a known key and the same length passes for a retry",
-    (books) => {
-      const posts = books["posts"];
-      const compare = posts["compare"].bind(posts);
-      posts["compare"] = function* () {
-        const status = yield* compare();
-        const { at, end } = posts["draft"].entry;
-        return books["parts"].loaded.word(recordLayout.word.contentWords) === end - at
-          ? BookStatus.exists
-          : status;
-      };
-    },
-  ),
+  {
+    ...bookCanary(
+      "retry-by-length",
+      "an entry with a known key and the same length passes for a retry",
+      (books) => {
+        const posts = books["posts"];
+        const compare = posts["compare"].bind(posts);
+        posts["compare"] = function* () {
+          const status = yield* compare();
+          const { at, end } = posts["draft"].entry;
+          return books["parts"].loaded.word(recordLayout.word.contentWords) === end - at
+            ? BookStatus.exists
+            : status;
+        };
+      },
+    ),
+    overrides: directed.entries,
+  },
   bookCanary(
     "keys-before-request",
     "an entry does not see the keys of earlier entries in its request",
@@ -70,14 +73,17 @@ export const bookCanaries: readonly Canary[] = [
     ),
     overrides: directed.entries,
   },
-  bookCanary("start-forgets-lock", "a start reopens the locked period", (books) => {
-    const { directory } = books["parts"];
-    const load = directory.load.bind(directory);
-    directory.load = function* (index, loaded) {
-      yield* load(index, loaded);
-      for (const book of directory["byNumber"]) book.lockedThrough = 0;
-    };
-  }),
+  {
+    ...bookCanary("start-forgets-lock", "a start reopens the locked period", (books) => {
+      const { directory } = books["parts"];
+      const load = directory.load.bind(directory);
+      directory.load = function* (index, loaded) {
+        yield* load(index, loaded);
+        for (const book of directory["byNumber"]) book.lockedThrough = 0;
+      };
+    }),
+    overrides: directed.entriesWithRestarts,
+  },
   bookCanary(
     "start-forgets-ledgers",
     "after a start, plain events can change the ledgers of books",

@@ -36,22 +36,32 @@ export const markCanaries: readonly Canary[] = [
   bookCanary("list-judged-apart", "an entry of a list does not see the earlier ones", (books) => {
     books["posts"]["draft"].planned.add = () => {};
   }),
-  bookCanary("list-shares-room", "each entry of a list counts on the same room", (books) => {
-    books["parts"].room.reserve = () => {};
-  }),
-  bookCanary("moment-splits-list", "a read at a past moment sees a part of a list", (books) => {
-    const page = books["reads"]["page"];
-    const { loaded, disk } = books["parts"];
-    const begin = page.begin.bind(page);
-    page.begin = function* () {
-      yield* begin();
-      if (`${page.knownAt}` === `${disk.state.bookTimes.lastRecord}`) return;
-      yield* page["times"].seekTime(page.knownAt, queryRowMax);
-      yield* loaded.load(page["times"].row, 1);
-      page.cells = page["times"].row;
-      page.postings = loaded.row(recordLayout.word.postingsBefore);
-    };
-  }),
+  {
+    ...bookCanary("list-shares-room", "each entry of a list counts on the same room", (books) => {
+      books["parts"].room.reserve = () => {};
+    }),
+    overrides: directed.entries,
+  },
+  {
+    ...bookCanary(
+      "moment-splits-list",
+      "a read at a past moment sees a part of a list",
+      (books) => {
+        const page = books["reads"]["page"];
+        const { loaded, disk } = books["parts"];
+        const begin = page.begin.bind(page);
+        page.begin = function* () {
+          yield* begin();
+          if (`${page.knownAt}` === `${disk.state.bookTimes.lastRecord}`) return;
+          yield* page["times"].seekTime(page.knownAt, queryRowMax);
+          yield* loaded.load(page["times"].row, 1);
+          page.cells = page["times"].row;
+          page.postings = loaded.row(recordLayout.word.postingsBefore);
+        };
+      },
+    ),
+    overrides: directed.entries,
+  },
   {
     ...bookCanary(
       "branch-misses-opened",
@@ -90,9 +100,12 @@ export const markCanaries: readonly Canary[] = [
     }),
     overrides: directed.entriesAtLevel5,
   },
-  bookCanary("guard-passes-backwards", "a guard without a side works backwards", (books) => {
-    books["posts"]["rules"]["backwards"].passes = () => false;
-  }),
+  {
+    ...bookCanary("guard-passes-backwards", "a guard without a side works backwards", (books) => {
+      books["posts"]["rules"]["backwards"].passes = () => false;
+    }),
+    overrides: directed.entries,
+  },
   bookCanary("guard-misses-holds", "a guard misses holds at level 7, as at level 6", (books) => {
     Object.defineProperty(books["parts"], "countsAllHolds", { value: false });
   }),

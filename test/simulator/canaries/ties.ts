@@ -107,6 +107,7 @@ const closedBeforeExpired: Canary = {
   name: "closed-before-expired",
   what: "a post checks for closed accounts before it checks for expiry",
   replicasMin: 1,
+  overrides: directed.closedAccounts,
   install({ stateMachine }) {
     const twoPhase = stateMachine["creates"]["transfers"]["twoPhase"];
     const state = stateMachine["state"];

@@ -56,6 +56,18 @@ export const mistakes = events({
   repeatShare: 0.15,
 });
 
+/** Posts of holds that have ended, on accounts that other holds have closed. */
+export const closedAccounts = events(
+  {
+    operations: writes,
+    transferKinds: [...transferKinds, [TransferKind.closing, 1]],
+    badShare: 0.15,
+    timeoutShare: 0.9,
+    timeoutMax: 3,
+  },
+  { thinkUs: second, burst: 0 },
+);
+
 /** Accounts with several mistakes. */
 export const wrongAccounts = events(
   { operations: [[Operation.createAccounts, 1]], badShare: 0.3 },
