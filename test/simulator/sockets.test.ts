@@ -5,6 +5,8 @@ import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Network } from "./network.ts";
+import { runSeed } from "./seed-run.ts";
+import { brokenConnections } from "./seeds/directed.ts";
 import type { SocketHost } from "./socket-state.ts";
 import { hostOf, portOf, Sockets } from "./sockets.ts";
 
@@ -141,3 +143,8 @@ test("what waits for room does not come in ever smaller pieces", () => {
     expect(world.queue.ran).toBeLessThan(2000);
   }
 });
+
+test("a client whose connections keep breaking sends to the primary once that has answered", () => {
+  const overrides = { ...brokenConnections, replicas: 3 };
+  expect(runSeed(2n, { overrides, canary: undefined, twice: false }).failure).toBeNull();
+}, 120_000);

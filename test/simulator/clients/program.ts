@@ -190,7 +190,7 @@ export class Program {
       this.reader = followerReads ? reader : -1;
     };
     const queue = new Queue(
-      (owner, cluster) => watchFirstCopies(makeLinks(owner, cluster), world, noteReader),
+      watchFirstCopies(makeLinks, world, noteReader),
       world.cluster,
       { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,
