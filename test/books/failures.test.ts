@@ -405,6 +405,23 @@ test("so is a part of the chart", async () => {
   });
 });
 
+test("a replay whose entry a restore takes away names the restore, and blames no server", async () => {
+  const [lost, restored] = [await openShop(), await openShop()];
+  let [real, isRepeated] = [senderOf(lost.ledger)!, false];
+  const send: SendRequest = async (request, onQueued) => {
+    const reply = await real(request, onQueued);
+    if (isRepeated) real = senderOf(restored.ledger)!;
+    return reply;
+  };
+  const books = await openBooks(withSender(send, {}));
+  await books.post("first", entry);
+  isRepeated = true;
+  await expect(books.post("first", entry)).rejects.toMatchObject({
+    outcome: "unknown",
+    message: expect.stringContaining("the ledger was restored"),
+  });
+});
+
 test("an eviction during the question for the level does not fail the entry that waits", async () => {
   const { books, restored } = await evictedAt(Operation.postEntries, "unknown", 5);
   await books.post("guarded", { ...entry, expect: [{ account: ada, min: "0 USD" }] });
