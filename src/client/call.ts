@@ -78,6 +78,7 @@ export function checkOptions(options: CallOptions | undefined, timeoutMs: number
   return limits;
 }
 
+/** The error of a call whose signal has fired. */
 export function aborted(signal: AbortSignal, outcome: Outcome, reason?: Reason): RequestError {
   return new RequestError(ErrorCodes.ERR_ABORTED, outcome, "", { cause: signal.reason, reason });
 }
