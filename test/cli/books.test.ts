@@ -148,6 +148,23 @@ test("imports once after a dry run, and exports without overwriting", async () =
   expect(readFileSync(journal, "utf8")).toBe(await printed("export", book));
 });
 
+test("next month's rent is booked with a notice, unless --refuse-similar stops it", async () => {
+  const book = "--book=rents";
+  await printed("define", join(folder, "chart.json"), book);
+  const rent = (month: number) =>
+    saved("rent.csv", `date,debit,credit,amount,memo\n2024-0${month}-05,bank,${fees},9 USD,Rent\n`);
+  await printed("import", rent(1), book);
+  expect(await command("import", rent(2), book, "--refuse-similar")).toMatchObject({
+    code: 1,
+    error: expect.stringMatching(/line 2: .*--book-similar/),
+  });
+  expect(await command("import", rent(2), book)).toEqual({
+    code: 0,
+    out: "booked 1 of 1 rows\n",
+    error: expect.stringMatching(/line 2: it resembles csv-/),
+  });
+});
+
 test("define and update name a limit that binds nothing, and a dry run the guards that need a side", async () => {
   const book = "--book=traps";
   const define = (accounts: object, ...more: string[]) =>

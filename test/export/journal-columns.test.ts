@@ -135,14 +135,16 @@ test("a voucher without a number whose date was corrected names its earlier entr
   await load(header + row("2025-01-05", 5, "Rent") + row("2025-01-06", 6, "Sale") + kept);
   const [rent, sale] = await all(books.entries());
   const naming = (key: string) => ({
-    code: "changed",
+    code: "similar",
     message: expect.stringContaining(`reverse ${key} --date=2025-01-0`),
   });
-  const problemsOf = async (rows: string) =>
-    (await load(header + rows, "", { dryRun: true })).problems;
-  for (const rows of [row("2025-05-01", 5, "Rent"), kept + row("2025-04-05", 5, "Rent")])
-    expect(await problemsOf(rows)).toMatchObject([naming(rent!.key)]);
-  expect(await problemsOf(row("2025-06-01", 7, "Sale"))).toEqual([]);
+  const noticesOf = async (rows: string) =>
+    (await load(header + rows, "", { dryRun: true })).notices;
+  expect(await noticesOf(row("2025-05-01", 5, "Rent"))).toEqual([
+    expect.objectContaining(naming(rent!.key)),
+  ]);
+  expect(await noticesOf(kept + row("2025-04-05", 5, "Rent"))).toMatchObject([naming(rent!.key)]);
+  expect(await noticesOf(row("2025-06-01", 7, "Sale"))).toEqual([]);
   const sales = row("2025-03-11", 7, "Sale") + row("2025-03-12", 8, "Sale");
   expect(await load(header + kept + sales, "", { dryRun: true })).toMatchObject({ problems: [] });
 
@@ -153,7 +155,7 @@ test("a voucher without a number whose date was corrected names its earlier entr
   ] as const) {
     expect(await load(header + kept + corrected), corrected).toMatchObject({
       booked: 0,
-      problems: [naming(key)],
+      problems: [{ ...naming(key), code: "changed" }],
     });
   }
   await books.post("back", { reverses: rent!.key, date: rent!.date });

@@ -86,11 +86,11 @@ test("a file that has grown books its new rows, and one that was edited says so"
   const edited = header + wire.replace("1234", "1243");
   // With another key, a later version would book every file again.
   const key = "csv-9UTa7LSqYFjsoph542tL-1";
-  expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [key] });
-  expect(await load(books, edited, { bookSimilar: true })).toMatchObject({
-    booked: 1,
+  expect(await load(books, edited, { refuseSimilar: true })).toMatchObject({
+    booked: 0,
     absent: [key],
   });
+  expect(await load(books, edited)).toMatchObject({ booked: 1, absent: [key] });
   await books.post("correction", { reverses: key });
   expect(await load(books, edited)).toMatchObject({ booked: 0, absent: [] });
 });

@@ -1,4 +1,4 @@
-/** A file is never booked a second time because it is read in another way, and the user decides about payments that recur. */
+/** A file is never booked a second time because it is read in another way, and payments that recur are still booked. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
@@ -118,9 +118,35 @@ test("a whole file is not booked again although its payment recurs", async () =>
   expect(await load(file, mdy)).toMatchObject({ booked: 0, problems: [{ line: 2 }, { line: 3 }] });
 });
 
-test("a file that grows by a payment that recurs is booked", async () => {
-  await load("02/01/2025;5;Rent", dmy);
-  expect(await load("02/01/2025;5;Rent|01/02/2025;5;Rent", dmy)).toMatchObject({ booked: 1 });
+test.each<[string, string[], ImportOptions]>([
+  ["a monthly rent", ["02/01/2025;5;Rent|15/01/2025;1;a", "01/02/2025;5;Rent|15/02/2025;2;b"], dmy],
+  ["a weekly fee", ["03/02/2025;5;Fee", "17/02/2025;5;Fee", "02/03/2025;5;Fee"], dmy],
+  ["a growing file", ["02/01/2025;5;Rent", "02/01/2025;5;Rent|01/02/2025;5;Rent"], dmy],
+  [
+    "a Polish rent",
+    ["3 paź 2025;5;Rent|4 paź 2025;1;a", "3 lis 2025;5;Rent|4 lis 2025;2;b"],
+    { dateLanguage: "pl" },
+  ],
+  ["an English rent", ["3 Jun 2025;5;Rent", "3 Jan 2025;5;Rent"], {}],
+  [
+    "sales of one day",
+    ["2025-03-14;12.00;Sale", "2025-03-14;120.00;Sale|2025-03-14;1,500;Sale"],
+    {},
+  ],
+  ...[{}, { words: ["INR=x"] }].map((words): [string, string[], ImportOptions] => [
+    "a sale that no other reading gives",
+    ["2025-03-14;100.00;Sale|2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale|2025-03-14;10;Sale"],
+    { decimalMark: "point", ...words },
+  ]),
+  ["a sale in rupees", ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale"], {}],
+  ["February after March", ["02/03/2025;5;Fee", "03/02/2025;5;Fee|17/02/2025;5;Fee"], dmy],
+  [
+    "a monthly fee of February after March",
+    [`02/03/2025;5;Fee${later}`, "03/02/2025;5;Fee|20/02/2025;2;f"],
+    {},
+  ],
+])("%s is booked", async (_, files, options) => {
+  for (const file of files) expect(await load(file, options), file).toMatchObject({ problems: [] });
 });
 
 const point = { decimalMark: "point" } as const;
@@ -136,10 +162,10 @@ test.each<[string, string, ImportOptions, boolean]>([
   ["2025-03-14;1000000;Sale", "2025-03-14;1,000;Sale", { ...point, words: ["INR=x"] }, false],
   ["2025-03-14;5;Sale", "2025-03-14;Rs.500;Sale", {}, false],
 ])(
-  "after %s, %s needs --book-similar, and is called another reading only if it could be one",
+  "after %s, --refuse-similar stops %s, and calls it another reading only if it could be one",
   async (first, second, options, isReading) => {
     await load(first, options);
-    const { booked, problems } = await load(second, options);
+    const { booked, problems } = await load(second, { ...options, refuseSimilar: true });
     expect([booked, problems[0]!.message.includes("another reading")]).toEqual([0, isReading]);
     expect(await load(second, { ...options, bookSimilar: true })).toMatchObject({
       booked: second.split("|").length,

@@ -25,6 +25,7 @@ const chart: Chart = {
 };
 let ledger: Awaited<ReturnType<typeof openLedger>>;
 let bookCount = 0;
+const strict = { refuseSimilar: true };
 
 beforeAll(async () => {
   ledger = await openLedger(":memory:");
@@ -263,10 +264,8 @@ test("a number finds its voucher in another month, but may begin again next year
     problems: [saying("'7' instead of 'A-7'")],
   });
   const next = sale("2023-03-31", "8", 5, "Next");
-  expect(await load(books, header + next)).toMatchObject({ booked: 0 });
-  expect(await load(books, header + sale("2023-03-31", "7", 5) + next)).toMatchObject({
-    booked: 2,
-  });
+  expect(await load(books, header + next, strict)).toMatchObject({ booked: 0 });
+  expect(await load(books, header + next)).toMatchObject({ booked: 2 });
   expect(await load(books, header + sale("2024-03-20", "7", 6))).toMatchObject({ booked: 2 });
   expect(await load(books, moved, { bookSimilar: true })).toMatchObject({ booked: 2 });
 });
@@ -311,16 +310,25 @@ test("a voucher whose reversal was reversed counts as booked", async () => {
   expect((await books.balance("sales", "USD")).posted).toBe("6.00 USD");
 });
 
-test("a monthly payment is booked at once only if the file has its earlier ones", async () => {
+test("a monthly payment in overlapping files is no correction", async () => {
+  const books = await newBook();
+  const [january, february, march] = [1, 2, 3].map((month) => sale(`2024-0${month}-28`, "", 5));
+  await load(books, header + january + february);
+  expect(await load(books, header + february + march)).toMatchObject({ existing: 2, booked: 2 });
+});
+
+test("with --refuse-similar, a monthly payment is booked only if the file has its earlier ones", async () => {
   const books = await newBook();
   const [january, february, march] = [1, 2, 3].map((month) => sale(`2024-0${month}-28`, "", 5));
   await load(books, header + january + february);
   for (const rows of [march, february! + march])
-    expect(await load(books, header + rows)).toMatchObject({
+    expect(await load(books, header + rows, strict)).toMatchObject({
       booked: 0,
       problems: [saying("--book-similar")],
     });
-  expect(await load(books, header + january + february + march)).toMatchObject({ booked: 2 });
+  expect(await load(books, header + january + february + march, strict)).toMatchObject({
+    booked: 2,
+  });
 });
 
 const pairHeader = "date,voucher,memo,debit,credit,amount\n";
@@ -330,29 +338,49 @@ const pair = (date: string, number: string, amount: number, memo = "Sale", to = 
 test.each([
   ["one account", header, sale],
   ["two accounts", pairHeader, pair],
-])("nothing new is booked while a file with %s in a row lacks an entry", async (_, head, row) => {
+])(
+  "a file with %s in a row stops for a renamed account, and for any lacking entry with --refuse-similar",
+  async (_, head, row) => {
+    const books = await newBook();
+    const file = (to: string) =>
+      head + row("2024-03-01", "", 1, "A", to) + row("2024-03-09", "", 2, "B", to);
+    await load(books, file("bank") + row("2024-03-05", "", 3, "C"));
+    const keys = (await all(books.entries())).map(({ key }) => key);
+    expect(await load(books, file("till"))).toMatchObject({
+      booked: 0,
+      problems: [saying(keys[0]!), saying(keys[2]!)],
+    });
+    expect(await load(books, file("bank"))).toMatchObject({ problems: [], absent: [keys[1]] });
+    const unlike =
+      file("bank") + row("2024-03-06", "", 7, "D", "till") + row("2024-03-20", "9", 8, "E");
+    const lines = head === header ? "lines 6, 8" : "lines 4, 5";
+    expect(await load(books, unlike, strict)).toMatchObject({
+      booked: 0,
+      problems: [
+        { message: expect.stringMatching(`${lines}.*reverse ${keys[1]}.*--book-similar`) },
+      ],
+    });
+    expect(await load(books, unlike)).toMatchObject({
+      problems: [],
+      absent: [keys[1]],
+      entries: 2,
+    });
+    expect((await books.balance("sales", "USD")).posted).toBe("21.00 USD");
+  },
+);
+
+test("a file stops if it has most of the lacking entries with other accounts, but not for one fee", async () => {
   const books = await newBook();
-  const file = (to: string) =>
-    head + row("2024-03-01", "", 1, "A", to) + row("2024-03-09", "", 2, "B", to);
-  await load(books, file("bank") + row("2024-03-05", "", 3, "C"));
-  const keys = (await all(books.entries())).map(({ key }) => key);
-  expect(await load(books, file("till"))).toMatchObject({
+  const days = (to: string, ...amounts: number[]) =>
+    pairHeader +
+    amounts.map((amount) => pair(`2024-03-0${amount}`, "", amount, "Sale", to)).join("");
+  await load(books, days("bank", 1, 2));
+  expect(await load(books, days("till", 1, 2, 3))).toMatchObject({
     booked: 0,
-    problems: [saying(keys[0]!), saying(keys[2]!)],
+    problems: [{ line: 2 }, { line: 3 }],
   });
-  expect(await load(books, file("bank"))).toMatchObject({ problems: [], absent: [keys[1]] });
-  const unlike =
-    file("bank") + row("2024-03-06", "", 7, "D", "till") + row("2024-03-20", "9", 8, "E");
-  const lines = head === header ? "lines 6, 8" : "lines 4, 5";
-  expect(await load(books, unlike)).toMatchObject({
-    booked: 0,
-    problems: [{ message: expect.stringMatching(`${lines}.*reverse ${keys[1]}.*--book-similar`) }],
-  });
-  expect(await load(books, unlike, { bookSimilar: true })).toMatchObject({
-    problems: [],
-    entries: 2,
-  });
-  expect((await books.balance("sales", "USD")).posted).toBe("21.00 USD");
+  expect(await load(books, days("till", 1), { dryRun: true })).toMatchObject({ problems: [] });
+  expect(await load(books, days("till", 1, 3))).toMatchObject({ booked: 2 });
 });
 
 const seven = sale("2024-03-01", "7", 5);
@@ -393,11 +421,32 @@ test("days without numbers that were pasted twice stop the import, but equal pay
   expect(await load(await newBook(), rows(1, 1, 2, 3, 3))).toMatchObject({ booked: 5 });
 });
 
-test("a copy of a booked row stops the import", async () => {
+const fares = (...days: number[]) => days.map((day) => pair(`2024-03-0${day}`, "", 5)).join("");
+
+test.each([
+  ["two fares a day", pairHeader + fares(1, 1, 2, 2)],
+  ["two rounds of one day", pairHeader + (fares(1) + pair("2024-03-01", "", 6)).repeat(2)],
+  ["two payments with one word", header + sale("2024-03-01", "ACH", 5).repeat(2)],
+  ["equal items with two accounts in a row", pairHeader + five + five + six + six],
+  [
+    "equal lines in an export of another book",
+    `date,key,state,debit,credit,amount\n${"2024-03-01,a-1,posted,bank,sales,5\n2024-03-01,a-1,posted,bank,sales,6\n".repeat(2)}`,
+  ],
+  [
+    "equal items in hledger's columns",
+    `txnidx,date,description,account,amount\n${"9,2024-03-01,Sale,bank,5\n9,2024-03-01,Sale,sales,-5\n".repeat(2)}`,
+  ],
+])("%s stop the import only with --refuse-similar", async (_, content) => {
+  const books = await newBook();
+  expect(await load(books, content, strict)).toMatchObject({ problems: [{ code: "repeated" }] });
+  expect(await load(books, content)).toMatchObject({ booked: 4 });
+});
+
+test("a copy of a booked row further down stops the import", async () => {
   const books = await newBook();
   await load(books, pairHeader + five);
-  expect(await load(books, pairHeader + five + five)).toMatchObject({
-    problems: [{ line: 3, code: "repeated" }],
+  expect(await load(books, pairHeader + five + pair("2024-03-01", "8", 6) + five)).toMatchObject({
+    problems: [{ line: 4, code: "repeated" }],
   });
 });
 

@@ -40,6 +40,7 @@ function optionsOf(values: BooksValues, progress: Progress): ImportOptions {
     dryRun: values["dry-run"],
     skipUnknownColumns: values["skip-unknown-columns"],
     bookSimilar: values["book-similar"],
+    refuseSimilar: values["refuse-similar"],
     onProgress(step, share) {
       const state = `${step} ${Math.floor(100 * share)}`;
       if (state !== drawn) progress.show(step, share, 1, 0);
@@ -96,7 +97,7 @@ function* remarks(
   const unknown = columns.filter(({ role }) => role === "unknown").map(({ name }) => shown(name));
   if (unknown.length > 0) yield `left out the values in ${unknown.join(", ")}.`;
   // Each kind has its own list, so that many changed memos do not hide one reversal.
-  const kinds = [...new Set(notices.map(({ code }) => code))];
+  const kinds = [...new Set(notices.map(({ code }) => code))].filter((code) => code !== "similar");
   for (const list of [
     ...kinds.map((kind) => notices.filter(({ code }) => code === kind)),
     problems,
@@ -105,6 +106,10 @@ function* remarks(
       yield `'${path}', line ${line}: ${forCommand(message)}`;
     if (list.length > listedMax) yield `${moreText(list)}.`;
   }
+  // Payments that recur look the same, so they get only one line.
+  const [similar, ...more] = notices.filter(({ code }) => code === "similar");
+  if (similar !== undefined && problems.length === 0)
+    yield `'${path}', line ${similar.line}: ${similar.message}${more.length === 0 ? "" : ` --json lists ${formatCount(more.length)} more like it.`}`;
   if (absent.length > 0 && problems.length === 0)
     yield `the file lacks ${formatCount(absent.length)} of the entries imported earlier for its dates, such as ${absent[0]}; if you deleted or changed their rows, take them back with 'pacioli books reverse'.`;
 }

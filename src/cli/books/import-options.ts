@@ -15,6 +15,9 @@ export const importOptions = {
   "book-similar": flag(
     "Also import vouchers that may be copies, or corrections of imported entries",
   ),
+  "refuse-similar": flag(
+    "Stop for all such vouchers, even if they may be payments that recur; --book-similar overrides it",
+  ),
 } as const;
 
 export const importHelp = {

@@ -201,6 +201,7 @@ export const actions = {
     "skip-unknown-columns",
     "write-chart",
     "book-similar",
+    "refuse-similar",
   ]),
 };
 

@@ -1,6 +1,9 @@
 /**
  * Finds vouchers that consist of their own copy, as when overlapping exports were pasted together. Both copies balance,
  * so no other check would notice them. The order of the rows does not count, because the file may have been sorted.
+ *
+ * Two equal payments look the same, and the manual promises to book both. So without a voucher number, and in rows with
+ * two accounts, a copy counts only if its place in the file shows an overlap.
  */
 import type { JournalFile } from "./journal-file.ts";
 import type { Posting } from "./posting.ts";
@@ -63,12 +66,36 @@ function repeatedDays(vouchers: readonly Voucher[]): Voucher[][] {
     .filter((span) => new Set(span.map(hashOf)).size > 1);
 }
 
-/** @param vouchers - They have keys. */
+/** Equal payments may recur day after day, but only an overlap goes through its days a second time. */
+function startsAgain(span: readonly Voucher[]): boolean {
+  const copies = repeatsAmong(span, hashOf);
+  const originals = span.slice(0, -copies.size);
+  return (
+    originals.every((each) => !copies.has(each)) && originals[0]!.date !== originals.at(-1)!.date
+  );
+}
+
+/** The equal items of a voucher with two accounts in each row directly follow each other. */
+function areEqualItems(rows: readonly Voucher[]): boolean {
+  const copies = repeatsAmong(rows, rowId);
+  return rows.every((row, at) => {
+    const above = rows[at - 1]!;
+    return !copies.has(row) || (above.line === row.line - 1 && rowId(above) === rowId(row));
+  });
+}
+
+/**
+ * @param vouchers - They have keys.
+ * @param isStrict - Also finds those that may as well be equal payments.
+ */
 export function* copiesIn(
-  { isPaired }: JournalFile,
+  { isPaired, by }: JournalFile,
   vouchers: readonly Voucher[],
   booked: ReadonlySet<Voucher>,
+  isStrict: boolean,
 ): Generator<Problem> {
+  // An export of ours has keys in place of numbers, and an entry may have equal lines.
+  if (by.key && !isStrict) return;
   // With continuation rows or two accounts in a row, a copy is a voucher of its own, and its key counts it.
   const idOf = (voucher: Voucher): string => {
     const { journal, number } = voucher.details;
@@ -77,9 +104,10 @@ export function* copiesIn(
   const groups = new Map<string, Voucher[]>();
   for (const voucher of vouchers) {
     if (booked.has(voucher)) continue;
-    if (isNumber(voucher.details.number) && !voucher.key.endsWith("-1")) {
+    const isNumbered = isNumber(voucher.details.number);
+    if (isNumbered && !voucher.key.endsWith("-1")) {
       groups.set(idOf(voucher), []);
-    } else if (voucher.rows >= 4) {
+    } else if (voucher.rows >= 4 && (isNumbered || isStrict)) {
       const postings = postingsOf(voucher);
       const copies = repeatsAmong(postings, postingId);
       const first = postings.find((posting) => copies.has(posting));
@@ -88,8 +116,12 @@ export function* copiesIn(
   }
   for (const voucher of groups.size === 0 ? [] : vouchers) groups.get(idOf(voucher))?.push(voucher);
   const candidates = [
-    ...Array.from(groups.values(), (group) => ({ group, idOf: isPaired ? rowId : hashOf })),
-    ...repeatedDays(vouchers).map((group) => ({ group, idOf: hashOf })),
+    ...[...groups.values()]
+      .filter((group) => isStrict || !isPaired || !areEqualItems(group))
+      .map((group) => ({ group, idOf: isPaired ? rowId : hashOf })),
+    ...repeatedDays(vouchers)
+      .filter((span) => isStrict || startsAgain(span))
+      .map((group) => ({ group, idOf: hashOf })),
   ];
   for (const { group, idOf } of candidates) {
     const copies = repeatsAmong(group, idOf);

@@ -1,8 +1,8 @@
 /**
- * Finds the vouchers that the book has already. Most are found by their key. A corrected voucher has a new key, so any
- * imported entry that the file lacks may be an earlier version of a new voucher. One rule covers that: the import stops
- * if such an entry lies within the file's dates, or resembles a new voucher. The user then reverses the entry, or says
- * that the vouchers are new.
+ * Finds the vouchers that the book has already. Most are found by their key. A corrected voucher has a new key, so the
+ * others are compared with the imported entries that the file lacks. One that resembles such an entry is refused until
+ * that entry is reversed. If it could as well be a payment that recurs, it is booked with a notice, because scripts
+ * import such files month by month. `refuseSimilar` refuses those too.
  *
  * Invariant: a voucher counts as booked only if an entry has its date, accounts and amounts. Resemblance only refuses.
  */
@@ -12,34 +12,64 @@ import { dayMs } from "../../formats/zones.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import type { Day, Entry, Line } from "../../protocol/books/values.ts";
 import { type JournalFile, percentDecoded } from "./journal-file.ts";
-import { daysBetween, differences, type Facts, factsOf } from "./likeness.ts";
-import { Lookalikes, triesMax } from "./lookalikes.ts";
+import { differences, type Facts, factsOf } from "./likeness.ts";
+import { Lookalikes } from "./lookalikes.ts";
 import { OtherReadings } from "./other-readings.ts";
 import type { Journal } from "./read-journal.ts";
 import { type Standing, standingOf } from "./standing.ts";
-import { batchesOf, type EntryMaker, linesText, type Voucher } from "./voucher.ts";
+import {
+  batchesOf,
+  type EntryMaker,
+  isNumber,
+  labelOf,
+  linesText,
+  postingsOf,
+  type Voucher,
+} from "./voucher.ts";
+
+/** What to do with vouchers that may be copies, or corrections of imported entries. */
+export interface SimilarRules {
+  /** Books them all. */
+  readonly bookSimilar?: boolean | undefined;
+  /** Stops for them all, and not only where the evidence is good. */
+  readonly refuseSimilar?: boolean | undefined;
+}
 
 type Keyed = Pick<Standing, "key" | "date" | "toReverse">;
 
-/** An imported entry within the file's dates that no voucher of the file has the key of. */
-type Unmatched = Facts & Keyed & { readonly isReversed: boolean };
+/** An imported entry that no voucher of the file has the key of. */
+interface Unmatched extends Facts {
+  readonly key: string;
+  readonly toReverse: string | undefined;
+  readonly isReversed: boolean;
+  /** Within the file's dates. */
+  readonly isInside: boolean;
+}
 
 type Fields = readonly (keyof Facts)[];
 
+/** Numbers begin again each year, so further apart than this, the same number proves little. */
+const nearDays = 92;
 /** A corrected date is looked for this far outside the file's dates. */
 const searchDays = 366;
+/** Of equal candidates, so many are tried for a voucher. It keeps the work linear. */
+const triesMax = 50;
 
 const sameMoney: Fields = ["date", "accounts", "amounts"];
-/** What a correction may leave the same, the best evidence first. It only chooses the row that a message names. */
-const afterCorrection: readonly Fields[] = [
-  ["number"],
-  [...sameMoney, "memo"],
-  sameMoney,
-  ["date", "figures", "memo"],
+const allButDate: Fields = ["accounts", "amounts", "memo", "label"];
+const allButAccounts: Fields = ["date", "figures", "memo"];
+/** What stays the same if one thing is corrected. */
+const afterOneChange: readonly Fields[] = [
   ["date", "accounts", "memo"],
+  allButAccounts,
   ["accounts", "amounts", "memo"],
-  ["date", "figures"],
+];
+const afterTwoChanges: readonly Fields[] = [
   ["date", "accounts"],
+  ["date", "figures"],
+  ["date", "memo"],
+  ["accounts", "memo"],
+  ["accounts", "amounts"],
 ];
 
 function shifted(day: Day, days: number): Day | undefined {
@@ -56,25 +86,17 @@ const textsOf = ({ tags = {}, lines }: Pick<Entry, "tags" | "lines">): string =>
 const isImported = ({ key, reverses, lines }: Entry): boolean =>
   key.startsWith("csv-") && reverses === undefined && lines.length > 0;
 
-const isStanding = (entry: Standing): boolean => isImported(entry) && entry.state !== "reversed";
-
-const keyedFactsOf = (entry: Standing): Facts & Keyed => ({
-  ...factsOf(entry),
-  key: entry.key,
-  toReverse: entry.toReverse,
-});
-
 export class EarlierImports {
   /** Rows that are booked. */
   existing = 0;
   readonly booked = new Set<Voucher>();
-  private readonly refused = new Set<Voucher>();
-  /** The keys of the entries that a refusal names. */
-  private readonly named = new Set<string>();
+  private readonly settled = new Set<Voucher>();
   private readonly unmatched = new Set<Unmatched>();
   private readonly facts = new Map<Voucher, Facts>();
   /** How many vouchers of an export have been taken for an entry, or for its equal lines. */
   private readonly claims = new Map<string, number>();
+  /** The date of the last voucher that is booked. */
+  private bookedThrough = "";
   private readonly from: Day;
   private readonly through: Day;
 
@@ -84,7 +106,7 @@ export class EarlierImports {
     private readonly file: JournalFile,
     private readonly journal: Journal,
     private readonly maker: EntryMaker,
-    private readonly bookSimilar: boolean,
+    private readonly rules: SimilarRules,
   ) {
     this.from = journal.vouchers[0]!.date;
     this.through = journal.vouchers.at(-1)!.date;
@@ -92,28 +114,29 @@ export class EarlierImports {
 
   /** The vouchers that are neither booked nor refused. */
   get fresh(): Voucher[] {
-    return this.journal.vouchers.filter((voucher) => this.isFresh(voucher));
+    return this.journal.vouchers.filter((voucher) => !this.settled.has(voucher));
   }
 
-  private isFresh(voucher: Voucher): boolean {
-    return !this.booked.has(voucher) && !this.refused.has(voucher);
+  /** The unreversed entries of this source, within the file's dates, that nothing in the file accounts for. */
+  private get absent(): Unmatched[] {
+    return [...this.unmatched].filter((old) => old.isInside && !old.isReversed);
   }
 
-  /** Returns the keys of unreversed entries of this source, within the file's dates, that the file lacks. */
+  /** Returns the keys of the entries that the file lacks. */
   async find(onShare: (share: number) => void): Promise<string[]> {
     if ((await this.books.entries().page({ limit: 1 })).items.length === 0) return [];
-    const report = (): void => onShare(this.booked.size / this.journal.vouchers.length);
+    const report = (): void => onShare(this.settled.size / this.journal.vouchers.length);
     await this.matchKeys(report);
     await this.matchExported(report);
+    await this.addOutside();
     this.matchEqual();
-    for (const old of this.unmatched) if (old.isReversed) this.unmatched.delete(old);
-    const absent = [...this.unmatched].map(({ key }) => key);
-    if (this.bookSimilar || this.fresh.length === 0) return absent;
+    const absent = this.absent.map(({ key }) => key);
+    if (this.rules.bookSimilar) return absent;
     await this.refuseOtherReadings();
-    for (const fields of afterCorrection)
-      this.match(fields, (voucher, written, old) => this.refuseAsVersion(voucher, written, old));
-    await this.refuseMoved();
-    this.refuseBesideAbsent();
+    this.refuseCorrections();
+    await this.refuseMovedEnds();
+    await this.findLookalikes();
+    if (this.rules.refuseSimilar) this.refuseBesideAbsent();
     return absent;
   }
 
@@ -125,6 +148,13 @@ export class EarlierImports {
     const tags = { import: this.maker.source };
     for await (const entry of this.books.entries({ from, through, order, tags }))
       yield standingOf(this.books, entry);
+  }
+
+  private addUnmatched(entry: Standing, isInside: boolean): void {
+    const { key, state, toReverse } = entry;
+    if (!isImported(entry)) return;
+    const isReversed = state === "reversed";
+    this.unmatched.add({ ...factsOf(entry), key, toReverse, isInside, isReversed });
   }
 
   /** Both lists go by date, so only one day's keys are indexed at a time. */
@@ -142,9 +172,8 @@ export class EarlierImports {
         report();
       }
       const voucher = ofDay.get(entry.key);
-      if (voucher !== undefined) this.compareTexts(voucher, entry);
-      else if (isImported(entry))
-        this.unmatched.add({ ...keyedFactsOf(entry), isReversed: entry.state === "reversed" });
+      if (voucher === undefined) this.addUnmatched(entry, true);
+      else this.compareTexts(voucher, entry);
     }
   }
 
@@ -159,8 +188,10 @@ export class EarlierImports {
   }
 
   private accept(voucher: Voucher, key: string, state: Entry["state"]): void {
+    this.settled.add(voucher);
     this.booked.add(voucher);
     this.existing += voucher.rows;
+    if (voucher.date > this.bookedThrough) this.bookedThrough = voucher.date;
     if (state === "posted") return;
     const message = `its entry ${key} has been ${state.replace("_", " ")}, and is not booked again; if it was right after all, take back the reversal with 'pacioli books reverse'.`;
     this.journal.notices.push({ line: voucher.line, code: "reversed", message });
@@ -171,7 +202,7 @@ export class EarlierImports {
     message: string,
     code: "changed" | "memo_changed" = "changed",
   ): void {
-    this.refused.add(voucher);
+    this.settled.add(voucher);
     this.journal.problems.push({ line: voucher.line, code, message });
   }
 
@@ -201,9 +232,9 @@ export class EarlierImports {
       report();
     }
     for (const old of this.unmatched) if (found.has(old.key)) this.unmatched.delete(old);
-    if (found.size === 0 || this.file.by.key === undefined || this.bookSimilar) return;
+    if (found.size === 0 || this.file.by.key === undefined || this.rules.bookSimilar) return;
     // A spreadsheet may have turned the key 007 into 7.
-    for (const voucher of named.filter((each) => this.isFresh(each))) {
+    for (const voucher of named.filter((each) => !this.settled.has(each))) {
       this.refuse(
         voucher,
         `the file is an export of this book, which has no entry ${shown(voucher.details.ownKey)}; restore the key, or add --book-similar if the entry is new.`,
@@ -235,7 +266,7 @@ export class EarlierImports {
       "amounts",
     ]);
     if (what === "") this.claim(voucher, entry, posted.findIndex(isRow), equalLines || 1);
-    else if (entry.state !== "reversed" && !this.bookSimilar)
+    else if (entry.state !== "reversed" && !this.rules.bookSimilar)
       this.refuse(
         voucher,
         `the book has it as ${entry.key} with ${what}; ${correctionAdvice(entry)}`,
@@ -248,11 +279,38 @@ export class EarlierImports {
     const count = (this.claims.get(id) ?? 0) + 1;
     this.claims.set(id, count);
     if (count <= available) this.accept(voucher, key, state);
-    else if (!this.bookSimilar)
+    else if (!this.rules.bookSimilar)
       this.refuse(
         voucher,
         `the file has it more often than the entry ${shown(key)} does; delete the copy, or add --book-similar if it is new.`,
       );
+  }
+
+  /** A corrected date may have moved a voucher from another file into this one. */
+  private async addOutside(): Promise<void> {
+    let labels: Set<string> | undefined;
+    const numbered = this.fresh.filter(({ details }) => isNumber(details.number));
+    const periods = [
+      [shifted(this.from, -searchDays), shifted(this.from, -1)],
+      [shifted(this.through, 1), shifted(this.through, searchDays)],
+    ];
+    for (const [from, through] of periods) {
+      if (numbered.length === 0 || (from ?? through) === undefined) continue;
+      for await (const entry of this.imported(from, through)) {
+        labels ??= new Set(
+          numbered.map(({ details }) =>
+            labelOf({ journal: details.journal, voucher: details.number }),
+          ),
+        );
+        if (labels.has(labelOf(entry.tags!))) this.addUnmatched(entry, false);
+      }
+    }
+  }
+
+  private factsOf(voucher: Voucher): Facts {
+    const facts = this.facts.get(voucher) ?? factsOf(this.maker.entryOf(voucher));
+    this.facts.set(voucher, facts);
+    return facts;
   }
 
   /** Offers each fresh voucher the unmatched entries with the same fields, until `take` uses one up. */
@@ -264,14 +322,13 @@ export class EarlierImports {
     const idOf = (facts: Facts): string => fields.map((field) => facts[field]).join("\n");
     const index = new Map<string, Unmatched[]>();
     for (const old of this.unmatched) {
-      if (fields.includes("number") && old.number === "") continue;
+      if (fields.includes("number") ? old.number === "" : !old.isInside) continue;
       const id = idOf(old);
       if (index.has(id)) index.get(id)!.push(old);
       else index.set(id, [old]);
     }
     for (const voucher of index.size === 0 ? [] : this.fresh) {
-      const written = this.facts.get(voucher) ?? factsOf(this.maker.entryOf(voucher));
-      this.facts.set(voucher, written);
+      const written = this.factsOf(voucher);
       const equal = index.get(idOf(written)) ?? [];
       const old = equal.slice(-triesMax).findLast((each) => take(voucher, written, each));
       if (old === undefined) continue;
@@ -297,22 +354,23 @@ export class EarlierImports {
 
   /** It comes before the looser comparisons, which could name another entry than the one that was misread. */
   private async refuseOtherReadings(): Promise<void> {
+    const { fresh } = this;
+    if (fresh.length === 0) return;
     const tags = { import: this.maker.source };
     const [first] = (await this.books.entries({ tags }).page({ limit: 1 })).items;
     const [last] = (await this.books.entries({ tags, order: "newest" }).page({ limit: 1 })).items;
     if (first === undefined || last === undefined) return;
     const unmatched = new Map([...this.unmatched].map((old) => [old.key, old]));
-    const twins = await new OtherReadings(this.fresh, this.journal.doubts, this.maker, {
+    const twins = await new OtherReadings(fresh, this.journal.doubts, this.maker, {
       from: first.date,
       through: last.date,
       between: (from, through) => this.unclaimed(from, through, unmatched),
-    }).find();
+    }).find(this.rules.refuseSimilar ?? false);
     for (const twin of twins) {
       this.refuse(
         twin.voucher,
         `it may have been imported as ${twin.key} with ${twin.difference}, by another reading of the file; check that entry against its receipt or bank statement, and only if no such payment took place, run '${reverseCommand(twin)}' first. Otherwise repeat the earlier options, or if they are two vouchers, add --book-similar.`,
       );
-      this.named.add(twin.key);
       if (unmatched.has(twin.key)) this.unmatched.delete(unmatched.get(twin.key)!);
     }
   }
@@ -324,55 +382,148 @@ export class EarlierImports {
   ): AsyncIterable<Standing> {
     for await (const entry of this.imported(from, through)) {
       const isOutside = entry.date < this.from || entry.date > this.through;
-      if (isOutside ? isStanding(entry) : unmatched.has(entry.key)) yield entry;
+      if (isOutside ? isImported(entry) : unmatched.has(entry.key)) yield entry;
     }
   }
 
-  private refuseAsVersion(voucher: Voucher, written: Facts, old: Facts & Keyed): true {
-    const onlyText = sameMoney.every((field) => old[field] === written[field]);
-    const code = onlyText && old.memo !== written.memo ? "memo_changed" : "changed";
-    this.refuse(voucher, resemblance(old, written), code);
-    return true;
-  }
-
-  /** A corrected date may have moved a voucher from another file into this one. */
-  private async refuseMoved(): Promise<void> {
-    const { fresh } = this;
-    if (fresh.length === 0) return;
+  private refuseCorrections(): void {
+    for (const old of this.unmatched) if (old.isReversed) this.unmatched.delete(old);
+    const refuseIf = (
+      fields: Fields,
+      isSimilar: (written: Facts, old: Unmatched) => boolean,
+    ): void =>
+      this.match(fields, (voucher, written, old) => {
+        if (!isSimilar(written, old)) return false;
+        const onlyText = sameMoney.every((field) => old[field] === written[field]);
+        this.refuse(
+          voucher,
+          resemblance(old, written),
+          onlyText && old.memo !== written.memo ? "memo_changed" : "changed",
+        );
+        return true;
+      });
+    refuseIf(["number"], (written, old) => {
+      const same = (["accounts", "amounts", "memo"] as const).filter(
+        (field) => old[field] === written[field],
+      );
+      const isNear = Math.abs(Date.parse(old.date) - Date.parse(written.date)) <= nearDays * dayMs;
+      // An invoice and its payment may share a number and an amount.
+      return (
+        old.isInside || same.length === 3 || (isNear && same.some((field) => field !== "amounts"))
+      );
+    });
+    // A file that repeats an earlier one should have all its entries. Any other may just cover the same days.
     const isRepeat = this.existing > 0;
-    const lookalikes = new Lookalikes(this.journal.vouchers, new Set(fresh), this.maker, isRepeat);
-    for (const [edge, step] of [
-      [this.from, -1],
-      [this.through, 1],
-    ] as const) {
-      const start = shifted(edge, step);
-      if (start === undefined) continue;
-      const entries =
-        step < 0 ? this.imported(undefined, start, "newest") : this.imported(start, undefined);
-      // A mistyped year makes a voucher the first or last of its file. So the nearest entry counts however far away.
-      let mayBeFar = isRepeat;
-      for await (const entry of entries) {
-        if (!mayBeFar && daysBetween(edge, entry.date) > searchDays) break;
-        if (!isStanding(entry)) continue;
-        mayBeFar = false;
-        const voucher = this.named.has(entry.key) ? undefined : lookalikes.take(entry);
-        if (voucher === undefined) continue;
-        // It is most likely a payment that recurs, so it stays fresh, and the check of limits counts it.
-        const message = resemblance(keyedFactsOf(entry), factsOf(this.maker.entryOf(voucher)));
-        this.journal.problems.push({ line: voucher.line, code: "changed", message });
-      }
-    }
+    const mayBeSame = ({ label, word }: Facts, old: Facts): boolean =>
+      (word !== "" && word === old.word) || label === old.label || label === "" || old.label === "";
+    // All vouchers may have been renumbered.
+    refuseIf([...sameMoney, "memo"], () => true);
+    refuseIf(sameMoney, (written, old) => isRepeat || mayBeSame(written, old));
+    const tests: Fields[] = [["date", "accounts", "figures"]];
+    if (isRepeat || !this.file.isPaired) tests.push(...afterOneChange);
+    else if (this.hasRenamedAccount()) tests.push(allButAccounts);
+    if (isRepeat && !this.file.isPaired) tests.push(...afterTwoChanges);
+    for (const fields of tests) refuseIf(fields, mayBeSame);
+  }
+
+  /**
+   * A renamed account may change every voucher, so that the file repeats none. It then has most of the absent entries
+   * with other accounts. The files of two banks for the same days share only a few, such as a fee.
+   */
+  private hasRenamedAccount(): boolean {
+    const { absent } = this;
+    if (absent.length < 2) return false;
+    const idOf = (facts: Facts): string => allButAccounts.map((field) => facts[field]).join("\n");
+    const ids = new Set(this.fresh.map((voucher) => idOf(this.factsOf(voucher))));
+    return absent.filter((old) => ids.has(idOf(old))).length > absent.length / 2;
   }
 
   /** A correction may have changed everything, so any new voucher could replace an entry that the file lacks. */
   private refuseBesideAbsent(): void {
-    const [old] = this.unmatched;
+    const [old, ...others] = this.absent;
     const lines = this.fresh.map(({ line }) => line).sort((a, b) => a - b);
     if (old === undefined || lines.length === 0) return;
-    const more =
-      this.unmatched.size > 1 ? `, and ${this.unmatched.size - 1} more of its dates` : "";
+    const more = others.length > 0 ? `, and ${others.length} more of its dates` : "";
     const message = `the file lacks the imported entry ${old.key} of ${old.date}${more}, so what is new in ${linesText(lines)} may be a correction; if you changed or deleted the rows of that entry, run '${reverseCommand(old)}' first. If the file only adds vouchers, add --book-similar.`;
     this.journal.problems.push({ line: lines[0]!, code: "changed", message });
+  }
+
+  /**
+   * A mistyped date often makes a voucher the first or last of its file. The corrected file then has fewer days, and
+   * the entry is the nearest one outside them, however far away.
+   */
+  private async refuseMovedEnds(): Promise<void> {
+    if (this.existing === 0 || this.settled.size === this.journal.vouchers.length) return;
+    const before = shifted(this.from, -1);
+    const after = shifted(this.through, 1);
+    if (before !== undefined) await this.refuseMoved(this.imported(undefined, before, "newest"));
+    if (after !== undefined) await this.refuseMoved(this.imported(after, undefined));
+  }
+
+  private async refuseMoved(nearestFirst: AsyncIterable<Standing>): Promise<void> {
+    for await (const entry of nearestFirst) {
+      if (!isImported(entry) || entry.state === "reversed") continue;
+      const old = { ...factsOf(entry), key: entry.key, toReverse: entry.toReverse };
+      const twins = this.journal.vouchers.filter((voucher) => this.differsOnlyInDate(voucher, old));
+      const fresh = twins.filter((voucher) => !this.settled.has(voucher));
+      // A recurring payment goes on after the booked ones, in an overlapping file or after an interruption.
+      const recurs = (old.date < this.from ? twins : fresh).length > 1;
+      const moved = fresh.find(({ date }) => !recurs || date < this.bookedThrough);
+      if (moved !== undefined) this.refuse(moved, resemblance(old, { ...old, date: moved.date }));
+      return;
+    }
+  }
+
+  /**
+   * Without a number, a voucher with a corrected date looks like a payment that recurs. A file that repeats an earlier
+   * one has better evidence. It is refused unless the payment recurs within it, or is added after the booked vouchers
+   * while other entries lie between its lookalike and the file. The rest is booked, with a notice that names the entry.
+   */
+  private async findLookalikes(): Promise<void> {
+    const unnumbered = this.journal.vouchers.filter(({ details }) => !isNumber(details.number));
+    const isFresh = (voucher: Voucher): boolean => !this.settled.has(voucher);
+    if (!unnumbered.some(isFresh)) return;
+    const isRepeat = this.existing > 0;
+    const lookalikes = new Lookalikes(unnumbered, isFresh, isRepeat);
+    const periods = [
+      [shifted(this.from, -searchDays), shifted(this.from, -1), "newest"],
+      [shifted(this.through, 1), shifted(this.through, searchDays), undefined],
+    ] as const;
+    for (const [from, through, order] of periods) {
+      if ((from ?? through) === undefined) continue;
+      let passed = 0;
+      for await (const entry of this.imported(from, through, order)) {
+        if (!isImported(entry) || entry.state === "reversed") continue;
+        passed += 1;
+        const found = lookalikes.take(entry);
+        if (found === undefined) continue;
+        const { voucher, recurs } = found;
+        const old = { ...factsOf(entry), key: entry.key, toReverse: entry.toReverse };
+        const written = factsOf(this.maker.entryOf(voucher));
+        const isAdded = voucher.date >= this.bookedThrough && entry.date < this.from;
+        if (isRepeat && !recurs && (!isAdded || passed === 1)) {
+          this.refuse(voucher, resemblance(old, written));
+          continue;
+        }
+        if (this.rules.refuseSimilar) {
+          // It is most likely a payment that recurs, so it stays fresh, and the check of limits counts it.
+          const message = resemblance(old, written);
+          this.journal.problems.push({ line: voucher.line, code: "changed", message });
+          continue;
+        }
+        const message = `it resembles ${entry.key}, which has ${differences(old, written)}; if it corrects that entry, take the entry back with '${reverseCommand(entry)}'.`;
+        this.journal.notices.push({ line: voucher.line, code: "similar", message });
+      }
+    }
+  }
+
+  private differsOnlyInDate(voucher: Voucher, old: Facts): boolean {
+    // These two tests spare most vouchers the cost of an entry.
+    if (!old.memo.startsWith(voucher.memo)) return false;
+    if (!postingsOf(voucher).some(({ account }) => old.accounts.startsWith(account.name)))
+      return false;
+    const written = factsOf(this.maker.entryOf(voucher));
+    return allButDate.every((field) => old[field] === written[field]);
   }
 }
 

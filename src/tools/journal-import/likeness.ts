@@ -2,7 +2,6 @@
 
 import { currencyOf, figureOf, unitsOf } from "../../formats/sheets/sheets.ts";
 import { shown } from "../../formats/tables/table.ts";
-import { dayMs } from "../../formats/zones.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
 import type { Day, Line } from "../../protocol/books/values.ts";
 import { type ImportedEntry, isNumber, labelOf } from "./voucher.ts";
@@ -20,6 +19,8 @@ export interface Facts {
   readonly label: string;
   /** The label, if it is a voucher's number. */
   readonly number: string;
+  /** What stands in the place of a number, such as "ACH". It may group the rows of several parties. */
+  readonly word: string;
 }
 
 function sideOf(
@@ -60,11 +61,9 @@ export function factsOf({ date, memo = "", tags = {}, lines }: ImportedEntry): F
     figures: figures.sort().join(),
     label,
     number: isNumber(voucher) ? label : "",
+    word: isNumber(voucher) ? "" : voucher,
   };
 }
-
-export const daysBetween = (a: Day, b: Day): number =>
-  Math.abs(Date.parse(a) - Date.parse(b)) / dayMs;
 
 const wording = {
   date: "date",

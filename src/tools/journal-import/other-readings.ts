@@ -4,7 +4,7 @@
  * with the same memo, number and accounts, on another day that its date could be, or with its decimal mark or its sides
  * elsewhere.
  *
- * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. Only the user can tell the two apart.
+ * A payment that recurs has twins by chance, as the rents of 02/01 and 01/02 are. `copiesAmong` tells the two apart.
  */
 import { createHash } from "node:crypto";
 import { unitsOf } from "../../formats/sheets/sheets.ts";
@@ -23,7 +23,7 @@ export interface Doubts {
   readonly hasOpenSides: boolean;
 }
 
-/** The unreversed imported entries that no voucher of the file accounts for. */
+/** The imported entries that no voucher of the file accounts for. */
 export interface Unclaimed {
   /** The dates of the first and the last imported entry. */
   readonly from: Day;
@@ -38,6 +38,10 @@ export interface Twin {
   readonly toReverse: string | undefined;
   /** See `differences`. */
   readonly difference: string;
+  readonly isReversed: boolean;
+  readonly id: number;
+  /** Chance hardly explains it: it has another decimal mark, or lies whole months ahead of its voucher. */
+  readonly isSure: boolean;
 }
 
 /** What every reading of a row has in common. It is a number, because a million may be in memory. */
@@ -61,12 +65,12 @@ function lastDayOf(month: string): Day {
 
 export class OtherReadings {
   private readonly byDay = new Map<Day, Voucher[]>();
-  /** For each day that has been asked for, its vouchers that have no twin yet. */
+  /** For each day that has been asked for, its vouchers that have no unreversed twin yet. */
   private readonly indexes = new Map<Day, Map<number, Voucher[]>>();
 
   /** @param fresh - The vouchers that are not booked. */
   constructor(
-    fresh: readonly Voucher[],
+    private readonly fresh: readonly Voucher[],
     private readonly doubts: Doubts,
     private readonly maker: EntryMaker,
     private readonly book: Unclaimed,
@@ -74,8 +78,11 @@ export class OtherReadings {
     for (const voucher of fresh) append(this.byDay, voucher.date, voucher);
   }
 
-  /** The entries to reverse before the file is booked. A voucher has at most one. */
-  async find(): Promise<Twin[]> {
+  /**
+   * The entries to reverse before the file is booked. A voucher has at most one.
+   * @param isStrict - Twins that chance would explain count too.
+   */
+  async find(isStrict: boolean): Promise<Twin[]> {
     const meant = this.daysMeant();
     const months = new Map<string, Day[]>();
     for (const day of [...meant.keys()].sort()) append(months, monthOf(day), day);
@@ -86,7 +93,35 @@ export class OtherReadings {
         if (twin !== undefined) twins.push(twin);
       }
     }
-    return twins;
+    return (isStrict ? twins : await this.copiesAmong(twins)).filter(
+      ({ isReversed }) => !isReversed,
+    );
+  }
+
+  /**
+   * Chance makes a few twins among many other vouchers and entries. A misread file makes most of the new vouchers, or if
+   * it has grown since, several entries that are most of those in their months. Reversed twins count, so that reversing
+   * some hides no others.
+   */
+  private async copiesAmong(all: Twin[]): Promise<Twin[]> {
+    // Any payment that recurs may give a file of one day all its twins.
+    if (all.length >= this.fresh.length && this.byDay.size > 1) return all;
+    const keys = new Set(all.map(({ key }) => key));
+    const recurring = new Set<string>();
+    let neighbors = 0;
+    for (const month of new Set(all.map(({ date }) => monthOf(date)))) {
+      for await (const entry of this.book.between(`${month}-01`, lastDayOf(month))) {
+        if (keys.has(entry.key) || entry.state === "reversed") continue;
+        neighbors += 1;
+        // Its day and month cannot be exchanged, so it proves that an equal payment recurs within the month.
+        if (entry.date > `${month}-12`) recurring.add(month + idOf(entry));
+      }
+    }
+    const twins = all.filter(
+      ({ date, voucher, id }) => date === voucher.date || !recurring.has(monthOf(date) + id),
+    );
+    const isMost = twins.length > Math.min(this.fresh.length / 2, Math.max(1, neighbors));
+    return isMost || twins.some(({ isSure }) => isSure) ? twins : [];
   }
 
   /** For each day on which a twin may be, the days of its vouchers. */
@@ -115,15 +150,18 @@ export class OtherReadings {
   private twinOf(entry: Standing, days: readonly Day[]): Twin | undefined {
     if (days.length === 0) return undefined;
     const { key, date, toReverse } = entry;
-    const id = idOf(entry);
+    const [id, isReversed] = [idOf(entry), entry.state === "reversed"];
     for (const day of days) {
       const equal = this.indexOf(day).get(id) ?? [];
       const voucher = equal.at(-1);
       if (voucher === undefined) continue;
       const [old, written] = [factsOf(entry), factsOf(this.maker.entryOf(voucher))];
       if (!this.mayMean(voucher, written, old)) continue;
-      equal.pop();
-      return { voucher, key, date, toReverse, difference: differences(old, written) };
+      if (!isReversed) equal.pop();
+      const isSure =
+        old.figures !== written.figures || (date > day && date.slice(8) === day.slice(8));
+      const difference = differences(old, written);
+      return { voucher, key, date, toReverse, difference, isReversed, id, isSure };
     }
     return undefined;
   }
