@@ -4,6 +4,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parseAccessFile } from "../../src/server/access/access-file.ts";
+import { hasBookRight } from "../../src/server/access/identity.ts";
 import { lateAddressMs } from "../../src/service/listening.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 
@@ -40,6 +41,27 @@ test("every deployment has an access file, in which the backup has its right", (
     true,
     false,
   ]);
+});
+
+const systemdPage = readFileSync("docs/operating/systemd.md", "utf8");
+
+test("the systemd page installs this release's package where the units run it", () => {
+  const { name, version, bin } = JSON.parse(readFileSync("package.json", "utf8"));
+  expect(systemdPage).toContain(
+    `npm install --global --prefix=/usr/local ${name}-${version}.tgz\n` +
+      `ln -s /usr/local/lib/node_modules/${name} /opt/pacioli\n`,
+  );
+  for (const unit of ["pacioli.service", "pacioli-backup.service"])
+    expect(read(unit)).toContain(`ExecStart=/usr/bin/node /opt/pacioli/${bin.pacioli} `);
+});
+
+test("a service may define its chart only with the right that the systemd page adds", () => {
+  const mayDefine = (text: string): boolean =>
+    hasBookRight(parseAccessFile(text).byCertificate.get("app")!, "wallets", "admin");
+  const added = /`("books": [^`]+)` to `app`/.exec(systemdPage)![1];
+  const shipped = read("access.json");
+  expect(mayDefine(shipped)).toBe(false);
+  expect(mayDefine(shipped.replace('"name": "app",', `$& ${added},`))).toBe(true);
 });
 
 test("Kubernetes replaces replicas only through their disruption budget", () => {
