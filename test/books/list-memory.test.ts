@@ -1,10 +1,10 @@
 // @module-tag quick
 /** What lists remember has limits. Beyond them, a list may skip less, but never a record that it needs. */
 import { expect, test } from "vitest";
-import type { Disk } from "./disk.ts";
-import { HoldCensus } from "./hold-census.ts";
-import { NameGaps } from "./name-gaps.ts";
-import type { Page } from "./page.ts";
+import type { Disk } from "../../src/ledger/books/disk.ts";
+import { HoldCensus } from "../../src/ledger/books/hold-census.ts";
+import { NameGaps } from "../../src/ledger/books/name-gaps.ts";
+import type { Page } from "../../src/ledger/books/page.ts";
 
 const cells = 2 ** 22;
 
