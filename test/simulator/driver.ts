@@ -15,7 +15,8 @@ import {
 } from "../../src/native/checksum.ts";
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
-import { canaryGoal } from "./canaries/finding.ts";
+import type { Canary } from "./canaries/canary.ts";
+import { canaryGoal, overridesFor } from "./canaries/finding.ts";
 import { type Cuts, cutOptions, isCut } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job, rememberingControls } from "./jobs.ts";
@@ -162,7 +163,7 @@ class Driver {
     this.firstSeed = options.firstSeed ?? randomBytes(8).readBigUInt64LE();
   }
 
-  private overrides(): SwarmOverrides {
+  private givenOverrides(): SwarmOverrides {
     const { replicas, without, checksum, cuts, mixed = false, backup = false } = this.options;
     return {
       backup,
@@ -177,6 +178,16 @@ class Driver {
       ...(replicas === undefined ? {} : { replicas }),
       ...(checksum === undefined ? {} : { checksum }),
     };
+  }
+
+  private get canaries(): readonly Omit<Canary, "install">[] {
+    return this.options.backup ? backupCanaries : canaries;
+  }
+
+  private overrides(): SwarmOverrides {
+    const canary = this.canaries.find(({ name }) => name === this.options.canary);
+    const given = this.givenOverrides();
+    return canary === undefined ? given : overridesFor(canary, given);
   }
 
   private seedOptions(): SeedOptions {
@@ -399,12 +410,12 @@ class Driver {
   // ── Canaries ─────────────────────────────────────────────────────────────────────────────────
 
   private chosenGoals(): readonly Goal[] {
-    const { canary, backup, record, ci } = this.options;
+    const { canary, record, ci } = this.options;
     if (ci) return goals.filter(({ name }) => goalsInCi.includes(name));
     if (record) return goals.filter(({ name }) => canary === undefined || name === canary);
-    return (backup ? backupCanaries : canaries)
+    return this.canaries
       .filter((each) => (canary === undefined ? !("hasOwnTest" in each) : each.name === canary))
-      .map((each) => canaryGoal(each, this.overrides()));
+      .map((each) => canaryGoal(each, this.givenOverrides()));
   }
 
   async runCanaries(): Promise<number> {

@@ -9,8 +9,10 @@ import { afterAll, expect, test } from "vitest";
 import { inspectFile } from "../../src/tools/inspect/inspect.ts";
 import { runRecordedSeed } from "../support/recorded-seed.ts";
 import { firstInCi, nightlyTest } from "../support/sweeps.ts";
+import { expiresLate } from "./canaries/ledger.ts";
 import { loseRepeatedReply } from "./canaries/sessions.ts";
 import { type DriverOptions, drive } from "./driver.ts";
+import { runSeed } from "./seed-run.ts";
 import { wrongRowWithout as without, wrongRow } from "./seeds/situations.ts";
 import type { Summary } from "./totals.ts";
 
@@ -76,6 +78,13 @@ test("a wrong answer: which row and field, what became of its op, and what had b
   expect(error).not.toMatch(/ping/);
   expect(out).toMatch(/^operations committed +[1-9]/m);
   expect(out).toMatch(/^restarts +[1-9]/m);
+});
+
+test("a single seed runs in the kind of seed that the search for its canary uses", async () => {
+  const { name: canary, overrides, replicasMin: replicas } = expiresLate;
+  const searched = runSeed(1n, { overrides: { ...overrides, replicas }, canary, twice: false });
+  const { out, error } = await simulate(1n, { canary, replicas: undefined });
+  expect(out + error).toContain(searched.failure?.message ?? searched.result!.digest);
 });
 
 nightlyTest("a request without an answer: whose it is and what it asks for", async () => {

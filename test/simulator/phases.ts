@@ -35,6 +35,12 @@ const restUsMax = 120_000_000;
 const blockUs = 1_000_000;
 const fetchUsMax = 600_000_000;
 
+/**
+ * Commits count as progress, so pulses that never end need a limit of their own. It is this many ops without an answer,
+ * and one more for each event that may have left work to a pulse.
+ */
+const unansweredOpsMax = 10_000;
+
 /** Ops after a night, pulses of the night among them. */
 const morningOps = 20;
 
@@ -55,6 +61,8 @@ export class Phases {
   private progressAtUs = 0;
   private answeredThen = 0;
   private committedThen = 0;
+  /** The last op at which a client was answered, or at which nothing was due. */
+  private answeredAtOp = 0;
   private allowanceUs = 0;
   private readonly service: Service;
   /** For the replicas outside of the core that stay sick. */
@@ -127,13 +135,18 @@ export class Phases {
     this.growCore();
     this.service.check(this.core, watchUs);
     if (long && nowUs >= this.nightUntilUs) this.enough = true;
-    const moved = load.answered !== this.answeredThen || committedMax !== this.committedThen;
     // If no client is waiting, no progress is due: clients may think for a long time.
-    if (moved || (this.phase === Phase.liveness && load.idle)) {
+    const isServed =
+      load.answered !== this.answeredThen || (this.phase === Phase.liveness && load.idle);
+    if (isServed) this.answeredAtOp = committedMax;
+    if (isServed || committedMax !== this.committedThen) {
       this.progressAtUs = nowUs;
       this.answeredThen = load.answered;
       this.committedThen = committedMax;
     }
+    const ops = committedMax - this.answeredAtOp;
+    if (ops > unansweredOpsMax + load.answered * swarm.load.eventsMax)
+      this.simulation.fail(`the log grows without end: ${ops} ops since the last answer`);
     if (this.phase === Phase.liveness) {
       if (this.enough && load.idle) {
         this.phase = Phase.rest;

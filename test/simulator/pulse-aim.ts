@@ -6,10 +6,14 @@
  *
  * The shift is chosen once for each time that the clock shows. It is far below a step, so the clock still rises.
  */
+import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import { opGapNs } from "../../src/protocol/books/format.ts";
 import { pulseExpiryMax } from "../../src/protocol/operations.ts";
 
-/** A pulse begins 1 ns after the reading, and reserves a timestamp for each expiry. */
-const pulseSpanNs = BigInt(1 + pulseExpiryMax);
+/** A pulse begins after the level's gap between two ops, and reserves a timestamp for each expiry. */
+export function pulseSpanNs(parts: ReplicaParts | null): number {
+  return (parts?.storage.settings.level.keepsBooks ? opGapNs : 1) + pulseExpiryMax;
+}
 
 const shiftNsMax = 1_000_000n;
 
@@ -18,7 +22,10 @@ export class PulseAim {
   private aimedNs = -1n;
 
   /** @param expiries - When the transfers that are pending now expire, in any order. */
-  constructor(private readonly expiries: () => readonly bigint[]) {}
+  constructor(
+    private readonly expiries: () => readonly bigint[],
+    private readonly parts: () => ReplicaParts | null,
+  ) {}
 
   /** The reading to give instead of `shownNs`. */
   reading(shownNs: bigint): bigint {
@@ -31,9 +38,10 @@ export class PulseAim {
 
   private aim(shownNs: bigint): bigint {
     const expiries = this.expiries();
+    const spanNs = BigInt(pulseSpanNs(this.parts()));
     let best: bigint | null = null;
     for (const expiresAt of expiries) {
-      const reading = expiresAt - pulseSpanNs;
+      const reading = expiresAt - spanNs;
       if (reading < shownNs - shiftNsMax || reading > shownNs + shiftNsMax) continue;
       // The earliest one leaves the others to trigger the pulse of the next step.
       if (best !== null && best <= reading) continue;

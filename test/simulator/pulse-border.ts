@@ -5,15 +5,16 @@
  * The steps are applied to the agreed time, because a cluster would clamp a machine's clock that moved like this.
  */
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
-import { pulseExpiryMax } from "../../src/protocol/operations.ts";
+import { pulseSpanNs } from "./pulse-aim.ts";
 
-export function stepClusterTime({ replica: { clock } }: ReplicaParts): void {
+export function stepClusterTime(parts: ReplicaParts): void {
+  const { clock } = parts.replica;
   const { wallNs } = clock;
   clock.wallNs = (target, at) => {
     if (!wallNs.call(clock, target, at)) return false;
     const high = target[at + 1]!;
-    // A pulse is stamped 1 + `pulseExpiryMax` ns after the reading. Its last one to three expiries get the new word.
-    target[at] = 2 ** 32 - 1 - pulseExpiryMax + (high % 3);
+    // The last one to three expiries of a pulse get the new word.
+    target[at] = 2 ** 32 - pulseSpanNs(parts) + (high % 3);
     target[at + 1] = high - 1;
     return true;
   };

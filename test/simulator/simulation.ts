@@ -226,7 +226,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     disk.load(this.imageOf(index, 0));
     const wallClocks = drawClocks(this.seed, this.swarm.load.clocks);
     const clock = new ReplicaClock(this.queue, wallClocks);
-    if (wallClocks.aimed) clock.aim = new PulseAim(() => this.load.expiries?.() ?? []);
+    const parts = () => this.places[index]!.parts;
+    if (wallClocks.aimed) clock.aim = new PulseAim(() => this.load.expiries?.() ?? [], parts);
     clock.driftPpm = drawn.driftPpm;
     clock.skewUs = drawn.skewUs;
     const { crowdedFilters, ...constants } = this.swarm.runs;

@@ -82,6 +82,21 @@ const bugs: readonly Canary[] = [
       holds.rowsFor = (item, wall) => rowsFor(item, wall) || noExpiry;
     },
   },
+  {
+    name: "endless-pulses",
+    what: "once a transfer has been due, the primary never stops logging pulses",
+    objection: /the log grows without end/,
+    replicasMin: 1,
+    overrides: directed.exactExpiries,
+    install({ stateMachine }) {
+      const transferDue = stateMachine.transferDue.bind(stateMachine);
+      let wasDue = false;
+      stateMachine.transferDue = (low, high) => {
+        wasDue ||= transferDue(low, high);
+        return wasDue;
+      };
+    },
+  },
 ];
 
 export const expiryCanaries = bugs.map((bug): Canary => ({ overrides: { books: true }, ...bug }));

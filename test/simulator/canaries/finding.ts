@@ -10,10 +10,19 @@ import type { Canary } from "./canary.ts";
 
 const objections: readonly string[] = [SimulationFailure.name, InvariantError.name];
 
-export function canaryGoal(canary: Omit<Canary, "install">, given: SwarmOverrides = {}): Goal {
-  const { name, what, objection, replicasMin } = canary;
+/** The kind of seed that a canary runs in. A search and a single seed use the same, so `--seed` repeats a find. */
+export function overridesFor(
+  { replicasMin, overrides }: Omit<Canary, "install">,
+  given: SwarmOverrides,
+): SwarmOverrides {
   const replicas = Math.max(replicasMin, given.replicas ?? replicasMin);
-  const overrides = { ...given, replicas, ...canary.overrides };
+  const without = [...new Set([...(given.without ?? []), ...(overrides?.without ?? [])])];
+  return { ...given, replicas, ...overrides, without };
+}
+
+export function canaryGoal(canary: Omit<Canary, "install">, given: SwarmOverrides = {}): Goal {
+  const { name, what, objection } = canary;
+  const overrides = overridesFor(canary, given);
   return {
     name,
     what,

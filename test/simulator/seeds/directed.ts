@@ -89,42 +89,36 @@ export const importsAtOneTime = atLevel(
 );
 
 /** Holds expire at the very time of an event or a pulse. */
-export const exactExpiries = atLevel(
-  3,
-  events(
-    {
-      operations: writes,
-      transferKinds,
-      timeoutShare: 0.9,
-      timeoutMax: 3,
-      sizePattern: SizePattern.uniform,
-    },
-    {
-      eventsMax: 10,
-      thinkUs: 2 * second,
-      burst: 0.3,
-      clocks: { stepUs: second, borderNs: 0, pulseBorder: false, aimed: true },
-    },
-  ),
+export const exactExpiries = events(
+  {
+    operations: writes,
+    transferKinds,
+    timeoutShare: 0.9,
+    timeoutMax: 3,
+    sizePattern: SizePattern.uniform,
+  },
+  {
+    eventsMax: 10,
+    thinkUs: 2 * second,
+    burst: 0.3,
+    clocks: { stepUs: second, borderNs: 0, pulseBorder: false, aimed: true },
+  },
 );
 
 export const exactExpiriesAtLevel1 = atLevel(1, exactExpiries);
 
 /** The expiries of one pulse cross a multiple of 2^32 ns. */
-export const pulsesOnBorder = atLevel(
-  3,
-  events(
-    { transferKinds, timeoutShare: 0.9, timeoutMax: 4 },
-    {
-      themed: true,
-      narrow: false,
-      eventsMax: 10,
-      thinkUs: 2 * second,
-      burst: 0,
-      pulseEntriesMax: undefined,
-      clocks: { stepUs: 1, borderNs: 0, aimed: false, pulseBorder: true },
-    },
-  ),
+export const pulsesOnBorder = events(
+  { transferKinds, timeoutShare: 0.9, timeoutMax: 4 },
+  {
+    themed: true,
+    narrow: false,
+    eventsMax: 10,
+    thinkUs: 2 * second,
+    burst: 0,
+    pulseEntriesMax: undefined,
+    clocks: { stepUs: 1, borderNs: 0, aimed: false, pulseBorder: true },
+  },
 );
 
 /** Rows that are packed, among which single ones use a word that no other does. */
