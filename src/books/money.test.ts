@@ -30,3 +30,10 @@ test("the short way to read an amount takes only what the long way reads alike",
   }
   expect(taken).toBeGreaterThan(500);
 });
+
+test.each([
+  ["9999999999999.99 X", 999_999_999_999_999],
+  ["90071992547409.93 X", -1],
+])("the short way ends before a number would round: %s", (money, units) => {
+  expect(smallUnitsOf(money, { code: "X", decimals: 2, number: 0 })).toBe(units);
+});

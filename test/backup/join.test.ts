@@ -113,6 +113,19 @@ test("each hour becomes one file, its parts stay for an hour, and the log is unc
   }
 });
 
+test("a joined segment of more prepares than a turn takes is checked in turns, and all its parts go", async () => {
+  const copy = copyOfBackup(doubled);
+  let turns = 0;
+  const sleep = async () => void turns++;
+  const catalog = await readCatalog(folderAt(copy, { ...systemHost, sleep }));
+  const round = new JoinRound(catalog, () => true);
+  Object.assign(round, { preparesPerTurn: 4 });
+  await round.removeParts(0);
+  // Each of the three hours has ten prepares or more.
+  expect(turns).toBeGreaterThanOrEqual(3 * 2);
+  expect(datedFiles(copy)).toHaveLength(3);
+});
+
 test("a group ends at a large segment, an overlap, its own size limit and the given time", () => {
   const groups = (...files: [first: number, op: number, mebibytes: number][]) =>
     groupsOf(

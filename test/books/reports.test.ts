@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { HistoryChanged, openBooks, type ReportOptions } from "../../src/books/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { addMembers, fillCompany, hotel, rail, secondYear, shrinkWindows } from "./company.ts";
+import { times } from "./items.ts";
 import { all, codeOf, line } from "./shop.ts";
 
 const usd = (...amounts: number[]) => amounts.map((amount) => `${amount.toFixed(2)} USD`);
@@ -131,6 +132,23 @@ test("the reversals of a closing entry are left out with it", async () => {
   expect(await income()).toMatchObject({ netIncome: "4900.00 USD", excludedEntries: 4 });
   expect((await income({ through: "2024-03-30" })).netIncome).toBe("5000.00 USD");
   expect(await income({ knownAt: closed.knownAt })).toEqual(closed);
+});
+
+test("more closing entries than a page has are left out, and so are as many reversals", async () => {
+  const { books } = await openCompany();
+  const [date, tags] = ["2024-03-31", { closing: "2023" }];
+  const closing = { date, tags, lines: [line("sales", "capital", 2000)] };
+  const back = (at: number) => ({
+    date,
+    reverses: `close${at % 100}`,
+    lines: [line("capital", "sales", 1)],
+  });
+  await books.postMany(times(1001, (at) => ({ key: `close${at}`, entry: closing })));
+  await books.postMany(times(1025, (at) => ({ key: `back${at}`, entry: back(at) })));
+  expect(await books.report("income", "USD", { through: date, excludeTags: tags })).toMatchObject({
+    netIncome: "4900.00 USD",
+    excludedEntries: 1001 + 1025,
+  });
 });
 
 test("twelve months with titles and other currencies take one request", async () => {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
+import { sectionsMax } from "../../src/protocol/books/bundle.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { preventOverlap } from "../support/pace.ts";
 import { cleanUp, ServerProcess, startFresh } from "../support/processes/server.ts";
@@ -45,6 +46,19 @@ test("the calls to many books share a request, and each gets its own answer", as
   );
   // The first call finds the session free.
   expect(sent).toEqual([postEntries, writeBundle, readBook, readBundle]);
+});
+
+test("more books than a request has sections or room for get their own answers from two", async () => {
+  const { books, sent } = await tenants(2 + sectionsMax);
+  const empty = await Promise.all(books.map((each, at) => each.post(`${at}`, { lines: [] })));
+  expect(empty.map(({ key }) => key)).toEqual(books.map((_, at) => `${at}`));
+  expect(sent.splice(0)).toEqual([postEntries, writeBundle, postEntries]);
+  // With lines, the room ends first.
+  const posted = await Promise.all(books.map((each, at) => each.post("key", topUp(at))));
+  expect(posted.map(({ balances }) => balances[0]!.posted)).toEqual(
+    books.map((_, at) => `${at}.00 USD`),
+  );
+  expect(sent).toEqual([postEntries, writeBundle, writeBundle]);
 });
 
 const january = { ...topUp(1), date: "2024-01-15" };

@@ -81,3 +81,18 @@ test("a hold counts beside a transfer that was imported to before its expiry", a
   ]);
   await expect(ledger.getBalanceAt(4n, 5 as never)).rejects.toThrow("timestamp must be a bigint");
 });
+
+// A page has 1,000 events, and the next one begins behind its last expiry.
+test.each([999, 1000, 1001])("finds an expiry behind %i others", async (others) => {
+  const ledger = await opened();
+  await send(ledger, [
+    ...Array.from({ length: others }, (_, at) => move(BigInt(100 + at), 8n, 9n, 1n, brief)),
+    move(1n, 1n, 2n, 4n, brief),
+    move(2n, 1n, 2n, 8n, { flags: pending }),
+  ]);
+  await untilReleased(ledger, 8n);
+  const last = (await ledger.getChangeEvents({})).at(-1);
+  expect(last!.transfer_id).toBe(1n);
+  const heldAt = async (time: bigint) => (await ledger.getBalanceAt(1n, time))!.debits_pending;
+  expect([await heldAt(last!.timestamp - 1n), await heldAt(last!.timestamp)]).toEqual([12n, 8n]);
+});

@@ -517,6 +517,19 @@ describe("amqp", () => {
     await fails(command(amqpArgs((await freshLedger()).at, "moved")), "lacks the last event");
   });
 
+  test("a backlog of more than one reply is published once and in order", async () => {
+    const { client, at } = await freshLedger();
+    const transfers = ids(1, 2800);
+    await pay(client, ...transfers);
+    await freshQueue("backlog");
+    const messages = await consume("backlog");
+    const published = () => bodies(messages).map((body) => JSON.parse(body).transfer.id);
+    const job = command(amqpArgs(at, "backlog"));
+    await job.until(() => published().includes(transfers.length));
+    expect(await job.stop()).toBe(0);
+    expect(published()).toEqual(transfers.map(({ id }) => Number(id)));
+  });
+
   nightlyTest(
     "it runs where queues are quorum by default, also after release 0.2.0 has tried",
     async () => {

@@ -93,6 +93,22 @@ test("a stop ends the stream, and Last-Event-ID continues it on another gateway"
     expect((await other.owner.get(path)).outcome).toBe(outcome);
 });
 
+test("a backlog of several pages arrives once and in order, each entry with its balances", async () => {
+  const { owner } = await start();
+  const path = "/v1/books/backlog";
+  await owner.insist("PUT", `${path}/chart`, chart);
+  const keys = Array.from({ length: 520 }, (_, at) => `${at + 1}`);
+  const entries = keys.map((key) => ({ key, lines: [line("bank", ada, 1)] }));
+  await owner.insist("POST", `${path}/entries`, { entries });
+  const next = await listen(owner, `${path}/events?balances=true`);
+  const received: unknown[] = [];
+  while (received.length < keys.length) {
+    const { type, data, balances } = (await next())!.data;
+    if (type === "entry") received.push([data.key, balances?.[0].posted]);
+  }
+  expect(received).toEqual(keys.map((key) => [key, `${key}.00 USD`]));
+});
+
 test.each([
   [403, [identity("leaver", { books: { other: "read" } })]],
   [401, []],

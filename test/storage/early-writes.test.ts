@@ -97,6 +97,29 @@ test("power fails at every completion around the raise", sweep, () => {
   expect(crashes).toBeGreaterThan(5);
 });
 
+test("a surplus beyond the limit of one op is written by the next ones, also across a crash", () => {
+  const pagesMax = 2 * pagesPerBlock;
+  const shrink: Donor["attach"] = (engine) => void Object.assign(engine["early"], { pagesMax });
+  const lowered = { ...load(7, { 32: budget(10) }), interval: 20, touchesMax: 20 };
+  const [world, twin] = [1, 2].map((seed) =>
+    start(new World(lowered, machine(seed), options, shrink), 400),
+  ) as [World, World];
+  const written: number[] = [];
+  while (world.op < 40) {
+    const { counters } = twin.engine.grid;
+    const before = counters.pagesWrittenEarly;
+    world.step();
+    twin.step();
+    written.push(counters.pagesWrittenEarly - before);
+    if (world.op === 33) world.crash();
+    expect(changedPages(world)).toBe(changedPages(twin));
+  }
+  expect(written.filter((pages) => pages > 0).slice(0, 3)).toEqual([pagesMax, pagesMax, pagesMax]);
+  for (const one of [world, twin]) one.finishCheckpoint();
+  world.checkAll();
+  expect(world.roots).toEqual(twin.roots);
+});
+
 function uncached(upgrades: Load["upgrades"], attach?: Donor["attach"]): World {
   const pageCache = { limitBytes: 0, memory: garblingMemory((count) => new Uint32Array(count)) };
   const long = { ...load(9, upgrades), interval: 60, rowsMax: 3 };

@@ -1,6 +1,6 @@
 /** Pages of accounts that are on disk alone: how many are in memory, and what happens when one is damaged. */
 import { expect, test } from "vitest";
-import { pageSize } from "../../src/core/limits.ts";
+import { blockSize, pageSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { refWords } from "../../src/storage/format.ts";
 import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
@@ -227,6 +227,32 @@ test("a request finds a page where it was, when another one of its block has mov
   file.until(() => done);
   read.release();
   world.finishCheckpoint();
+  world.checkAll();
+});
+
+test("more damaged pages that move than are read at once are all repaired", () => {
+  const { world, wanted } = new Sparse();
+  const { file, engine } = world;
+  const { accounts, grid } = engine;
+  const ref = new Uint32Array(refWords);
+  const sound = new Map<number, Uint8Array>();
+  for (let page = 0; page < sparsePages; page += 1) {
+    if (!accounts.isMoving(page)) continue;
+    const unit = accounts.locate(page, ref);
+    const offset = grid.fileOffset(ref[0]!);
+    if (!sound.has(ref[0]!)) sound.set(ref[0]!, file.peek(offset, blockSize).slice());
+    file.flip(offset + unit * pageSize + 9, 1);
+  }
+  const copy = file.allocate(blockSize);
+  file.onIdle = () =>
+    [...sound].some(([address, bytes]) => {
+      copy.bytes.set(bytes);
+      return grid.repairs!.offer(address, copy, 0);
+    });
+  world.finishCheckpoint();
+  // Two blocks are read at once.
+  expect(sound.size).toBeGreaterThan(2);
+  expect(wanted).toHaveLength(sound.size);
   world.checkAll();
 });
 

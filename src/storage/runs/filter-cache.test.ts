@@ -19,7 +19,7 @@ class Ledger {
   readonly layout: RunLayout;
   readonly runs: Run[] = [];
   readonly ids: number[][] = [];
-  private readonly finder: IdFinder;
+  readonly finder: IdFinder;
   private readonly random = new Prng(3);
 
   /** @param shape - Level and blocks of each run. */
@@ -140,6 +140,23 @@ test("beyond the budget, large runs give up slices first, and then nothing is lo
   // Two slices let 0.7 % pass.
   expect(reads).toBeLessThan(100);
   expect(layout.filters.sizeBytes).toBe(50 * sliceBytes);
+});
+
+test("refinements beyond the limit of a round wait for the next, and every id is found meanwhile", () => {
+  const ledger = new Ledger([[1, 21]], 1000);
+  const rows = Array.from({ length: 21 }, (_, block) => block * filterIdsMax);
+  const lookUp = (): number[] => {
+    const absent = ledger.newIds(500);
+    const { found } = ledger.find([...rows.map((row) => ledger.ids[row]!), ...absent]);
+    expect(found).toEqual([...rows.map((row) => row + 1), ...absent.map(() => 0)]);
+    return ledger.slices;
+  };
+  expect([lookUp(), lookUp()].at(-1)).toEqual([4 * 21]);
+  for (let slice = 0; slice < 3 * 21; slice += 1)
+    ledger.layout.filters["dropSlice"](ledger.runs[0]!, slice % 21);
+  Object.assign(ledger.finder["filterReads"], { refinementsMax: 1 });
+  // The first lookup misses the filters. Each later one completes the seven of one block.
+  expect([lookUp(), lookUp(), lookUp(), lookUp()].flat()).toEqual([21, 42, 63, 84]);
 });
 
 test("filters of equal rank do not replace each other", () => {

@@ -20,10 +20,9 @@ import { type FilterCache, slicesOf } from "./filter-cache.ts";
 import { blockFilters } from "./options.ts";
 import type { Run } from "./run.ts";
 
-/** Blocks that a round loads to add slices to filters that already have one. They can wait for later rounds. */
-const refinementsMax = 32;
-
 export class FilterReads implements CachedSource {
+  /** Blocks that a round loads to add slices to filters that already have one. They can wait for later rounds. */
+  private readonly refinementsMax = 32;
   /** The filter blocks to load, by address, each with one candidate that needs it. */
   private readonly chosen: BlockGroups;
   /** Those candidates whose filter blocks are not in memory. */
@@ -77,7 +76,7 @@ export class FilterReads implements CachedSource {
       const block = this.blockOf(candidate);
       const slices = slicesOf(run, block);
       if (slices >= refused[number]!) continue;
-      if (slices > 0 && refinements === refinementsMax) continue;
+      if (slices > 0 && refinements === this.refinementsMax) continue;
       const filterBlock = this.filterBlockOf(candidate);
       const missed = run.filtersMissed.length > 0 && run.filtersMissed[filterBlock] === 1;
       if (!missed && !this.hasRival(candidate, count)) continue;

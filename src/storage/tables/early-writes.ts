@@ -20,12 +20,11 @@ import { nameUnit, sealPages } from "./page-block.ts";
 import type { PageSpace } from "./page-space.ts";
 import type { PagedTable } from "./paged-table.ts";
 
-/** More than one op can change, so a surplus always shrinks. It limits the pause after the budget was lowered. */
-const pagesMax = dataFormat.earlyPagesMax;
-
 export class EarlyWrites implements GridClient {
   /** Pages written early since the last freeze. */
   pagesSinceFreeze = 0;
+  /** More than one op can change, so a surplus always shrinks. It limits the pause after the budget was lowered. */
+  private readonly pagesMax: number = dataFormat.earlyPagesMax;
   private handTable = 0;
   private handPage = 0;
   /** The pages of the op that is ending, with their tables, and the addresses of their blocks. */
@@ -64,7 +63,7 @@ export class EarlyWrites implements GridClient {
     // Whole blocks, if that many pages have changed.
     const blocks = Math.min(
       Math.ceil(excess / pagesPerBlock),
-      Math.floor(pagesMax / pagesPerBlock),
+      Math.floor(this.pagesMax / pagesPerBlock),
     );
     this.count = Math.min(changed, blocks * pagesPerBlock);
     this.op = op;
