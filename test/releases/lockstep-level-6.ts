@@ -54,7 +54,7 @@ const whole = { rows: rowsMax };
 export const sale = { lines: [line("bank", "capital", 7n)] };
 
 /** In the first book, the accounts below these names share a term. */
-const collidingNames = ["2yj2k", "ldd6l"] as const;
+export const collidingNames = ["2yj2k", "ldd6l"] as const;
 const lastChart = {
   ...laterChart,
   accounts: {
@@ -91,7 +91,7 @@ export const onBranches = (...depths: number[]) => ({
 });
 
 /** Pays 1 into each of so many accounts below the name. */
-const fan = (name: string, count: number): Line[] =>
+export const fan = (name: string, count: number): Line[] =>
   repeat(count, (index) => line(`${name}:${index}`, "capital", 1n));
 
 export class Level6Requests extends Level5Requests {
@@ -129,7 +129,7 @@ export class Level6Requests extends Level5Requests {
     return { operation, body: encodeBookRequest(this.requestOf(items, { rows: 15, ...head })) };
   }
 
-  private *bundle(sections: Section[]): Steps<Outcomes> {
+  protected *bundle(sections: Section[]): Steps<Outcomes> {
     const reads = sections[0]!.operation === BookOperation.read;
     const operation = reads ? BundleOperation.read : BundleOperation.write;
     return decodeBundle(yield* this.request(operation, encodeBundle(sections)))!.map(

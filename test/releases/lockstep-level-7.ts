@@ -47,11 +47,11 @@ import { bytesOf, type Logged, prepareOf, type Reply, repliesIn } from "./lockst
 type Fate = "answered" | "stops" | "skipped";
 
 /** Values of a prepare's expiry byte. */
-const [noStep, noRows, fewRows, allRows] = [0, 1, 2, 131];
+export const [noStep, noRows, fewRows, allRows] = [0, 1, 2, 131];
 
 /** The upper half of an id is its owner. */
 const clientOf = (owner: number, number: number): bigint => (BigInt(owner) << 64n) + BigInt(number);
-const [ada, bob] = [clientOf(1, 1), clientOf(1, 2)];
+export const [ada, bob] = [clientOf(1, 1), clientOf(1, 2)];
 
 const pulse: Logged = { operation: Operation.pulse, body: new Uint8Array(0) };
 
@@ -61,9 +61,10 @@ const refusedAccounts = (count: number): Logged => ({
   body: new Uint8Array(128 * count),
 });
 
-const statusesOf = ({ body }: Reply): Status[] => decodeResults(body)!.map(({ status }) => status);
+export const statusesOf = ({ body }: Reply): Status[] =>
+  decodeResults(body)!.map(({ status }) => status);
 
-const sellersChart = {
+export const sellersChart = {
   ...laterChart,
   accounts: {
     ...laterChart.accounts,
@@ -81,7 +82,7 @@ const paddedChart = (version: number, bytes: number): Item => ({
 export class Level7Requests extends Level6Requests {
   /** What became of the writes of the random days at level 7, for the test to check. */
   readonly fates = new Set<Fate>();
-  private isRandomAt7 = false;
+  protected isRandomAt7 = false;
   /** Request numbers rise across all clients. */
   private lastRequest = 0;
   private readonly sessions = new Map<bigint, { session: number; replyOp: number }>();
@@ -136,7 +137,7 @@ export class Level7Requests extends Level6Requests {
 
   // Prepares.
 
-  private *op(
+  protected *op(
     requests: Logged[],
     expiry = noStep,
     baseNs = this.nowNs + second / 4n,
@@ -148,12 +149,12 @@ export class Level7Requests extends Level6Requests {
     return replies;
   }
 
-  private *register(client: bigint, words = repeat(64, () => 0)): Steps {
+  protected *register(client: bigint, words = repeat(64, () => 0)): Steps {
     yield* this.op([{ operation: Operation.register, body: bytesOf(words), client }]);
   }
 
   /** A request outside any window. */
-  private from(client: bigint, { operation, body }: Logged): Logged {
+  protected from(client: bigint, { operation, body }: Logged): Logged {
     this.lastRequest += 1;
     return { operation, body, client, request: this.lastRequest };
   }
@@ -167,7 +168,7 @@ export class Level7Requests extends Level6Requests {
     return { ...this.from(client!, write), keepFrom: keepFrom!, previous: request! };
   }
 
-  private posting(items: Item[], head: Partial<BookRequest> = {}): Logged {
+  protected posting(items: Item[], head: Partial<BookRequest> = {}): Logged {
     return this.section(BookOperation.post, items, head);
   }
 
