@@ -151,6 +151,8 @@ export class Book {
   readonly locks: Stored[] = [];
   readonly settings = new Map<string, (Stored & { settings: Settings })[]>();
   readonly entries = new Map<string, Booked>();
+  /** The same entries, oldest first. The newest of a Map can only be reached through all others. */
+  readonly history: Booked[] = [];
   readonly accounts = new Map<AccountKey, BookAccount>();
   /** The open accounts at and below each name, oldest first. */
   readonly branches = new Map<string, AccountKey[]>();

@@ -297,7 +297,10 @@ export class ReferenceBooks {
     }
     for (const key of namedBy(resolved)) book.accounts.get(key)!.freezes = book.freezes;
     const { entry, target } = resolved;
-    if (booked.kind === "entry") book.entries.set(entry.key, booked);
+    if (booked.kind === "entry") {
+      book.entries.set(entry.key, booked);
+      book.history.push(booked);
+    }
     if (entry.hold) this.openHolds.add(booked);
     this.addTransfers(booked);
     if (target && !isPart(entry)) this.openHolds.delete(target);

@@ -54,20 +54,26 @@ export class Branch {
     return newest;
   }
 
-  /** The figure that a minimum bounds. */
-  available(changed: Changed): bigint {
-    const countsAll = this.book.ledger.level >= 7;
-    return this.total(changed, (isAlike, { available, held, highest }) =>
-      isAlike ? available : countsAll ? -highest : -(available + held),
-    );
+  /** A minimum bounds `available`, and a maximum bounds `highest`. One pass gives both, as branches grow large. */
+  figures(changed: Changed): { available: bigint; highest: bigint } {
+    const { book } = this;
+    const countsAll = book.ledger.level >= 7;
+    let [available, highest] = [0n, 0n];
+    for (const key of this.accounts) {
+      const own = book.figures(key, changed.get(key));
+      const isAlike = book.growsByDebit(key) === this.growsByDebit;
+      available += isAlike ? own.available : countsAll ? -own.highest : -(own.available + own.held);
+      highest += isAlike ? own.highest : -own.available;
+    }
+    return { available: cut(available), highest: cut(countsAll ? highest : available) };
   }
 
-  /** The figure that a maximum bounds. */
+  available(changed: Changed): bigint {
+    return this.figures(changed).available;
+  }
+
   highest(changed: Changed): bigint {
-    if (this.book.ledger.level < 7) return this.available(changed);
-    return this.total(changed, (isAlike, { available, highest }) =>
-      isAlike ? highest : -available,
-    );
+    return this.figures(changed).highest;
   }
 
   /** By how much these lines raise it. @param only - Counts only the accounts of its side. */
@@ -78,19 +84,6 @@ export class Branch {
     const total = (side: "debit" | "credit") =>
       sum(lines.filter((line) => counted.includes(line[side])).map(({ amount }) => amount));
     return (total("debit") - total("credit")) * (this.growsByDebit ? 1n : -1n);
-  }
-
-  private total(
-    changed: Changed,
-    share: (isAlike: boolean, figures: ReturnType<Book["figures"]>) => bigint,
-  ): bigint {
-    const { book } = this;
-    const total = sum(
-      this.accounts.map((key) =>
-        share(book.growsByDebit(key) === this.growsByDebit, book.figures(key, changed.get(key))),
-      ),
-    );
-    return cut(total);
   }
 }
 

@@ -66,9 +66,9 @@ export class BranchMaker {
     const flags = this.pick(kinds) + (isExact ? 0 : 8) + 16 * side + 64 * +isGuessed;
     const guard = { account, flags, version: 0n, min: 0n, max: 0n };
     const branch = guardedBy(book, resolved, guard);
-    const after = book.totalsAfter(resolved);
+    const { available, highest } = branch.figures(book.totalsAfter(resolved));
     const slack = (): bigint => this.pick([-1n, 0n, 0n, 0n, 0n, 500n]);
-    const [min, max] = [branch.available(after) - slack(), branch.highest(after) + slack()];
+    const [min, max] = [available - slack(), highest + slack()];
     entry.expectations = [...entry.expectations, { ...guard, version: branch.version, min, max }];
   }
 

@@ -62,10 +62,10 @@ export class ListMaker {
   }
 
   /** The entries of the list that was booked last. */
-  private newest(book: Book): Entry[] {
-    const entries = [...book.entries.values()].map(({ entry }) => entry);
-    const first = entries.findLastIndex(({ position, size }) => size > 0 && position === 0);
-    return first < 0 ? [] : entries.slice(first, first + entries[first]!.size);
+  private newest({ history }: Book): Entry[] {
+    const first = history.findLastIndex(({ entry }) => entry.size > 0 && entry.position === 0);
+    if (first < 0) return [];
+    return history.slice(first, first + history[first]!.entry.size).map(({ entry }) => entry);
   }
 
   private draw(book: Book): Entry[] {
