@@ -1,5 +1,5 @@
 /**
- * A light, steady load on a book, for upgrade-steps.test.ts. Each caller has its own wallet, and repeats a deposit, a
+ * A light, steady load on a book, during an upgrade. Each caller has its own wallet, and repeats a deposit, a
  * guarded fee and a hold that expires. So the keys that were acknowledged determine every balance.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -89,6 +89,20 @@ export class Load {
       () => `answers for ${waiting()}`,
     );
     await Promise.race([served, this.running]);
+  }
+
+  /** Returns a check that retries of the first entries so far still get their results. */
+  retries(): (through: readonly Post[]) => Promise<void> {
+    const early = this.acknowledged.slice(0, 30);
+    return async (through) => {
+      for (const post of through) {
+        const results = await Promise.all(early.map(({ key, entry }) => post(key, entry)));
+        // A retry shows a hold's present state.
+        expect(results).toMatchObject(
+          early.map(({ result: { state, remaining, ...fixed } }) => ({ ...fixed, replayed: true })),
+        );
+      }
+    };
   }
 
   async stop(): Promise<void> {

@@ -5,107 +5,34 @@
  * at the new level. The operator forgets a second backup, for which the raise must wait.
  */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { readCatalog, restorableTime } from "../../src/backup/catalog.ts";
-import { type Books, openBooks } from "../../src/books/index.ts";
-import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
-import type { ClusterStatus } from "../../src/tools/status/judge.ts";
-import { filesOf, now, statusOf } from "../backup/backups.ts";
-import { all, chart } from "../books/shop.ts";
+import { filesOf, statusOf } from "../backup/backups.ts";
+import { chart } from "../books/shop.ts";
 import { allEvents, newPath, succeeds } from "../feeds/harness.ts";
-import { Child, Postgres } from "../feeds/services.ts";
-import { type Library, releasedLibrary } from "../releases/modules.ts";
+import { Postgres } from "../feeds/services.ts";
+import { releasedLibrary } from "../releases/modules.ts";
 import { releasedLevel, releasedMain } from "../releases/released.ts";
-import { ClusterProcesses, freePorts, until } from "../support/processes/cluster.ts";
+import { ClusterProcesses, freePorts } from "../support/processes/cluster.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import {
-  cleanUp,
-  mainScript,
-  ServerProcess,
-  temporaryFolder,
-} from "../support/processes/server.ts";
+import { cleanUp, mainScript } from "../support/processes/server.ts";
 import { expectGuardBinds, Load, postOverHttp } from "./upgrade-load.ts";
+import {
+  connect,
+  entriesOf,
+  run,
+  Service,
+  untilCurrent,
+  untilReady,
+  withRestored,
+} from "./upgrade-services.ts";
 
 afterAll(cleanUp);
 
 const release = "6217dd75";
 const oldMain = releasedMain(release);
 
-const run = (main: string, ...args: string[]) => new Child(process.execPath, [main, ...args], {});
-
-/** A program that starts in the old release, and keeps its options in the new one. */
-class Service {
-  readonly old: Child;
-  child: Child;
-
-  constructor(private readonly args: readonly string[]) {
-    this.old = run(oldMain, ...args);
-    this.child = this.old;
-  }
-
-  async stop(): Promise<void> {
-    expect(this.child.hasEnded, this.child.stderr).toBe(false);
-    expect(await this.child.stop(), this.child.stderr).toBe(0);
-  }
-
-  async restart(): Promise<void> {
-    await this.stop();
-    this.startNew();
-  }
-
-  startNew(): void {
-    this.child = run(mainScript, ...this.args);
-  }
-}
-
-async function connect(ports: readonly number[], library: Library = { createClient, openBooks }) {
-  const client = library.createClient({ cluster_id: 0n, replica_addresses: ports });
-  onTestFinished(() => client.destroy());
-  return { client, books: await library.openBooks(client) };
-}
-
-/** Asks the old command, which the steps replace late. Resolves with the primary. */
-async function untilReady(cluster: ClusterProcesses): Promise<number> {
-  let primary = -1;
-  async function isReady(): Promise<boolean> {
-    const status = run(oldMain, "status", "--json", `--addresses=${cluster.addresses}`);
-    await status.ended;
-    const { replicas } = JSON.parse(status.stdout) as ClusterStatus;
-    primary = replicas.findIndex(({ role }) => role === "primary");
-    return primary !== -1 && replicas.every(({ health }) => health === "ready");
-  }
-  await until(isReady, () => cluster.allLogs);
-  return primary;
-}
-
-function untilCurrent({ child }: Service, folder: string): Promise<void> {
-  const time = now();
-  return child.until(async () => (restorableTime(await readCatalog(folder)) ?? 0n) >= time);
-}
-
-async function entriesOf(books: Books) {
-  return (await all(books.records())).filter((record) => record.type === "entry");
-}
-
-/** Restores with today's command, and serves the files with `main`. */
-async function withRestored(
-  args: readonly string[],
-  main: string,
-  use: (books: Books) => Promise<void>,
-): Promise<void> {
-  const ports = await freePorts(3);
-  const folder = temporaryFolder();
-  const files = ports.map((_, replica) => join(folder, `${replica}.pacioli`));
-  await succeeds(run(mainScript, "restore", ...args, ...files));
-  const options = { main, addresses: ports.join() };
-  const servers = await Promise.all(files.map((file) => ServerProcess.start(file, options)));
-  const { client, books } = await connect(ports);
-  await use(books);
-  client.destroy();
-  await Promise.all(servers.map((server) => server.kill()));
-}
+const service = (args: readonly string[]) => new Service(oldMain, (main) => run(main, ...args));
 
 test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a backup", async () => {
   const postgres = await Postgres.create();
@@ -126,15 +53,17 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   const { client, books } = await connect(ports);
 
   const at = `--addresses=${cluster.addresses}`;
+  // The steps replace the command late, so the old one asks.
+  const untilAllReady = () => untilReady(() => run(oldMain, "status", "--json", at));
   const listen = `127.0.0.1:${(await freePorts(1))[0]}`;
   const [folder, forgottenFolder] = [newPath(), newPath()];
   const follow = ["backup", at, "--follow", "--interval=200ms"];
   // Frequent bases also shorten the wait until files are joined.
-  const backup = new Service([...follow, "--base-every=10s", folder]);
-  const forgotten = new Service([...follow, forgottenFolder]);
-  const gateway = new Service(["gateway", at, `--listen=${listen}`]);
-  const feed = new Service(["feed", at, "--to=stdout", `--cursor-file=${newPath()}`]);
-  const sqlFeed = new Service(["feed", at, `--to=${postgres.url()}`]);
+  const backup = service([...follow, "--base-every=10s", folder]);
+  const forgotten = service([...follow, forgottenFolder]);
+  const gateway = service(["gateway", at, `--listen=${listen}`]);
+  const feed = service(["feed", at, "--to=stdout", `--cursor-file=${newPath()}`]);
+  const sqlFeed = service(["feed", at, `--to=${postgres.url()}`]);
   for (const { child } of [backup, forgotten]) await child.says("is complete");
   await gateway.child.says(listen);
   await sqlFeed.child.says("delivering to");
@@ -160,16 +89,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   // Step 1: the backup is current.
   await untilAllWork();
   await succeeds(run(oldMain, "backup", "status", folder));
-  const early = load.acknowledged.slice(0, 30);
-  async function expectRetries(through = Object.values(routes)): Promise<void> {
-    for (const post of through) {
-      const results = await Promise.all(early.map(({ key, entry }) => post(key, entry)));
-      // A retry shows a hold's present state.
-      expect(results).toMatchObject(
-        early.map(({ result: { state, remaining, ...fixed } }) => ({ ...fixed, replayed: true })),
-      );
-    }
-  }
+  const expectRetries = load.retries();
 
   // Step 2: the backup. It gets enough files of 0.4.0 to join some.
   await backup.child.until(() => filesOf(folder, "log").length >= 10);
@@ -183,10 +103,10 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
     await cluster.end(replica, "stop");
     await load.untilMore();
     await cluster.startReplica(replica, cluster.addresses, { main: mainScript });
-    await untilReady(cluster);
+    await untilAllReady();
     await untilAllWork();
   }
-  const primary = await untilReady(cluster);
+  const primary = await untilAllReady();
   for (const replica of ports.keys()) if (replica !== primary) await upgradeReplica(replica);
   const keysMin = load.keys;
   await load.untilMore();
@@ -194,17 +114,17 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   await load.untilMore();
   const keysMax = load.keys;
   await upgradeReplica(primary);
-  await cluster.untilLog(await untilReady(cluster), /a backup of an earlier release is connected/);
+  await cluster.untilLog(await untilAllReady(), /a backup of an earlier release is connected/);
   await untilCurrent(forgotten, forgottenFolder);
   await forgotten.restart();
   await untilLevel(ports, levelLatest.number);
 
-  await expectRetries();
+  await expectRetries(Object.values(routes));
   await untilAllWork();
 
   // Step 4: the gateway, the feeds and the application.
-  for (const service of [gateway, feed, sqlFeed]) {
-    await service.restart();
+  for (const each of [gateway, feed, sqlFeed]) {
+    await each.restart();
     await untilAllWork();
   }
   load.callers["old"] = (await connect(ports)).books.post;
@@ -217,7 +137,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   await untilAllWork();
   expect(await view()).not.toEqual(oldView);
 
-  await expectRetries();
+  await expectRetries(Object.values(routes));
   await load.stop();
   await load.expectBalances(books, load.keys);
   const entries = await entriesOf(books);
@@ -227,7 +147,7 @@ test("a cluster of 0.4.0 upgrades while it serves, with a gateway, feeds and a b
   await untilCurrent(forgotten, forgottenFolder);
   // Only joining removes files here.
   await backup.child.until(() => !oldFiles.every((file) => existsSync(file)));
-  for (const service of [backup, forgotten, gateway, feed, sqlFeed]) await service.stop();
+  for (const each of [backup, forgotten, gateway, feed, sqlFeed]) await each.stop();
 
   // Each feed has every event once, and in order.
   const events = await allEvents(client);

@@ -6,7 +6,8 @@
  * The whole sweep adds one each from c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI,
  * first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
  * test/interop/client-releases.test.ts raises a cluster of c05a9a5, and each night
- * test/releases/book-upgrade.test.ts one of 29dae8f3. upgrade-steps.test.ts adds a gateway, feeds and a backup.
+ * test/releases/book-upgrade.test.ts one of 29dae8f3. upgrade-steps.test.ts and upgrade-hosts.test.ts add a
+ * gateway, feeds and a backup.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.

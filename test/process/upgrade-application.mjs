@@ -1,0 +1,44 @@
+// An application on a test host, which takes its calls over Node's channel between processes. It repeats no call, so
+// that the test sees every failure. Its arguments are the command of a package and the replicas' addresses.
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import process from "node:process";
+
+const [main, addresses] = process.argv.slice(2);
+const require = createRequire(main);
+const [ca, cert, key] = ["ca.pem", "app.pem", "app.key"].map((name) => readFileSync(`tls/${name}`));
+const client = require("pacioli/client").createClient({
+  cluster_id: 0n,
+  replica_addresses: addresses.split(","),
+  tls: { ca, cert, key },
+});
+const books = await require("pacioli/books").openBooks(client);
+
+const methods = {
+  define: (chart) => books.define(chart),
+  post: (key, entry, options) => books.post(key, entry, options),
+  async put(gateway, key, entry) {
+    const response = await fetch(`http://${gateway}/v1/books/main/entries/${key}`, {
+      method: "PUT",
+      headers: {
+        authorization: `Bearer ${readFileSync("web.token", "utf8").trim()}`,
+        "content-type": "application/json",
+      },
+      body: JSON.stringify(entry),
+    });
+    if (!response.ok) throw new Error(`${response.status} ${await response.text()}`);
+    return response.json();
+  },
+  async entries() {
+    const entries = [];
+    for await (const record of books.records()) if (record.type === "entry") entries.push(record);
+    return entries;
+  },
+};
+
+process.on("message", ({ id, method, args }) => {
+  methods[method](...args).then(
+    (result) => process.send({ id, result }),
+    (error) => process.send({ id, error: `${method}: ${error.code ?? ""} ${error.message}` }),
+  );
+});
