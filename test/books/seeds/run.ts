@@ -182,9 +182,7 @@ class Run {
     this.backups.length = random.chance(0.7)
       ? this.backups.length
       : random.range(1, this.backups.length);
-    // After a second restore, earlier releases ignore a session that both restores have kept.
-    const mayHang = world.release !== undefined && calls.histories.length > 1;
-    world.restore(this.backups.at(-1)!, random.chance(0.3) || mayHang);
+    world.restore(this.backups.at(-1)!, random.chance(0.3));
     const from = calls.now();
     calls.histories.at(-1)!.to = from;
     calls.histories.push({ from, to: Number.POSITIVE_INFINITY, records: [] });
