@@ -102,6 +102,33 @@ test("a file of an earlier attempt does not serve with the successor of a replic
   expect(late.replica.op).toBe(op);
 });
 
+test("a restored file takes no log from a file of an earlier attempt that rejects it", () => {
+  const { cluster, copy, late, other, leftOver } = firstAttempt();
+  late.start();
+  // As the last primary, the old file opens with an election, in which it sends its log to the restored one.
+  while (cluster.primary !== leftOver) {
+    const primary = cluster.primary!;
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+    primary.stop();
+    cluster.ask();
+    primary.start();
+  }
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  cluster.until(() => false, 3);
+  for (const node of cluster.nodes) node.stop();
+  const [log] = [late, other].map((node) => restore(node, copy, true, 200 + node.index));
+  leftOver.mayEnd = true;
+  for (const node of [leftOver, late]) node.start();
+  cluster.until(() => false, 5);
+  expect(late.replica.op).toBe(log!.op);
+  other.start();
+  expect(cluster.until(() => leftOver.ended !== null)).toBe(true);
+  leftOver.stop();
+  newClient(cluster);
+  cluster.ask();
+  expect(cluster.client.session).toBe(log!.op + 1);
+});
+
 test.each(["primary", "follower"])(
   "nothing commits until the %s has stored its peer's id",
   (role) => {
