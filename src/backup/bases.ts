@@ -43,7 +43,13 @@ export function stateFault(state: Memory, format: FormatOptions): string | null 
   return Buffer.compare(first.bytes, state.bytes) === 0 ? null : "is not that of a new file";
 }
 
-export function storeBase(folder: Folder, identity: Identity, base: Base): Promise<Stored> {
+/** @throws {BackupError} if no restore would read a file of that size. */
+export async function storeBase(
+  folder: Folder,
+  identity: Identity,
+  base: Base,
+  sizeMax = baseSizeMax,
+): Promise<Stored> {
   const content = {
     identity,
     levelMax: base.levelMax,
@@ -51,6 +57,11 @@ export function storeBase(folder: Folder, identity: Identity, base: Base): Promi
     packs: base.packs.map(({ digest, blocks, used }) => ({ digest, blocks, used: hexOf(used) })),
   };
   const text = `${JSON.stringify(content, null, 1)}\n`;
+  if (text.length > sizeMax) {
+    throw new BackupError(
+      "the ledger is too large for a backup, which holds about 40 TiB; copy the data file of a stopped replica instead",
+    );
+  }
   return storeText(folder, text, (digest) => baseName(identity.backupId, base, digest));
 }
 

@@ -91,6 +91,19 @@ test("a base that lacks a block is found by verify, a dry run and pruning", asyn
   await expect(prune(await readCatalog(copy), 1n, signal)).rejects.toThrow(lacks);
 });
 
+test("a base is stored only up to the size that a restore reads", async () => {
+  const copy = copyOfBackup(folder);
+  const { identity, bases } = await readCatalog(copy);
+  const base = await readBase(folderAt(copy), identity, bases.at(-1)!);
+  const path = filesOf(copy, "bases").at(-1)!;
+  const { length } = readFileSync(path);
+  rmSync(path);
+  await expect(storeBase(folderAt(copy), identity, base, length - 1)).rejects.toThrow("too large");
+  expect(filesOf(copy, "bases")).not.toContain(path);
+  await storeBase(folderAt(copy), identity, base, length);
+  expect(filesOf(copy, "bases")).toContain(path);
+});
+
 /** Changes the first transfer of an op, and makes all checksums and digests fit again. */
 async function forgeLog(copy: string, op: number): Promise<void> {
   const { identity, segments } = await readCatalog(copy);
