@@ -59,7 +59,7 @@ export async function storeBase(
   const text = `${JSON.stringify(content, null, 1)}\n`;
   if (text.length > sizeMax) {
     throw new BackupError(
-      "the ledger is too large for a backup, which holds about 40 TiB; copy the data file of a stopped replica instead",
+      "the ledger is too large for a backup, which holds about 40 TiB; copy the data file of a stopped replica instead.",
     );
   }
   return storeText(folder, text, (digest) => baseName(identity.backupId, base, digest));
