@@ -1,7 +1,9 @@
 /** Restores that a client could miss or not survive, in the simulated world of the seeds. */
 import { expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
+import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import { lastRelease } from "../releases/modules.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import type { MemoryFileIo } from "../wal/memory-file-io.ts";
@@ -42,6 +44,37 @@ test("no entry is repeated after a second restore of a backup, with the same vie
     host.isCutOff = false;
     await expect(books.post("sent", entry)).rejects.toThrow("the ledger was restored");
     expect(await books.post("sent", entry)).toMatchObject({ replayed: false });
+  }
+  await world.run(script()).finally(() => world.end());
+});
+
+test("no entry is repeated if a read has shown the restore before the eviction", async () => {
+  const world = new World(1);
+
+  async function script(): Promise<void> {
+    await world.sleep(3000);
+    const host = new Host(1000);
+    const { client, queue } = world.connect(host);
+    const [books, other] = await Promise.all(
+      ["main", "other"].map((book) => openBooks(client as never, { book, chart })),
+    );
+    await books!.post("first", entry);
+    const backup = await world.backUp();
+    host.isDeaf = true;
+    const posting = books!.post("sent", entry).catch((error) => error.message);
+    await world.sleep(100);
+    host.onSent = (bytes) => {
+      const isRequest = bytes[frame.at.command] === Command.request;
+      host.loss = Number(isRequest && bytes[requestHeader.at.operation] === Operation.postEntries);
+    };
+    world.restore(backup, false);
+    host.isDeaf = false;
+    await other!.entry("first");
+    expect(queue.history).toMatchObject({ restores: 1, firstEpoch: 0 });
+    for (let count = 0; count < 4; count += 1)
+      await openBooks(world.connect(new Host(1000)).client as never);
+    Object.assign(host, { loss: 0, onSent: () => {} });
+    expect(await posting).toContain("the ledger was restored");
   }
   await world.run(script()).finally(() => world.end());
 });
