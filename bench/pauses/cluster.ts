@@ -79,18 +79,20 @@ export class Cluster {
     return (await askCluster(addresses, 0n)).flatMap(({ report }) => report ?? []);
   }
 
-  /** Waits until all report this condition in one view, and returns its primary. */
-  async untilAll(wanted: StatusReport["condition"]): Promise<number> {
+  /** Waits until all are ready in one view, and returns its primary. */
+  async untilReady(): Promise<number> {
     for (; ; await sleep(pollMs)) {
       const reports = await this.ask();
       const view = reports[0]?.view ?? 0;
-      const agreeing = reports.filter((each) => each.condition === wanted && each.view === view);
+      const agreeing = reports.filter((each) => each.condition === "ready" && each.view === view);
       if (agreeing.length === replicas.length) return view % replicas.length;
     }
   }
 
-  untilReady(): Promise<number> {
-    return this.untilAll("ready");
+  /** Writes wait as soon as two replicas lack room, so the third may never use up its own. */
+  async untilWritesWait(): Promise<void> {
+    while ((await this.ask()).filter(({ condition }) => condition === "disk_full").length < 2)
+      await sleep(pollMs);
   }
 
   beginLog(): void {

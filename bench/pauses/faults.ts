@@ -140,7 +140,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     ofReads: true,
     async begin({ cluster, withLargeEntries }) {
       limitFiles(cluster, 0);
-      await withLargeEntries(() => cluster.untilAll("disk_full"));
+      await withLargeEntries(() => cluster.untilWritesWait());
       return () => limitFiles(cluster, roomBytes);
     },
   },
