@@ -442,6 +442,11 @@ test.each([
   expect(await load(books, content)).toMatchObject({ booked: 4 });
 });
 
+test("two equal fares on one day and three on the next are booked", async () => {
+  const content = pairHeader + fares(1, 1, 2, 2, 2);
+  expect(await load(await newBook(), content)).toMatchObject({ booked: 5, problems: [] });
+});
+
 test("a copy of a booked row further down stops the import", async () => {
   const books = await newBook();
   await load(books, pairHeader + five);

@@ -69,6 +69,7 @@ function repeatedDays(vouchers: readonly Voucher[]): Voucher[][] {
 /** Equal payments may recur day after day, but only an overlap goes through its days a second time. */
 function startsAgain(span: readonly Voucher[]): boolean {
   const copies = repeatsAmong(span, hashOf);
+  if (copies.size === 0) return false;
   const originals = span.slice(0, -copies.size);
   return (
     originals.every((each) => !copies.has(each)) && originals[0]!.date !== originals.at(-1)!.date
