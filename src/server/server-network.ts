@@ -268,7 +268,7 @@ export class ServerNetwork {
         },
         // An opening replica may be too busy to listen, and a peer that is ignored has been reported already.
         isHeard: (peer) =>
-          own.status === Status.recovering || watch.isForeign(peer) || watch.answersPings(peer),
+          own.status === Status.recovering || watch.isAtOdds(peer) || watch.answersPings(peer),
         log,
       });
     }

@@ -102,10 +102,12 @@ test("a file of an earlier attempt does not serve with the successor of a replic
   expect(late.replica.op).toBe(op);
 });
 
-test("a restored file takes no log from a file of an earlier attempt that rejects it", () => {
-  const { cluster, copy, late, other, leftOver } = firstAttempt();
+/** All three have served after a restore, and are stopped. All but the last primary are then restored again. */
+function secondAttempt() {
+  const attempt = firstAttempt();
+  const { cluster, copy, late, other, leftOver } = attempt;
   late.start();
-  // As the last primary, the old file opens with an election, in which it sends its log to the restored one.
+  // As the last primary, the old file opens with an election, in which it sends its log to the restored ones.
   while (cluster.primary !== leftOver) {
     const primary = cluster.primary!;
     expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
@@ -118,6 +120,11 @@ test("a restored file takes no log from a file of an earlier attempt that reject
   for (const node of cluster.nodes) node.stop();
   const [log] = [late, other].map((node) => restore(node, copy, true, 200 + node.index));
   leftOver.mayEnd = true;
+  return { ...attempt, log };
+}
+
+test("a restored file takes no log from a file of an earlier attempt that rejects it", () => {
+  const { cluster, late, other, leftOver, log } = secondAttempt();
   for (const node of [leftOver, late]) node.start();
   cluster.until(() => false, 5);
   expect(late.replica.op).toBe(log!.op);
@@ -128,6 +135,36 @@ test("a restored file takes no log from a file of an earlier attempt that reject
   cluster.ask();
   expect(cluster.client.session).toBe(log!.op + 1);
 });
+
+test.each([0, 2, 3])(
+  "nor does it while the rejection is under way, after %i requests to the restored cluster",
+  (requests) => {
+    const { cluster, late, other, leftOver } = secondAttempt();
+    for (const node of [late, other]) node.start();
+    newClient(cluster);
+    cluster.askTimes(requests);
+    cluster.cutBetween(late.index, leftOver.index);
+    leftOver.start();
+    cluster.until(() => false, 5);
+    const { op, view } = late.replica;
+
+    // The old file has been vetted by now, so its ping passes at once.
+    const delayed: Uint8Array[] = [];
+    cluster.cut.clear();
+    cluster.loses = (from, to, bytes) =>
+      from === late.index && to === leftOver.index && delayed.push(bytes) > 0;
+    leftOver.replica.onPeerConnected(late.index);
+    late.replica.onPeerConnected(leftOver.index);
+    cluster.until(() => false, 1);
+    cluster.loses = () => false;
+    for (const bytes of delayed) leftOver.receive(bytes, fromReplica);
+    expect(cluster.until(() => leftOver.ended !== null)).toBe(true);
+
+    expect(late.replica).toMatchObject({ op, view });
+    leftOver.stop();
+    cluster.ask();
+  },
+);
 
 test.each(["primary", "follower"])(
   "nothing commits until the %s has stored its peer's id",
