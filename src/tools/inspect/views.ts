@@ -15,6 +15,7 @@ import type { DerivedReport } from "../../server/at-rest/derived/check.ts";
 import type { SumsAndTotals } from "../../server/at-rest/derived/totals.ts";
 import type { GridContent } from "../../server/at-rest/grid.ts";
 import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
+import { rootIsEmpty } from "../../storage/checkpoint/root.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
 import type {
@@ -425,6 +426,7 @@ export function integrityView(
       `${formatCount(grid.blocksRead)} blocks of rows and pages read, ${formatCount(grid.blocksInUse)} in use`,
     ],
     ...(report === null ? [] : derivedFacts(report)),
+    ...(rootIsEmpty(superblock.storageRoot) ? [journalOnlyFact] : []),
     ...problems.map((problem): [string, string] => [
       unread ? "not read" : "contradiction",
       problem,
@@ -452,6 +454,11 @@ export function integrityView(
     intact,
   };
 }
+
+const journalOnlyFact: [string, string] = [
+  "balances",
+  "not checked, nor are ids; no checkpoint holds any yet",
+];
 
 function derivedFacts({ ids, balances, totals }: DerivedReport): [string, string][] {
   const skipped = "not checked; leave out --quick";
