@@ -439,7 +439,7 @@ class Driver {
           likelySeed: recorded.get(name),
           onStale(why) {
             progress.clear();
-            if (options.record || options.ci) terminal.error(`${name}: ${why}\n`);
+            terminal.error(`${name}: ${why}\n`);
           },
           endsIfStale: options.ci && !options.record,
         });

@@ -26,6 +26,7 @@ export async function confirmSeed(
   };
   if (likelySeed === undefined) onStale("no seed is recorded");
   const finding = await find(createJobs(1)[0]!, goal, { likelySeed, onStale });
-  if (finding === null) throw new Error(`none of ${searchSeedsMax} seeds finds ${goal.name}`);
+  if (finding === null)
+    throw new Error(`${goal.name}: a seed shows a real bug, or none of ${searchSeedsMax} finds it`);
   return finding;
 }

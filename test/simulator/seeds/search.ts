@@ -42,13 +42,13 @@ export interface Search {
   readonly seeds?: number;
   /** Tried before the others, if it is one of them. */
   readonly likelySeed?: bigint | undefined;
-  /** Called after `seedsBeforeStale` misses, and at once for a real bug. */
+  /** Called after `seedsBeforeStale` misses, and at once for a real bug, which ends every search. */
   onStale?(why: string): void;
-  /** The search ends there. */
+  /** The search also ends after those misses. */
   readonly endsIfStale?: boolean | undefined;
 }
 
-/** @returns Null if none of the seeds finds the goal. */
+/** @returns Null if none of the seeds finds the goal, or if one shows a real bug first. */
 export async function find(job: Job, goal: Goal, search: Search): Promise<Finding | null> {
   const { firstSeed = 1n, likelySeed } = search;
   const seeds = Array.from({ length: search.seeds ?? searchSeedsMax }, (_, index) =>
@@ -63,7 +63,7 @@ export async function find(job: Job, goal: Goal, search: Search): Promise<Findin
     search.onStale?.(
       isRealBug ? misses.at(-1)! : `${misses.length} seeds miss it, first ${misses[0]}`,
     );
-    if (search.endsIfStale) break;
+    if (isRealBug || search.endsIfStale) break;
   }
   return null;
 }

@@ -58,3 +58,9 @@ test("a search goes on after a stale seed, unless it only checks", async () => {
   expect((await find(job!, goalOf(10n), { likelySeed: 17n }))?.seed).toBe(10n);
   expect(await find(job!, goalOf(10n), { likelySeed: 17n, endsIfStale: true })).toBeNull();
 });
+
+test("no search goes on after a real bug, so a later seed cannot hide it", async () => {
+  const goal = goalOf(14n);
+  expect(await find(createJobs(1)[0]!, goal, {})).toBeNull();
+  expect(goal.tried.at(-1)).toBe(13n);
+});
