@@ -198,8 +198,10 @@ test.each(firstInCi(1, runs))(
     const pair = new Pair(seed, level);
     const { rig } = pair;
     const { random, workload } = rig;
+    // In some seeds, hardly any list or new account suits the kernel. The seeds of a small book count those.
     const rarest = (): number => {
-      return Math.min(...Object.values(pair.byKernel), rig.model.seen.get("malformed") ?? 0);
+      const { late, untouched, settling } = pair.byKernel;
+      return Math.min(late, untouched, settling, rig.model.seen.get("malformed") ?? 0);
     };
     // Some seeds need more requests to reach every path often enough.
     for (let count = 1; count <= (rarest() > 20 ? 240 : 1200); count += 1) {
@@ -227,11 +229,7 @@ test.each(firstInCi(1, runs))(
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
-    // In some seeds, hardly any list or new account suits the kernel. The seeds of a small book count those.
-    const { late, untouched, settling } = pair.byKernel;
-    expect(Math.min(late, untouched, settling, rig.model.seen.get("malformed")!)).toBeGreaterThan(
-      20,
-    );
+    expect(rarest()).toBeGreaterThan(20);
   },
 );
 
