@@ -41,10 +41,11 @@ const crashingSeed = seedWith(["crashUs", "powerShare", "ambushUs", "slowDiskUs"
 /** Only a single server is damaged after a clean stop. */
 const stoppingSeed = seedWith(["stopUs", "stopRotShare"], 1);
 
-/** A seed whose replicas seldom crash may fill its log before many faults have struck. */
+/** The clients of these seeds take so long to fill the log that about 30 crashes can strike first. */
 const eventful = candidates.filter((seed) => {
-  const { crashUs, ambushUs } = drawSwarm(seed, { replicas: 3 }).faults;
-  return crashUs > 0 && crashUs < 10_000_000 && ambushUs > 0;
+  const { faults, load, opsMin } = drawSwarm(seed, { replicas: 3 });
+  const loadUs = (opsMin * load.thinkUs) / load.clients;
+  return faults.crashUs > 0 && 30 * faults.crashUs < loadUs && faults.ambushUs > 0;
 });
 
 // Each further seed adds the most faults that those before it lack.
