@@ -6,8 +6,9 @@ import { expect, test } from "vitest";
 test("the C++ holds under the address and undefined behaviour sanitizers", () => {
   const script = fileURLToPath(new URL("../../scripts/test-native.mjs", import.meta.url));
   const result = spawnSync(process.execPath, [script], { encoding: "utf8" });
-  expect(`${result.stderr}${result.stdout}`).toContain("native tests passed");
-  expect(`${result.stderr}${result.stdout}`).toContain("smoke test passed");
-  expect(`${result.stderr}${result.stdout}`).toMatch(/Tests .*\d+ passed/);
-  expect(result.status).toBe(0);
+  const output = result.stderr + result.stdout;
+  expect(result.status, output).toBe(0);
+  expect(output).toContain("native tests passed");
+  expect(output).toContain("smoke test passed");
+  expect(output).toMatch(/Tests .*\d+ passed/);
 });
