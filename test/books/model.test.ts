@@ -275,9 +275,6 @@ test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
 );
 
 // Beside other stages on a slow machine, this can outlast the usual limit.
-releaseTest(
-  "100,000 entries",
-  () =>
-    run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400, level: 4 }), 100_000),
-  5 * 3_600_000,
+releaseTest("100,000 entries", () =>
+  run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400, level: 4 }), 100_000),
 );
