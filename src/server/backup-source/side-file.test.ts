@@ -35,9 +35,12 @@ test.each([
   { directIo: true, isApart: false, direct: constants.O_DIRECT !== undefined },
   { directIo: true, isApart: true, direct: false },
   { directIo: false, isApart: false, direct: false },
-])("the side file opens and has no name: %o", ({ directIo, isApart, direct }) => {
+])("the side file opens and has no name: %o", async ({ directIo, isApart, direct }) => {
   system.isApart = isApart;
-  openSideFile(dataPath, directIo).close();
+  const file = openSideFile(dataPath, directIo);
   expect(system.openedDirect).toBe(direct);
-  expect(readdirSync(folder)).toEqual(["data"]);
+  // Windows may list a deleted file until it is closed, which happens on another thread.
+  if (process.platform !== "win32") expect(readdirSync(folder)).toEqual(["data"]);
+  file.close();
+  await expect.poll(() => readdirSync(folder), { timeout: 60_000 }).toEqual(["data"]);
 });
