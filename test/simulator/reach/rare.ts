@@ -1,6 +1,6 @@
 /**
- * Situations that 500 seeds reach seldom or never, each with the file of a test that leads there. A test checks that
- * nothing stands here which does not exist any more.
+ * Situations that a release's seeds reach seldom or never, each with the file of a test that leads there. A test checks
+ * that nothing stands here which does not exist any more.
  */
 export const rare: Readonly<Record<string, string>> = {
   // Only a warning. The few seeds that reach it repeat it, so its count swings with every change of timing.

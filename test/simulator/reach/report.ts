@@ -1,11 +1,11 @@
 /**
- * Judges what many seeds have reached: 500 seeds must reach each situation so often that a change which
+ * Judges what many seeds have reached: those of a release must reach each situation so often that a change which
  * keeps them from it shows. What is too rare for that has a test of its own (rare.ts).
  */
 import type { Counts } from "../trace.ts";
 import { rare } from "./rare.ts";
 
-/** The 500 seeds of a release run reach everything so often, but for what is rare. */
+/** The seeds of a release run reach everything so often, but for what is rare. */
 export const reachedMin = 20;
 
 /** Names that a text shows at most. */
