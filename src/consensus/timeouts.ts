@@ -55,8 +55,12 @@ export const markTicks = 200;
 export const markTicksMax = 6000;
 /** A process keeps its place for this long after its last ping, if a newcomer has displaced its connection. */
 export const holdTicks = 200;
+/** The most that this lasts by the clock. A starved peer's ticks are slow, while the newcomer's are not. */
+export const holdTicksMax = 300;
 /** A newcomer that is held off for this long has a living rival. */
 export const inUseTicks = 600;
+/** Only an answer with at most this round trip proves that. A later one may still speak of a dead process. */
+export const inUseAnswerTicksMax = 200;
 
 // ── Elections ──────────────────────────────────────────────────────────────────────────────────
 
@@ -121,7 +125,10 @@ assert(cutOffTicks > doubtTicks + 3 * doubtPingTicks, "a primary pings before it
 assert(stalledTicks > cutOffTicks, "a primary that is cut off falls silent before it gives up");
 
 assert(holdTicks >= 2 * pingTicks, "a process that pings keeps its place");
-assert(inUseTicks > 2 * holdTicks, "the connection of a dead process stops no successor");
+assert(
+  inUseTicks > holdTicksMax + inUseAnswerTicksMax,
+  "the connection of a dead process stops no successor",
+);
 
 assert(forgetTicks > 3 * longest(exitPeriod), "standing votes meet before they are forgotten");
 assert(logValidTicks > 3 * longest(joinPeriod), "a reported log outlasts two lost repetitions");

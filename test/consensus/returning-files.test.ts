@@ -4,10 +4,11 @@ import { levelOfSides } from "../../src/core/format-level.ts";
 import { writePromotion } from "../../src/tools/restore/promote.ts";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { Command, frame } from "../../src/wire/header.ts";
+import { pongHeader, Verdict } from "../../src/wire/replica-headers.ts";
 import { memoryFileSize } from "../replica/harness.ts";
 import { formatInto, openSuperblock } from "../wal/harness.ts";
 import { MemoryFileIo } from "../wal/memory-file-io.ts";
-import { Cluster, type ClusterOptions, Node } from "./cluster.ts";
+import { Cluster, type ClusterOptions, fromReplica, Node } from "./cluster.ts";
 import { copyOf, newClient, restore } from "./copies.ts";
 
 const wait = (cluster: Cluster, seconds: number): boolean => cluster.until(() => false, seconds);
@@ -361,6 +362,49 @@ test.each([2, 3])("no crash or move gets a file of %i replicas refused", (count)
   }
   expect(cluster.until(() => cluster.level(cluster.nodes.map(({ index }) => index)))).toBe(true);
   for (const { replica } of cluster.nodes) expect(replica.counters.replica.filesRefused).toBe(0);
+});
+
+describe("a replica whose dead process has left its connections open", () => {
+  function restarted(): [Cluster, Node, Node] {
+    const [cluster, , node, peer] = served();
+    connect(cluster, node);
+    wait(cluster, 3);
+    node.crash(1);
+    node.mayEnd = true;
+    return [cluster, connect(cluster, node), peer];
+  }
+
+  test("is not refused by a peer whose ticks are slow", () => {
+    const [cluster, node, peer] = restarted();
+    const tick = peer.tick.bind(peer);
+    let calls = 0;
+    peer.tick = () => {
+      calls += 1;
+      if (calls % 10 === 0) tick();
+    };
+    wait(cluster, 10);
+    expect(node.ended).toBe(null);
+    expect(peer.replica.watch.isForeign(node.index)).toBe(false);
+  });
+
+  test("is not refused by answers that arrive later and later", () => {
+    const [cluster, node, peer] = restarted();
+    const pongs: Uint8Array[] = [];
+    cluster.loses = (from, to, bytes) => {
+      if (from !== peer.index || to !== node.index) return false;
+      return bytes[frame.at.command] === Command.pong && pongs.push(bytes) > 0;
+    };
+    for (let second = 0; second < 8; second += 1) {
+      wait(cluster, 1);
+      const pong = pongs.shift()!;
+      expect(new Uint32Array(pong.buffer)[pongHeader.word.verdict]).toBe(Verdict.inUse);
+      node.receive(pong, fromReplica);
+    }
+    expect(node.ended).toBe(null);
+    cluster.loses = () => false;
+    cluster.askTimes(2);
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  });
 });
 
 test("an idle cluster writes no marks", () => {

@@ -12,11 +12,13 @@
  *   does not evict its healthy original. A restart closes the old connection first, and does not wait.
  */
 import { assert } from "../../core/assert.ts";
+import { tickMs } from "../../core/limits.ts";
 import { u128Copy } from "../../core/u128.ts";
+import type { Time } from "../../io/io.ts";
 import { peerNoteAt, peerNoteLayout } from "../../wal/file-notes.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { pingHeader, startLayout } from "../../wire/replica-headers.ts";
-import { holdTicks } from "../timeouts.ts";
+import { holdTicks, holdTicksMax } from "../timeouts.ts";
 
 const { count, id, base, mark } = startLayout.word;
 
@@ -41,14 +43,17 @@ export class PeerStarts {
   private linked = 0;
   /** Bit r: that connection has displaced one that was still open. */
   private displaced = 0;
-  /** The tick of each replica's last accepted ping. */
+  /** The tick and the time of each replica's last accepted ping. */
   private readonly heardTicks: Float64Array;
+  private readonly heardMs: Float64Array;
 
   constructor(
     private readonly superblock: Superblock,
+    private readonly time: Time,
     replicaCount: number,
   ) {
     this.heardTicks = new Float64Array(replicaCount).fill(-Infinity);
+    this.heardMs = this.heardTicks.slice();
   }
 
   onConnected(replica: number): void {
@@ -64,7 +69,8 @@ export class PeerStarts {
   /** Whether the process that was accepted last may still run, and only have lost its connection to a newcomer. */
   isHeld(replica: number, ticks: number): boolean {
     if ((this.displaced & (1 << replica)) === 0) return false;
-    return ticks - this.heardTicks[replica]! <= holdTicks;
+    if (ticks - this.heardTicks[replica]! > holdTicks) return false;
+    return this.time.monotonicMs() - this.heardMs[replica]! <= holdTicksMax * tickMs;
   }
 
   /** Where `Superblock.notes` has the remembered start of a replica. */
@@ -106,6 +112,7 @@ export class PeerStarts {
     assert(replica < this.heardTicks.length, "only the starts of voting replicas are remembered");
     u128Copy(this.superblock.notes, this.startAt(replica), ping, pingHeader.word.start);
     this.heardTicks[replica] = ticks;
+    this.heardMs[replica] = this.time.monotonicMs();
   }
 }
 

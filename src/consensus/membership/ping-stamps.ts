@@ -15,6 +15,7 @@ export class PingStamps {
   private readonly openedAt = new Uint32Array(2);
   private readonly latest = new Uint32Array(2);
   private readonly sent = new Uint32Array(2);
+  private readonly now = new Uint32Array(2);
 
   constructor(
     private readonly time: Time,
@@ -46,5 +47,12 @@ export class PingStamps {
     sent[1] = words[at + 1]! - offset[1]! - (low < 0 ? 1 : 0);
     if (u64Compare(sent[0], sent[1], openedAt[0]!, openedAt[1]!) < 0) return null;
     return u64Compare(sent[0], sent[1], latest[0]!, latest[1]!) > 0 ? null : sent;
+  }
+
+  /** Milliseconds since a result of `sentAt`. */
+  msSince(sent: Uint32Array): number {
+    const { now } = this;
+    this.time.monotonicNs(now, 0);
+    return ((now[1]! - sent[1]!) * 2 ** 32 + now[0]! - sent[0]!) / 1e6;
   }
 }
