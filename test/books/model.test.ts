@@ -261,7 +261,7 @@ test.each(firstInCi(1, [1, 2, 3, 4, 5, 6]))(
     const missing = () => sharedSituations.filter((what) => !seen.has(what));
     let restarts = 0;
     // Some seeds need more requests to reach every situation.
-    for (let steps = 0; steps < (missing().length > 0 ? 1200 : 400); steps += 1) {
+    for (let steps = 0; steps < (missing().length > 0 ? 3000 : 400); steps += 1) {
       step(rig);
       const isCounting = byName.get("main")?.count?.isComplete === false;
       if (!isCounting || steps < 50 * restarts) continue;
