@@ -27,8 +27,12 @@ const faults = {
     cause: /I\/O error|read error|EIO|read-only/,
     command(disk, image) {
       const device = run("findmnt", "-no", "SOURCE", disk).trim();
-      const script = 'cp --sparse=always "$1" "$1.last" && : > "$1" && losetup -c "$2"';
-      return ["sh", "-c", script, "sh", image, device];
+      // The device takes the size of the image, which a write in the background can extend just before.
+      const script = `
+        cp --sparse=always "$1" "$1.last"
+        size=unknown
+        until [ $size = 0 ]; do : > "$1"; losetup -c "$2"; size=$(blockdev --getsize64 "$2"); done`;
+      return ["sh", "-ec", script, "sh", image, device];
     },
   },
 };
