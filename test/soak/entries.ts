@@ -4,6 +4,7 @@
  */
 
 import { momentOf } from "../../src/books/calendar.ts";
+import { CallLimits } from "../../src/books/call-limits.ts";
 import { Channel } from "../../src/books/channel.ts";
 import { type Chart, openBooks } from "../../src/books/index.ts";
 import { listBooks } from "../../src/books/list-books.ts";
@@ -262,20 +263,21 @@ export function readFromModel({ books }: ReferenceLedger, read: BookRead): Row[]
 async function post(client: object, { argument }: BookWrite): Promise<Row[]> {
   const channel = new Channel(senderOf(client)!, bookOf(argument[0]!.id), "");
   await channel.readChart();
+  // With a timeout each, the first entry could be withdrawn and the others booked. The history has one outcome for all.
+  const limits = new CallLimits(channel, [{ timeoutMs: channel.send.timeoutMs }]);
+  limits.begin();
   return Promise.all(
     itemsOf(argument).map(async ({ kind, content }) => {
       const words = Uint32Array.from(content);
-      const { status, memory, at, end } = await channel.write({
+      const bytes = new Uint8Array(words.buffer);
+      const item = {
         ...{ operation: BookOperation.post, kind, rows: 1, rowsMax: 100, dated: true },
-        content: {
-          memory: { words, bytes: new Uint8Array(words.buffer) },
-          at: 0,
-          end: words.length,
-        },
-      });
+        content: { memory: { words, bytes }, at: 0, end: words.length },
+      };
+      const { status, memory, at, end } = await channel.write(item, limits);
       return rowOf({ status: statuses[status - 1]!, content: [...memory.words.subarray(at, end)] });
     }),
-  );
+  ).finally(() => limits.end());
 }
 
 export async function sendToBook(client: object, request: BookWrite | BookRead): Promise<Row[]> {
