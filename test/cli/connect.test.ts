@@ -148,6 +148,8 @@ describe("forwarding", () => {
     const { port: replicaPort, greetings } = await greetedStandIn();
     const { port } = await connectorTo(replicaPort, { token: "secret" });
     const connection = await send(port, request(16, 7n));
+    // The stand-in also sends back the ping with which the connector begins.
+    expect((await connection.receive())![frame.at.command]).toBe(Command.pingClient);
     expect(await connection.receive()).toEqual(request(16, 7n));
     expect(greetings).toEqual([{ name: "client", first: hello(7, "secret") }]);
   });
@@ -179,7 +181,8 @@ describe("forwarding", () => {
 
   test("a client that does not read stops the flow in both directions, until it reads again", async () => {
     const { port } = await connectorTo(await standIn());
-    const connection = await send(port);
+    const connection = await send(port, ping);
+    expect(await connection.receive()).toEqual(ping);
     const { socket } = connection;
     const message = request(messageSizeMax - headerSize);
     // Far more than the system buffers for four sockets.

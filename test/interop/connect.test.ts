@@ -23,7 +23,9 @@ import {
 } from "../support/processes/server.ts";
 import { watched, watchedClient } from "../support/processes/server-watch.ts";
 import { Disturbed, repeatIfDisturbed } from "../support/repeat.ts";
+import { at, makePing, command as messageCommand } from "./messages.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
+import { checkReply, RawConnection, SessionState } from "./raw-client.ts";
 
 afterAll(cleanUp);
 
@@ -161,6 +163,28 @@ describe("with an access file", () => {
     const reads = ["lookup(1n)", "lookup(2n)", "create(3n, 700)"];
     const token = [`--token-file=${tokenFile}`];
     expect(await outcomes("nobody", token, reads)).toEqual(["1 found", "0 found", evicted]);
+  });
+
+  test("a client that connects again without a ping gets its reply on the new connection", async () => {
+    const connector = await ConnectorProcess.start([server.port], filesOf("payments"));
+    const session = new SessionState();
+    const ping = makePing(session.client, 0n);
+    const old = await RawConnection.open(connector.ports[0]!);
+    old.send(ping);
+    expect(await old.receive()).not.toBe(null);
+
+    // The replica still holds the old connection, as it does after a firewall has forgotten it.
+    const fresh = await RawConnection.open(connector.ports[0]!);
+    const request = session.registerRequest();
+    fresh.send(request);
+    const reply = await fresh.receive();
+    expect(reply).not.toBe(null);
+    checkReply(request, reply!);
+    await old.closed;
+
+    fresh.send(ping);
+    expect((await fresh.receive())![at.command]).toBe(messageCommand.pongClient);
+    expect(await connector.stop()).toBe(0);
   });
 
   test.each([

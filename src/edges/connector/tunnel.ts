@@ -8,6 +8,8 @@
  * - Nothing is sent before the replica's certificate is verified.
  * - A side is not read while the other cannot take more, so a tunnel holds a few chunks at most.
  * - A tunnel ends when its replica falls silent (link-watch.ts). The program then connects again.
+ * - A tunnel never begins with a request. Only a ping moves a client's replies away from its earlier connection, which
+ *   the replica may still hold. Official clients send none when they reconnect, so the tunnel does, and keeps the pong.
  *
  * Dialling waits for the first header, because `hello` needs its cluster id. It also spares the replicas a handshake
  * for each of the idle connections that official clients open and reopen.
@@ -19,11 +21,19 @@ import { SocketDial } from "../../client/socket-dial.ts";
 import { explainTlsEnd, printable } from "../../client/tls-errors.ts";
 import { openTlsSocket, type TlsClient, withHostName } from "../../client/tls-socket.ts";
 import { headerSize, idWords } from "../../core/limits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
 import type { PeerAddress } from "../../dial/peer-address.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { AccessCommand, writeHello } from "../../wire/access-messages.ts";
+import { writePingClient } from "../../wire/build.ts";
 import { checkFrame, FrameVerdict } from "../../wire/frame-check.ts";
-import { Command, evictionHeader, frame } from "../../wire/header.ts";
+import {
+  Command,
+  evictionHeader,
+  frame,
+  pongClientHeader,
+  requestHeader,
+} from "../../wire/header.ts";
 import { statusCommand, writeStatusQuestion } from "../../wire/status-message.ts";
 import { HeaderScanner } from "./header-scanner.ts";
 import { LinkWatch, type Patience, watchEveryMs } from "./link-watch.ts";
@@ -53,6 +63,9 @@ export interface TunnelOwner {
 /** How long one side may take to read what the other sent before it closed. Milliseconds. */
 const lingerMs = 5000;
 
+/** Marks the pong that answers the tunnel's own ping. A client would take it for a very long round trip. */
+const ownPingTimestamp = 0xffff_ffff;
+
 const silentClause = "no longer answers; its machine may be down, or the network drops packets";
 
 export class Tunnel {
@@ -61,6 +74,8 @@ export class Tunnel {
   private remote: Socket | null = null;
   /** From the first header. */
   private cluster: Uint32Array | null = null;
+  /** Null unless the first header is a request. */
+  private ownPing: Uint8Array | null = null;
   private answered = false;
   private evicted = false;
   private closing = false;
@@ -136,6 +151,7 @@ export class Tunnel {
         this.watching = setInterval(() => this.checkLink(remote), watchEveryMs);
         remote.on("drain", () => local.resume());
         if (token !== undefined) remote.write(helloOf(this.cluster!, token));
+        if (this.ownPing !== null) remote.write(this.ownPing);
         if (this.forward(first, remote)) local.resume();
       },
       received: (chunk) => this.fromReplica(chunk),
@@ -171,12 +187,14 @@ export class Tunnel {
   }
 
   private judgeOutgoing({ bytes, words }: Memory): boolean {
+    const isFirst = this.cluster === null;
     this.cluster ??= words.slice(frame.word.cluster, frame.word.cluster + idWords);
     if (checkFrame(bytes, words, 0, this.cluster) !== FrameVerdict.ok) {
       this.owner.programFailed("sent something other than a client's message");
       return false;
     }
     const command = bytes[frame.at.command];
+    if (command === Command.request && isFirst) this.ownPing = pingBefore(words, this.cluster);
     if (command === Command.request) this.watch.onRequest(words[frame.word.size]!);
     if (command === Command.request || command === Command.pingClient) return true;
     if (command === statusCommand) {
@@ -204,7 +222,13 @@ export class Tunnel {
     }
     if (!this.answered) this.owner.replica.trust(this.dialling!.host);
     this.answered = true;
-    return command === statusCommand && !this.wantsStatus ? "omit" : true;
+    return this.isForProgram(command, words) ? true : "omit";
+  }
+
+  private isForProgram(command: number | undefined, header: Uint32Array): boolean {
+    if (command === statusCommand) return this.wantsStatus;
+    if (command !== Command.pongClient || this.ownPing === null) return true;
+    return u64ReadNumber(header, pongClientHeader.word.pingTimestampMonotonic) !== ownPingTimestamp;
   }
 
   private explainEnd(error: NodeJS.ErrnoException | null): string {
@@ -241,6 +265,15 @@ export class Tunnel {
 function helloOf(cluster: Uint32Array, token: string): Uint8Array {
   const memory = allocateMemory(headerSize + 16 * Math.ceil(token.length / 16));
   return memory.bytes.subarray(0, writeHello(memory, cluster, 0, token));
+}
+
+/** It names no session, so that only the request can be evicted for a lost one. */
+function pingBefore(request: Uint32Array, cluster: Uint32Array): Uint8Array {
+  const { bytes, words } = allocateMemory(headerSize);
+  const client = request.subarray(requestHeader.word.client);
+  const release = request[frame.word.release]!;
+  writePingClient(bytes, words, 0, client, cluster, release, 0, ownPingTimestamp, 0);
+  return bytes;
 }
 
 function evictionClause(reason: number): string {
