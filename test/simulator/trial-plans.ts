@@ -1,4 +1,5 @@
 /** Which seeds consist of trials (trials.ts), and how their clusters differ from others. */
+import { pipelineRequestQueueMax } from "../../src/core/limits.ts";
 import { type Ailment, ailments } from "./sickness.ts";
 import { Stream, stream } from "./streams.ts";
 import type { Swarm, SwarmOverrides } from "./swarm.ts";
@@ -57,6 +58,11 @@ export function withTrials(calm: Swarm, trials: readonly Trial[]): Swarm {
       retryUs: 250_000,
     },
     network: { ...calm.network, delayMinUs: 100, delayMeanUs: 100 },
-    replicas: calm.replicas.map((replica) => ({ ...replica, timing })),
+    replicas: calm.replicas.map((replica) => ({
+      ...replica,
+      timing,
+      // Two windows can overflow the small queue of other seeds. A dropped request would be a second fault.
+      memory: { ...replica.memory, requestQueueMax: pipelineRequestQueueMax },
+    })),
   };
 }
