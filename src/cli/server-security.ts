@@ -13,9 +13,9 @@ import {
   parseAccessFile,
 } from "../server/access/access-file.ts";
 import { Security, type SecurityFiles } from "../server/access/security.ts";
-import { isPrivate } from "../server/address-ranges.ts";
 import type { CertificateFigures } from "../server/metrics/certificate-metrics.ts";
 import { Reloader } from "../service/reloader.ts";
+import { isPrivate } from "../wire/address-ranges.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { type Credentials, certificatesOf } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";

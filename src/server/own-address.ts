@@ -3,7 +3,7 @@
  * some seconds after its start. And on Debian and Ubuntu, a machine's own name means 127.0.1.1 to that machine.
  */
 import type { Name } from "../dial/names.ts";
-import { isLoopback } from "./address-ranges.ts";
+import { isLoopback } from "../wire/address-ranges.ts";
 
 /** Milliseconds. */
 const lateNameMs = 20_000;

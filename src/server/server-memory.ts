@@ -5,7 +5,7 @@ import { canDiscard, discardPages, reserveSparse } from "../native/memory.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import { filterCacheBytesDefault } from "../storage/runs/options.ts";
-import { isLoopback } from "./address-ranges.ts";
+import { isLoopback } from "../wire/address-ranges.ts";
 import {
   type MemoryOptions,
   memoryBeside,
