@@ -12,6 +12,7 @@ import { beginLog, type LogOptions, type LogPosition } from "../service/log-line
 import { endBy, watchForStop } from "../service/stop-signals.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
+import type { Confinement } from "./confinement.ts";
 import { listenForMetrics } from "./metrics-option.ts";
 import type { ReloadableSecurity } from "./server-security.ts";
 import { memoryAdvice } from "./shortage.ts";
@@ -19,7 +20,11 @@ import { memoryAdvice } from "./shortage.ts";
 /** With less address space, Node.js itself may crash with a stack trace when it needs more. Bytes. */
 const addressSpaceMin = 2 * 1024 ** 3;
 
-type RunOptions = ServerOptions & { readonly tls?: ReloadableSecurity | undefined };
+interface RunOptions extends ServerOptions {
+  readonly tls?: ReloadableSecurity | undefined;
+  /** Null if the server may leave loopback. */
+  readonly confinement: Confinement | null;
+}
 
 /** Where a server reports to. */
 interface Outlets {
@@ -114,7 +119,7 @@ async function runWatched(
 }
 
 function run(
-  { tls, ...options }: RunOptions,
+  { tls, confinement, ...options }: RunOptions,
   { log, terminal, onListening, onServer, onFatal }: Outlets,
   metrics: ServerMetrics | null,
 ): Promise<number> {
@@ -146,7 +151,14 @@ function run(
     }
     function make(reopened: boolean, patience: LockPatience): Server {
       return new Server(
-        { ...options, reopened, patience, clock, security: tls?.security },
+        {
+          ...options,
+          reopened,
+          patience,
+          clock,
+          security: tls?.security,
+          names: confinement?.names,
+        },
         {
           onLog: log,
           onListening(host, port) {
@@ -172,13 +184,26 @@ function run(
         end(error instanceof Error ? error.message : String(error));
       }
     }
-    function end(error: string | null): void {
+    function end(failure: string | null): void {
+      const error = failure ?? breach;
       endWatch();
       if (error !== null) onFatal(error);
       if (error === null) resolve(0);
       else reject(new CommandError(error));
     }
     let stopping = false;
+    let breach: string | null = null;
+    function stop(): void {
+      stopping = true;
+      // Without a server, the wait for the lock notices the stop.
+      server?.stop();
+    }
+    if (confinement !== null) {
+      confinement.onBreach = (text) => {
+        breach ??= text;
+        stop();
+      };
+    }
     let endWatch = (): void => {};
     let watched = false;
     /** Installs the signal handlers. Until then, while the file is being opened, a signal ends the process at once. */
@@ -188,9 +213,7 @@ function run(
       endWatch = watchForStop({
         stop(text) {
           log("info", text);
-          stopping = true;
-          // Without a server, the wait for the lock notices the stop.
-          server?.stop();
+          stop();
         },
         input: isFixture ? process.stdin : undefined,
         reload: tls && (() => tls.reloader.reload()),

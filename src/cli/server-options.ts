@@ -55,7 +55,9 @@ export const commonOptions = {
 /** Options of `start`, which `development` does not have. */
 export const startOptions = {
   ...commonOptions,
-  development: flag("Use small caches to save memory"),
+  development: flag(
+    "Use small caches to save memory, and allow a data file in memory, as on tmpfs",
+  ),
   "cache-grid": size({
     help: "Memory for blocks read from the data file",
     min: 2 ** 20,

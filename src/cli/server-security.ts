@@ -15,12 +15,13 @@ import {
 import { Security, type SecurityFiles } from "../server/access/security.ts";
 import type { CertificateFigures } from "../server/metrics/certificate-metrics.ts";
 import { Reloader } from "../service/reloader.ts";
-import { isPrivate } from "../wire/address-ranges.ts";
+import { isLoopback, isPrivate } from "../wire/address-ranges.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { type Credentials, certificatesOf } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
+import { insecureAdvice } from "./insecure.ts";
 import { userPath } from "./paths.ts";
 import { numericAddress } from "./server-options.ts";
 import type { ServerTlsValues } from "./server-tls-options.ts";
@@ -33,20 +34,30 @@ export interface ReloadableSecurity {
   watch(log: Log): void;
 }
 
+interface Setting {
+  /** The cluster has one replica. */
+  readonly alone: boolean;
+  readonly insecure: boolean;
+}
+
 /**
  * @param given - The TLS options on the command line; at least one.
- * @param alone - The cluster has one replica.
  * @throws {CommandError}
  */
 export async function openSecurity(
   values: ServerTlsValues,
   given: readonly string[],
-  alone: boolean,
+  { alone, insecure }: Setting,
 ): Promise<ReloadableSecurity> {
   checkCombination(values, given, alone);
-  const { paths, read } = fileReader(values, alone);
+  const { paths, read: readFiles } = fileReader(values, alone);
   const reloader = new Reloader(paths);
   const plain = values.plain === undefined ? null : await plainAddress(values.plain);
+  const read = (): SecurityFiles => {
+    const files = readFiles();
+    if (plain !== null && !insecure) checkPlainIsClosed(plain.host, files.access);
+    return files;
+  };
   const security = new Security(read(), { plain, accessLog: values["access-log"] });
   return {
     security,
@@ -83,6 +94,16 @@ async function plainAddress(list: readonly SocketAddress[]): Promise<SocketAddre
   if (isPrivate(address.host)) return address;
   throw new CommandError(
     `--plain: ${address.host} is not a loopback or private address; give one such as 127.0.0.1:3101.`,
+  );
+}
+
+/** Runs for every reload too, because the access file can open that listener later. */
+function checkPlainIsClosed(host: string, access: AccessFile | null): void {
+  if (isLoopback(host) || access?.plain === null) return;
+  const rights = access === null ? "all rights" : `the identity '${access.plain.name}'`;
+  throw new CommandError(
+    `--plain: every machine that reaches ${host} would get ${rights} without a credential; give a loopback address ` +
+      `and run 'pacioli connect' on the other machines, or, ${insecureAdvice}.`,
   );
 }
 

@@ -18,7 +18,7 @@ export const serverTlsOptions = {
     "none: every client that may connect has all rights",
   ),
   plain: addresses({
-    help: "With TLS: also accept clients without TLS at this loopback or private address",
+    help: "With TLS: also accept clients without TLS at this loopback address, or with --insecure at a private one",
     valueName: "ADDRESS",
   }),
   "access-log": flag("With TLS: log every session and rejection with its identity"),

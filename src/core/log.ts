@@ -11,7 +11,6 @@ export const logCodes = [
   "accept_failed",
   "access_closed",
   "access_denied",
-  "access_open",
   "addon_missing",
   "address_missing",
   "backup_copy_failed",

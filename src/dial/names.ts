@@ -81,7 +81,7 @@ export class Names {
   }
 }
 
-export const systemNames = new Names((name, onDone) => {
+export const systemLookup: Lookup = (name, onDone) => {
   dns.lookup(name, { all: true }, (error, found) => {
     if (error) onDone([], error.code ?? error.message);
     else
@@ -90,4 +90,6 @@ export const systemNames = new Names((name, onDone) => {
         "",
       );
   });
-});
+};
+
+export const systemNames = new Names(systemLookup);

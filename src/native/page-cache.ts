@@ -90,14 +90,15 @@ function syncFile(path: string, fd: number): void {
   }
 }
 
-function memoryFileSystem(path: string): string | null {
+/** The name of the file system if it keeps this file or folder only in memory, otherwise null. */
+export function memoryFileSystem(path: string): string | null {
   if (process.platform !== "linux") return null;
   try {
     // For a device, `statfs` describes the folder of device nodes, which is in memory.
     if (statSync(path).isBlockDevice()) return null;
     return memoryFileSystems.get(statfsSync(path).type) ?? null;
   } catch {
-    return null; // Only a warning depends on it.
+    return null; // Opening the file fails too, and reports why.
   }
 }
 

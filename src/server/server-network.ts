@@ -16,7 +16,6 @@ import { PeerAddress } from "../dial/peer-address.ts";
 import { Completion, type Io, type SocketHandle } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
-import { isLoopback } from "../wire/address-ranges.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { backupHeader, Topic } from "../wire/backup-message.ts";
 import { Command } from "../wire/header.ts";
@@ -79,10 +78,10 @@ export class ServerNetwork {
   private readonly copied = new Map<Connection, { generation: number; op: number }>();
 
   constructor(options: ServerNetworkOptions) {
-    const { addresses, standbys } = options.server;
+    const { addresses, standbys, names = systemNames } = options.server;
     this.options = options;
     this.members = [...addresses, ...standbys];
-    this.addresses = this.members.map((member) => new PeerAddress(member, systemNames));
+    this.addresses = this.members.map((member) => new PeerAddress(member, names));
   }
 
   createBus(format: FormatOptions, owner: BusOwner): MessageBus {
@@ -210,8 +209,8 @@ export class ServerNetwork {
    */
   tryAddress(replica: number, onFree: () => void): void {
     const { io } = this.options;
-    const { port } = this.members[replica]!;
-    if (port === 0) {
+    const { name, port } = this.addresses[replica]!;
+    if (port === 0 && name.hosts.length > 0) {
       onFree();
       return;
     }
@@ -257,7 +256,7 @@ export class ServerNetwork {
         "info",
         `this is ${own.isStandby ? "standby" : "replica"} ${replica} in a cluster of ${replicaCount}`,
       );
-      bus.dialReplicas(this.members);
+      bus.dialReplicas(this.members, this.options.server.names);
       this.peerReport = new PeerReport({
         replica,
         replicaCount,
@@ -291,19 +290,7 @@ export class ServerNetwork {
       log("info", `also reachable at ${formatAddress(host, port)}`);
     for (const [host, code] of skipped)
       log("info", `not reachable at ${formatAddress(host, port)} (${code})`);
-    if (protection === null) {
-      const open = [...hosts, ...skipped.keys()]
-        .filter((host) => !isLoopback(host))
-        .map((host) => formatAddress(host, port));
-      if (open.length === 0) return;
-      log(
-        "warn",
-        `anyone who reaches ${open.join(" or ")} can move money, because TLS is off; ` +
-          "add --tls-cert, --tls-key and --tls-ca, or keep the port behind a firewall",
-        "access_open",
-      );
-      return;
-    }
+    if (protection === null) return;
     protection.announce();
     const plain = server.security?.plain;
     if (!plain) return;

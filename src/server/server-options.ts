@@ -7,6 +7,7 @@ import type { ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { Log } from "../core/log.ts";
+import type { Names } from "../dial/names.ts";
 import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../io/locks/lock-patience.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
@@ -22,6 +23,8 @@ export interface ServerOptions {
   readonly addresses: readonly SocketAddress[];
   /** Addresses of all standbys, by index. */
   readonly standbys: readonly SocketAddress[];
+  /** Resolves the names in those addresses. Default: `systemNames`. */
+  readonly names?: Names | undefined;
   /** See `MessageBusOptions`. */
   readonly hasNewAddress?: boolean;
   readonly backend: "auto" | "uring" | "portable";

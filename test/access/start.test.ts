@@ -101,21 +101,11 @@ test("a replica does not start with another's certificate", () => {
   });
 });
 
-test("a server warns of a port without authentication, and of a certificate that expires soon", async () => {
+test("a server warns of a certificate that expires soon", async () => {
   const server = await ServerProcess.start(freshDataFile(), {
     args: pair(await dated("soon", "notAfter", 3)),
   });
-  await untilLogged(server, /warn +anyone who reaches this port can move money/);
   await untilLogged(server, /warn +a certificate of this replica expires at 20/);
-});
-
-test.each([
-  ["0.0.0.0:0", true],
-  ["127.0.0.1:0", false],
-])("without TLS, a server on %s warns: %s", async (addresses, warns) => {
-  const server = await ServerProcess.start(freshDataFile(), { addresses });
-  await server.stop();
-  expect(/warn +anyone who reaches .* because TLS is off/.test(server.log)).toBe(warns);
 });
 
 test("a replica warns of a foreign CA, and of more sessions than the cluster has", async () => {

@@ -21,6 +21,7 @@ const options = {
   path: "nothing.pacioli",
   addresses: [{ host: "127.0.0.1", port: 0 }],
   standbys: [],
+  confinement: null,
   backend: "auto",
   directIo: true,
   grouping: true,

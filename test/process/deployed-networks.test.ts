@@ -23,7 +23,7 @@ describe("on a test host", needs("testHosts"), () => {
   ])("a replica, its metrics and a gateway answer with %s", async (kind, address) => {
     const network = await TestNetwork.open();
     const host = await network.host("pod", address);
-    const env = ["env"];
+    const env = ["env", "PACIOLI_INSECURE=1"];
     if (kind === "IPv6 switched off") host.sh("echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6");
     if (kind === "a kernel without IPv6") {
       host.sh(`cc -shared -fPIC -o refuse.so '${join(import.meta.dirname, "refuse-ipv6.c")}'`);
@@ -50,7 +50,8 @@ describe("on a test host", needs("testHosts"), () => {
   async function startEarly(options: string) {
     const network = await TestNetwork.open();
     const host = await network.host("machine", "10.0.0.9");
-    const server = host.pacioli("start", ...options.split(" "), "--development", freshDataFile());
+    const args = [...options.split(" "), "--insecure", "--development"];
+    const server = host.pacioli("start", ...args, freshDataFile());
     await server.untilLog(/retrying for 30 seconds/);
     return { network, host, server };
   }

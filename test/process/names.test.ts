@@ -12,6 +12,7 @@ async function serve(host: Host, ...options: string[]) {
     "start",
     "--addresses=ledger",
     "--development",
+    "--insecure",
     ...options,
     freshDataFile(),
   );

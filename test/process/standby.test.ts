@@ -77,13 +77,14 @@ test("mistakes with standbys are named", async () => {
   );
   expect((await made("--standby=3")).stderr).toContain("a cluster of one has no standbys");
   expect((await made("--replica-count=3", "--standby=4")).status).toBe(0);
-  const started = (...args: string[]) => pacioliHere(["start", "--addresses=1,2,3", ...args, file]);
+  const started = (...args: string[]) =>
+    pacioliHere(["start", "--addresses=1,2,3", "--development", ...args, file]);
   expect((await started("--standbys=4")).stderr).toContain(
     "the data file of standby 4; give the addresses",
   );
   expect((await started()).status).not.toBe(0);
   const one = join(folder, "one.pacioli");
   format(one);
-  const lone = await pacioliHere(["start", "--addresses=1", "--standbys=2", one]);
+  const lone = await pacioliHere(["start", "--addresses=1", "--standbys=2", "--development", one]);
   expect(lone.stderr).toContain("a cluster of one has no standbys; omit --standbys");
 });

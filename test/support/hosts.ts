@@ -5,7 +5,7 @@
  *     const network = await TestNetwork.open();
  *     network.setNames({ ledger: "10.0.0.1" });
  *     const host = await network.host("ledger", "10.0.0.1");
- *     await host.pacioli("start", "--addresses=ledger", file).untilLog(/listening on/);
+ *     await host.pacioli("start", "--addresses=ledger", "--insecure", file).untilLog(/listening on/);
  *     await host.vanish();
  *
  * Invariants:

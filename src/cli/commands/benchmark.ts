@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { securityOf } from "../../client/security.ts";
 import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
+import { memoryFileSystem } from "../../native/page-cache.ts";
 import { eventMax, Operation } from "../../protocol/operations.ts";
 import { BatchLog } from "../../tools/benchmark/batch-log.ts";
 import { processUsage } from "../../tools/benchmark/process-usage.ts";
@@ -204,11 +205,19 @@ async function onTemporaryServer(load: Load, values: Values, terminal: Terminal)
   const usual = (values.development ? developmentPreset : defaultPreset).clientsMax;
   const sessions = values["clients-max"] ?? Math.max(usual, load.clients);
   checkClients(load.clients, sessions);
+  const directory = values.directory === undefined ? tmpdir() : userPath(values.directory);
+  // Many systems keep their temporary folder in memory, where a server starts only with --development.
+  const memory = values.development ? null : memoryFileSystem(directory);
+  if (memory !== null) {
+    terminal.error(
+      `'${directory}' is in memory (${memory}), so the server runs with --development; to measure a disk, give --directory.\n`,
+    );
+  }
   const server = await startTemporaryServer({
-    directory: values.directory === undefined ? tmpdir() : userPath(values.directory),
+    directory,
     formatOptions: [...development, `--clients-max=${sessions}`],
     startOptions: [
-      ...development,
+      ...(memory === null ? development : ["--development"]),
       `--backend=${values.backend}`,
       `--direct-io=${values["direct-io"] ? "on" : "off"}`,
       `--request-grouping=${values["request-grouping"] ? "on" : "off"}`,

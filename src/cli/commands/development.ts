@@ -13,9 +13,11 @@ import { projectRoot } from "../../service/project-root.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
+import { Confinement } from "../confinement.ts";
 import { checkFreeAddress } from "../free-address.ts";
 import { gatewayDefaults } from "../gateway/defaults.ts";
 import { LocalGateway } from "../gateway/local-gateway.ts";
+import { insecureAdvice, insecureOption, isInsecure } from "../insecure.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { metricsOption } from "../metrics-option.ts";
 import { addresses, flag, integer, type Option, type OptionValues, text } from "../options.ts";
@@ -72,6 +74,9 @@ const options = {
   http: httpOption,
   demo: flag("Open a separate ledger with a year of generated marketplace books"),
   metrics: { ...metricsOption, help: `${metricsOption.help}; replicas take consecutive ports` },
+  insecure: insecureOption(
+    "Allow --addresses beyond loopback, and a proxy before the console, although every caller has all rights",
+  ),
   ...commonOptions,
 };
 
@@ -130,6 +135,10 @@ export const developmentCommand = defineCommand({
 
 async function runOne(values: Values, terminal: Terminal, gateway: LocalGateway): Promise<number> {
   const { host, port } = oneAddress(values.addresses ?? [{ host: defaultHost, port: values.port }]);
+  const confinement = isInsecure(values)
+    ? null
+    : new Confinement(`use 'pacioli start' with --tls-ca, or, ${insecureAdvice}`);
+  await confinement?.check([{ host, port }]);
   const path = userPath(values.file);
   if (values.demo && values.file !== demoFile) checkDemoPlace(path);
   if (!existsSync(path)) {
@@ -147,6 +156,7 @@ async function runOne(values: Values, terminal: Terminal, gateway: LocalGateway)
       path,
       addresses: [{ host, port }],
       standbys: [],
+      confinement,
       ...commonSettings(values),
       development: true,
       cacheGridBytes: undefined,

@@ -166,13 +166,6 @@ export class Security implements ServerSecurity {
   private advise(log: Log): void {
     const { access, credentials } = this.files;
     const { clients, replicas } = credentials;
-    if (access === null && clients.ca === undefined) {
-      log(
-        "warn",
-        "anyone who reaches this port can move money; add --tls-ca or --access",
-        "access_open",
-      );
-    }
     if (!this.hasIdentity) {
       log(
         "warn",

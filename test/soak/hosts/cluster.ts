@@ -16,7 +16,7 @@ import type { HandoverRequest } from "../../../src/wire/status-message.ts";
 import { type Host, TestNetwork } from "../../support/hosts.ts";
 import { tlsArguments } from "../../support/processes/connector.ts";
 import { ClusterCredentials } from "../../support/processes/fault-credentials.ts";
-import { removeIfKilled } from "../../support/processes/server.ts";
+import { allowMemory, removeIfKilled } from "../../support/processes/server.ts";
 import { BackedUpCluster } from "../backed-up-cluster.ts";
 import type { Caller } from "../caller.ts";
 import type { Profile } from "../clients.ts";
@@ -191,6 +191,8 @@ export class HostCluster extends BackedUpCluster {
       ],
       `--metrics=${this.ipOf(name)}:${metricsPort}`,
       `--plain=${plainAddresses[replica]}:${port}`,
+      "--insecure",
+      ...(this.options.healthy ? allowMemory(this.folder) : []),
       ...this.credentials.startArguments(replica),
       this.fileOf(replica),
     ]);

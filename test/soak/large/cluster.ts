@@ -1,10 +1,12 @@
 /** Three replicas with production files and small caches, each on its own host. They begin on the last release. */
+
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { askCluster } from "../../../src/tools/status/cluster-status.ts";
 import type { SocketAddress } from "../../../src/wire/addresses.ts";
 import type { HandoverRequest } from "../../../src/wire/status-message.ts";
+import { allowMemory } from "../../support/processes/server.ts";
 import { slowableDisk } from "../../support/processes/sickness.ts";
 import { type Commands, Program } from "../program.ts";
 import type { Run } from "../run.ts";
@@ -54,7 +56,9 @@ export class LargeCluster extends WatchedCluster {
 
   private run(replica: number, ...args: string[]): Program {
     const pacioli = this.commands[this.released.has(replica) ? "released" : "current"];
-    const command = this.network.on(replica, [...pacioli, ...args, this.fileOf(replica)]);
+    // Earlier releases reject --insecure, but ignore its variable.
+    const words = ["env", "PACIOLI_INSECURE=1", ...pacioli, ...args, this.fileOf(replica)];
+    const command = this.network.on(replica, words);
     return new Program(this.watch, join(this.folder, `replica-${replica}.log`), command);
   }
 
@@ -65,7 +69,7 @@ export class LargeCluster extends WatchedCluster {
 
   start(replica: number, ...options: string[]): void {
     if (replica === this.slowable) this.slowable = null;
-    const args = [`--addresses=${addresses}`, ...caches, ...options];
+    const args = [`--addresses=${addresses}`, ...caches, ...allowMemory(this.folder), ...options];
     this.replicas[replica] = this.run(replica, "start", ...args);
   }
 

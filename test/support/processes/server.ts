@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript as builtScript } from "../../../src/cli/paths.ts";
+import { memoryFileSystem } from "../../../src/native/page-cache.ts";
 import { askToStop, childServerOptions } from "../../../src/service/child-server.ts";
 import { unexpectedDeaths } from "../children.ts";
 import { copyTemplate } from "./data-file-template.ts";
@@ -44,6 +45,11 @@ export function temporaryFolder(parent: string = tmpdir()): string {
   const folder = mkdtempSync(join(parent, "pacioli-test-"));
   folders.add(folder);
   return folder;
+}
+
+/** Options of `start`. The temporary folder may be in memory, where a server starts only with --development. */
+export function allowMemory(path: string): string[] {
+  return memoryFileSystem(path) === null ? [] : ["--development"];
 }
 
 /** Removes the present temporary folders and these others even if this process is killed. It needs a POSIX shell. */
@@ -242,7 +248,7 @@ export class ServerProcess {
       options.main ?? mainScript,
       "start",
       `--addresses=${options.addresses ?? `127.0.0.1:${options.port ?? 0}`}`,
-      ...(options.development === false ? [] : ["--development"]),
+      ...(options.development === false ? allowMemory(path) : ["--development"]),
       `--backend=${options.backend ?? "auto"}`,
       ...(options.args ?? []),
       path,
