@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - A prepare extends the log only in the view it was sent in: as the head's successor by checksum, or beyond a gap
- *   that repair will fill.
+ *   that repair will fill. Unless the primary's connection is trusted, a prepare counts only by its checksum.
  * - An acknowledged prepare is durable here and belongs to the log of the current view.
  * - Only ops less than two checkpoint intervals above the durable checkpoint are acknowledged. The next op frees that
  *   checkpoint's blocks, so its commit proves that a quorum has a newer one. Journals are sized for that distance.
@@ -178,7 +178,9 @@ export class Follower {
       return;
     }
     if (view === state.view && state.status === Status.viewChange) this.missedPrepares = true;
-    if (view === state.view && state.isNormalFollower && author === state.primaryOf(view)) {
+    // Only its author sends a prepare unasked. A clone of the primary may hold that connection, with another log.
+    const isFromPrimary = author === state.primaryOf(view) && !this.parts.watch.isForeign(author);
+    if (view === state.view && state.isNormalFollower && isFromPrimary) {
       state.learnCommit(u64ReadNumber(words, prepareHeader.word.commit));
       if (this.onNext(message)) {
         this.hearPrimary();

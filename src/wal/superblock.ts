@@ -102,6 +102,8 @@ export class Superblock {
   /** See file-notes.ts. The caller writes them here, and the next update persists them. */
   readonly notes = new Uint32Array(notesWords);
   readonly durableNotes = new Uint32Array(notesWords);
+  /** The log view from which the caller took the anchor in `notes`; 0 until the anchor moves in this process. */
+  anchorLogView = 0;
   /** How far the start of this process has got (consensus/membership/own-start.ts). */
   readonly process = { isCounted: false, isVetted: false };
 
@@ -498,7 +500,12 @@ export class Superblock {
 
   private startUpdate(): void {
     if (this.writer.busy) return;
-    this.changes.compose(this.beginNext(), this.checkpointIdWords);
+    const next = this.beginNext();
+    this.changes.compose(next, this.checkpointIdWords);
+    assert(
+      this.anchorLogView <= next[word.logView]!,
+      "an anchor is never stored before its log view",
+    );
     this.writer.write(this.afterUpdate);
   }
 

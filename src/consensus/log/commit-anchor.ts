@@ -15,6 +15,8 @@
  * - The anchor moves only to an op of a log that is known to contain the previous anchor, or past a state sync.
  * - It never comes from a checkpoint, which may be from a later view than a log that this replica may still adopt.
  * - Each update of the superblock stores it, so a crash while a new log is repaired does not lose it.
+ * - It was committed no later than in the durable log view. After a crash, the replica may adopt the log of any later
+ *   view, and only then do all of those logs have the anchor.
  */
 import { headerWords, viewStartsMax } from "../../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy, u128Equal } from "../../core/u128.ts";
@@ -47,6 +49,8 @@ export class CommitAnchor {
     const op = Math.min(state.commitMax, state.op);
     // Damage may have left a discarded op as the head.
     if (state.status === Status.recoveringHead) return;
+    // An update that was asked for earlier would store this anchor with the previous log view.
+    if (state.superblock.logView !== state.logView) return;
     if (op <= this.op || op <= state.superblock.checkpointOp || !chain.trusts(op)) return;
     if (this.op > 0 && chain.next > this.op && !chain.complete) return;
     if (this.differs(chain.next, chain.wanted, 0)) return;
@@ -55,6 +59,7 @@ export class CommitAnchor {
     u64WriteNumber(this.notes, anchorOp, op);
     this.notes[anchorView] = headerView(headers, at);
     u128Copy(this.notes, anchorChecksum, headers, at);
+    state.superblock.anchorLogView = state.logView;
   }
 
   /** For a log whose last `count` headers start at words[at], highest first. False: the replica has stopped. */

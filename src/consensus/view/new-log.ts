@@ -99,6 +99,7 @@ export class NewLog {
     if (this.head < this.commitMax) return LogDecision.waiting;
     assert(this.head - this.commitMax <= pipelinePrepareMax, "at most one pipeline is in doubt");
     this.findHeaders(ends, logView);
+    if (ends.some((end) => end.known && this.isOvertakenBy(end))) return LogDecision.waiting;
     let op = this.commitMax;
     let uncommitted = false;
     for (; op < this.head; op += 1) {
@@ -134,6 +135,19 @@ export class NewLog {
     }
   }
 
+  /**
+   * Whether that replica's commit number is about another op than the canonical log has there. A replica that opens may
+   * move to a checkpoint of a view that it has not entered. That view has then overtaken this election.
+   */
+  private isOvertakenBy(end: LogEnd): boolean {
+    const op = end.checkpointOp;
+    const own = end.headerAt(op);
+    // A replica learns of a later commit from its own log, and the canonical log proves a commit one pipeline back.
+    if (own === -1 || end.commitMax > op || op <= this.head - pipelinePrepareMax) return false;
+    const at = this.checksumAt(op);
+    return at !== -1 && !u128Equal(end.headers, own, this.chain, at);
+  }
+
   /** The first word in `chain` of the canonical header of this op, or −1 if it is unknown. */
   private headerAt(op: number): number {
     const index = this.head - op;
@@ -144,6 +158,11 @@ export class NewLog {
   private parentAt(op: number): number {
     const at = this.headerAt(op + 1);
     return at === -1 ? -1 : at + prepareHeader.word.parent;
+  }
+
+  /** The first word in `chain` of this op's canonical checksum, or −1 if it is unknown. */
+  private checksumAt(op: number): number {
+    return this.headerAt(op) === -1 ? this.parentAt(op) : this.headerAt(op);
   }
 
   /** True when `end` reports the canonical header of this op. */
@@ -178,7 +197,7 @@ export class NewLog {
   }
 
   private waitFor(op: number): number {
-    const at = this.headerAt(op) === -1 ? this.parentAt(op) : this.headerAt(op);
+    const at = this.checksumAt(op);
     this.missingOp = op;
     if (at === -1) this.missingChecksum.fill(0);
     else u128Copy(this.missingChecksum, 0, this.chain, at);

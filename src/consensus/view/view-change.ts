@@ -21,7 +21,6 @@ import { bitCount } from "../../core/bits.ts";
 import { headerWords } from "../../core/limits.ts";
 import { replicasText } from "../../core/log.ts";
 import { u64ReadNumber, u128IsZero } from "../../core/u128.ts";
-import { headerView } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
 import { joinViewHeader, viewHeader } from "../../wire/replica-headers.ts";
 import { bodyHeaderAt, viewBodyHeaderAt } from "../../wire/replica-messages.ts";
@@ -498,9 +497,8 @@ export class ViewChange {
     if (passedOn && op < this.parts.anchor.op) return;
     if (!this.parts.anchor.admitsLog(words, viewBodyHeaderAt(0), count)) return;
     if (op < state.commitMin) {
-      // Not a divergence if the sender may lag, or if this replica synced to a checkpoint of a later view.
-      const later = headerView(state.superblock.checkpointHeader, 0) > state.logView;
-      if (passedOn || later) return;
+      // The sender may lag. Or a later view committed the checkpoint's op, whichever view prepared it.
+      if (passedOn || state.commitMin === state.superblock.checkpointOp) return;
       const ends = `the log of view ${view} ends at op ${op}`;
       const executed = `but op ${state.commitMin} was executed here`;
       this.options.onFatal(divergedText(`${ends}, ${executed}`));
