@@ -23,7 +23,7 @@ import { put128, shown, valueError } from "./fields.ts";
 import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
 import { NobodyThere } from "./nobody-there.ts";
-import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
+import { refuseMisplacedTls, warnOfUnknown } from "./options.ts";
 import type { FollowerReads } from "./peers.ts";
 import type { ClientPlatform } from "./platform.ts";
 import { nodePlatform } from "./platform.ts";
@@ -288,7 +288,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
     throw new TypeError(`reconnect must be true or false, got ${shown(args.reconnect)}`);
   const standbys = standbysOf(args);
   const security = securityOf(args);
-  if (security === undefined) warnOfMisplacedTls(args);
+  if (security === undefined) refuseMisplacedTls(args);
   const nobodyThere = new NobodyThere(addresses, args.connectTimeoutMs ?? connectTimeoutMs);
   const makeLinks: MakeLinks = (owner, id) =>
     [...addresses, ...standbys].map((address, index) => {

@@ -1,6 +1,7 @@
 /**
  * Warns about misspelled option names. `timeoutMS: 5000` would make calls wait forever, unnoticed until a server goes
- * down. Existing applications run with such names, so this is a process warning and not an error.
+ * down. Existing applications run with such names, so this is a process warning and not an error. Only a name
+ * that would cost the client its TLS is refused.
  */
 import { shown } from "./fields.ts";
 import { unknownName } from "./short-records.ts";
@@ -10,16 +11,23 @@ import { nearestName } from "./suggest.ts";
 const told = new Set<string>();
 const toldMax = 100;
 
-/**
- * Warns about the names under which other libraries take TLS settings. A client that is given only those would connect
- * without TLS. Names that resemble `tls` are left to `warnOfUnknown`.
- */
-export function warnOfMisplacedTls(options: object): void {
+/** Other libraries take TLS settings under such names, as `ssl`, `useTLS` and `caFile`. */
+function isAboutTls(name: string): boolean {
+  const words = name
+    .replace(/([a-z])([A-Z])/g, "$1 $2")
+    .toLowerCase()
+    .split(/[^a-z]+/);
+  if (words.some((word) => /^(m?tls|tsl|lts|ssl)$/.test(word))) return true;
+  return /^(tls|ssl|secure|(ca|cert)(certs?|file|path|pem)?$)/.test(words.join(""));
+}
+
+/** For a client without `tls`, which would trust any server although the program asked for more. @throws {TypeError} */
+export function refuseMisplacedTls(options: object): void {
   for (const name in options) {
-    if (!/^(tls|ssl|secure|ca$|cert$)/i.test(name) || nearestName(name, ["tls"])) continue;
-    if (isTold(`createClient without TLS: ${name}`)) continue;
-    const text = `there is no option ${shown(name)}, so the client connects without TLS`;
-    process.emitWarning(`createClient: ${text}; write tls: { ca, cert, key }`, "PacioliWarning");
+    if (name === "tls" || !isAboutTls(name)) continue;
+    throw new TypeError(
+      `createClient: there is no option ${shown(name)}; write tls: { ca, cert, key }, or remove it to connect without TLS`,
+    );
   }
 }
 

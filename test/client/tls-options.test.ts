@@ -46,12 +46,29 @@ test.each<readonly [string, object]>([
   expect(create).not.toThrow(/secret|PRIVATE KEY-----\n/);
 });
 
-test.each(["TLS", "tsl", "ssl", "tlsOptions", "ca"])("%s in place of tls warns", async (name) => {
-  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  connect([await start(0, null)], { tls: undefined, [name]: tls });
-  expect(warnings.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringMatching(`^createClient: there is no option '${name}'.* tls`),
-  ]);
+test.each([
+  "TLS",
+  "tsl",
+  "ssl",
+  "sslmode",
+  "secure",
+  "tlsOptions",
+  "useSSL",
+  "ca",
+  "ca_file",
+  "cert",
+])("The option %s in place of tls is refused.", (name) => {
+  vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const create = (): unknown => connect([{ port: 1 }], { tls: undefined, [name]: tls });
+  expect(create).toThrow(TypeError);
+  expect(create).toThrow(`there is no option '${name}'; write tls: {`);
+});
+
+test("An application's own options are ignored, and so is ssl beside tls.", async () => {
+  const own = { region: "north", cache: true, ttl: 5, certainty: 1, classList: [], tls: undefined };
+  expect(await connect([await start(0, null)], own).lookupAccounts([1n])).toEqual([]);
+  const both = { tls, ssl: true };
+  expect(await connect([await start(0, server)], both).lookupAccounts([1n])).toEqual([]);
 });
 
 test("PEM may be bytes, and authorities a list", async () => {
