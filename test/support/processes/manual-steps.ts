@@ -18,7 +18,9 @@ export class ManualSteps {
   ) {}
 
   static async of(page: string): Promise<ManualSteps> {
-    const lines = pagesIn(page)[0]!.blocks.flatMap(({ text }) => text.split("\n"));
+    const lines = pagesIn(page)[0]!.blocks.flatMap(({ text }) =>
+      text.replaceAll("\\\n", "").split("\n"),
+    );
     return new ManualSteps(lines, await freePorts(10));
   }
 
@@ -45,7 +47,9 @@ export class ManualSteps {
     return ServerProcess.start(this.path(args.pop()!), { addresses, args, development });
   }
 
+  /** The replicas run on loopback, so they and their clients need no TLS options. */
   private words(line: string): string[] {
-    return wordsOf(line.replace(/ledger-(\d):3001/g, (_, host) => `${this.ports[host]}`)).slice(1);
+    const local = line.replace(/ledger-(\d):3001/g, (_, host) => `${this.ports[host]}`);
+    return wordsOf(local.replace(/ --tls-\S+/g, "")).slice(1);
   }
 }
