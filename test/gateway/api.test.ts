@@ -324,6 +324,22 @@ test("a foreign page can neither read nor post", async () => {
   );
 });
 
+test("A gateway without tokens refuses what a proxy has forwarded.", async () => {
+  const { api, book } = await shop();
+  const names =
+    "forwarded via x-forwarded-for x-forwarded-host x-forwarded-proto x-real-ip x-client-ip " +
+    "true-client-ip cf-connecting-ip x-envoy-external-address";
+  for (const name of names.split(" ")) {
+    const proxy = api.with({ [name]: "192.0.2.7" });
+    expect((await proxy.get(`${book}/chart`)).outcome, name).toBe("403 foreign_host");
+    expect((await proxy.get("/openapi.json")).status, name).toBe(403);
+    expect((await proxy.put(`${book}/entries/a`, topUp)).status, name).toBe(403);
+  }
+  const direct = await api.with({ "x-request-id": "1" }).put(`${book}/entries/a`, topUp);
+  expect(direct.status).toBe(201);
+  expect(direct.headers["cache-control"]).toBe("no-store, no-transform");
+});
+
 test("a silent cluster gives 503, and a repetition finds the outcome", async () => {
   const { api, book } = await shop({ timeoutMs: 1000 });
   await api.insist("GET", `${book}/chart`);

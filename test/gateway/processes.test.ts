@@ -64,6 +64,25 @@ test("it refuses to listen beyond loopback without tokens or encryption", async 
   const exposed = ["gateway", "--listen=0.0.0.0:0", `--addresses=${await freePorts(1)}`];
   expect((await pacioliHere([...exposed, "--behind-proxy"])).stderr).toContain("could move money");
   expect((await pacioliHere([...exposed, `--tls-ca=${ca}`])).stderr).toContain("unencrypted");
+  for (const half of ["--behind-proxy", "--insecure"])
+    expect((await pacioliHere([...exposed, `--tls-ca=${ca}`, half])).stderr).toContain(
+      "unencrypted",
+    );
+  expect((await pacioliHere([...exposed, "--insecure"])).stderr).toContain("could move money");
+});
+
+test("Without tokens, only --insecure allows a proxy.", async () => {
+  const file = `--file=${join(temporaryFolder(), "0.pacioli")}`;
+  const gateway = ["gateway", file, "--listen=0", "--behind-proxy"];
+  expect((await pacioliHere(gateway)).stderr).toMatch(
+    /reaches the proxy could move money.*--insecure/,
+  );
+  for (const command of [gateway, ["development", file, "--port=0"]]) {
+    const served = await serveHttp([...command, "--insecure"]);
+    const proxy = new Api(served.url, { "x-forwarded-for": "192.0.2.7" });
+    expect((await proxy.get("/v1/status")).status).toBe(200);
+    expect(await served.stop()).toBe(0);
+  }
 });
 
 test("HTTPS with tokens, a renewed certificate, metrics and a clean stop", async () => {

@@ -1,6 +1,6 @@
 /** `pacioli connect`: local ports through which clients without TLS reach a cluster that requires it. */
-import { BlockList, isIP } from "node:net";
 import { replicasMax } from "../../core/limits.ts";
+import { isLoopback } from "../../wire/address-ranges.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { ClientCredentials } from "../client-credentials.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
@@ -73,11 +73,7 @@ export const connectCommand = defineCommand({
 /** Names are not looked up, because the answer could be any address. @throws {CommandError} */
 function loopback({ host, port }: SocketAddress): SocketAddress {
   if (host.toLowerCase() === "localhost") return { host: "127.0.0.1", port };
-  const allowed = new BlockList();
-  allowed.addSubnet("127.0.0.0", 8);
-  allowed.addAddress("::1", "ipv6");
-  const family = isIP(host);
-  if (family !== 0 && allowed.check(host, family === 4 ? "ipv4" : "ipv6")) return { host, port };
+  if (isLoopback(host)) return { host, port };
   throw new CommandError(
     `--listen: '${formatAddress(host, port)}' is not a loopback address, and everyone who reaches it would act ` +
       "with this identity; give a port, and run one connector on each application's machine.",

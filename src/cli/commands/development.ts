@@ -116,7 +116,7 @@ export const developmentCommand = defineCommand({
     const logging = { level: values["log-level"], format: values.log };
     const log = beginLog(logging, { error: (line) => terminal.error(line) }, undefined, false);
     const http = values.port === 0 && !parsed.given.has("http") ? 0 : values.http;
-    const gateway = new LocalGateway(http, terminal, log);
+    const gateway = new LocalGateway(http, isInsecure(values), terminal, log);
     if (values.replicas > 1) {
       const misplaced = (["file", "addresses"] as const).find((name) => parsed.given.has(name));
       if (misplaced !== undefined) {

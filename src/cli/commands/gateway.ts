@@ -3,6 +3,7 @@ import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { gatewayDefaults } from "../gateway/defaults.ts";
+import { insecureOption } from "../insecure.ts";
 import { listenAddress, metricsOption } from "../metrics-option.ts";
 import { flag, integer, type OptionValues, text } from "../options.ts";
 import { commonOptions } from "../server-options.ts";
@@ -25,7 +26,12 @@ const options = {
   ...tlsOptions,
   "https-cert": text({ help: "Serve HTTPS with this certificate, in PEM", valueName: "FILE" }),
   "https-key": text({ help: "The private key of that certificate", valueName: "FILE" }),
-  "behind-proxy": flag("Allow plain HTTP beyond loopback, because a proxy encrypts for callers"),
+  "behind-proxy": flag(
+    "A proxy encrypts for callers. Plain HTTP beyond loopback needs this and --insecure",
+  ),
+  insecure: insecureOption(
+    "Allow a proxy before a gateway without tokens, and tokens in the clear from a proxy on another machine",
+  ),
   "sessions-max": integer({
     help: "Tokens that keep a session with the cluster",
     min: 1,
@@ -52,7 +58,8 @@ export const gatewayCommand = defineCommand({
     "Serves the console at /, the API at /v1 and its description at /openapi.json. It stores nothing, " +
     "so several can run. With --file it serves that data file by itself, and creates it if needed.\n\n" +
     "With --tls-ca, every request needs a bearer token of the cluster's access file, and has that " +
-    "token's rights. Without it, every caller has all rights, so the gateway listens on loopback only.",
+    "token's rights. Without it, every caller has all rights, so the gateway listens on loopback only, " +
+    "and refuses requests from a proxy.",
   options,
   positionals: [],
   examples: [

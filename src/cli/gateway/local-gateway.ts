@@ -16,6 +16,7 @@ export class LocalGateway {
 
   constructor(
     private readonly port: number | "off",
+    private readonly insecure: boolean,
     private readonly terminal: Terminal,
     private readonly log: Log,
   ) {}
@@ -55,7 +56,7 @@ export class LocalGateway {
 
   private async serve(addresses: readonly SocketAddress[], fills: boolean): Promise<void> {
     if (fills) await this.fill(addresses);
-    const { port, log } = this;
+    const { port, insecure, log } = this;
     if (port === "off") return;
     const { Gateway } = await import("../../edges/gateway/gateway.ts");
     const startAt = (port: number): Promise<Gateway> =>
@@ -63,6 +64,7 @@ export class LocalGateway {
         ...gatewayDefaults,
         addresses,
         cluster: 0n,
+        insecure,
         log,
         listen: { host: defaultHost, port },
       });

@@ -17,6 +17,7 @@ import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 import type { GatewayValues } from "../commands/gateway.ts";
 import { readCredentials } from "../credential-files.ts";
+import { insecureAdvice, isInsecure } from "../insecure.ts";
 import { listenForMetrics } from "../metrics-option.ts";
 import { userPath } from "../paths.ts";
 import { withFile } from "../with-file.ts";
@@ -55,7 +56,14 @@ type Certificates = ReturnType<typeof readCertificates>;
 
 /** @throws {CommandError} */
 function checkExposure(address: string, { tls, https }: Certificates, values: GatewayValues): void {
-  if (isLoopback(address)) return;
+  const insecure = isInsecure(values);
+  if (isLoopback(address)) {
+    if (!values["behind-proxy"] || tls !== undefined || insecure) return;
+    throw new CommandError(
+      "--behind-proxy: everyone who reaches the proxy could move money; serve a cluster with an access file and add " +
+        `--tls-ca, so that callers need tokens, or, ${insecureAdvice}.`,
+    );
+  }
   if (values.file !== undefined) {
     throw new CommandError(
       `--listen: everyone who reaches '${address}' could move money, because --file knows no tokens; give only a port.`,
@@ -67,9 +75,10 @@ function checkExposure(address: string, { tls, https }: Certificates, values: Ga
         "for a cluster with an access file, so that callers need tokens.",
     );
   }
-  if (https === undefined && !values["behind-proxy"]) {
+  if (https === undefined && !(values["behind-proxy"] && insecure)) {
     throw new CommandError(
-      `--listen: tokens would reach '${address}' unencrypted; add --https-cert and --https-key, or --behind-proxy.`,
+      `--listen: tokens would reach '${address}' unencrypted; add --https-cert and --https-key, give only a port ` +
+        `for a proxy on this machine, or give --behind-proxy and, ${insecureAdvice}.`,
     );
   }
 }
@@ -107,6 +116,7 @@ export async function runGateway(values: GatewayValues, terminal: Terminal): Pro
       log,
       tls: current.tls && (() => current.tls!),
       https: current.https,
+      insecure: isInsecure(values),
       sessionsMax: values["sessions-max"],
       fault: () => current.fault(),
     }).catch((error: NodeJS.ErrnoException) => {

@@ -24,7 +24,7 @@ const pageHeaders = {
   "cross-origin-opener-policy": "same-origin",
   "cross-origin-resource-policy": "same-origin",
   "referrer-policy": "no-referrer",
-  "cache-control": "no-cache",
+  "cache-control": "no-cache, no-transform",
 };
 
 function readFiles() {

@@ -30,7 +30,7 @@ import { checkConditions, etagOfAnswer, isRead, untagged } from "./conditions.ts
 import { Connections } from "./connections.ts";
 import { sendConsoleFile } from "./console-files.ts";
 import { tickToKeep } from "./fast-ticks.ts";
-import { apiHeaders, checkLocal, isLoopback, tokenOf } from "./guards.ts";
+import { apiHeaders, checkDirect, checkLocal, isLoopback, tokenOf } from "./guards.ts";
 import {
   bodyTooLarge,
   createHttpServer,
@@ -56,6 +56,8 @@ declare module "fastify" {
 export interface GatewayOptions extends ClusterOptions {
   readonly listen: SocketAddress;
   readonly https?: Credentials | undefined;
+  /** Without tokens: also answer requests that a proxy has forwarded. Default: no. */
+  readonly insecure?: boolean;
   readonly sessionsMax: number;
   readonly log: Log;
   /** Another reason not to be ready, or null. */
@@ -298,7 +300,7 @@ export class Gateway {
     response: FastifyReply["raw"],
   ): Visit | Promise<Visit> {
     const needsToken = this.options.tls !== undefined;
-    if (!needsToken) checkLocal(headers, this.scheme, false);
+    if (!needsToken) this.checkCaller(headers, false);
     const token = tokenOf(headers, needsToken);
     if (!encodedUrl.test(url)) throw badUrl;
     if (this.stopping.signal.aborted) {
@@ -314,9 +316,15 @@ export class Gateway {
     );
   }
 
+  /** For a gateway without tokens. @throws {Problem} */
+  private checkCaller(headers: FastifyRequest["headers"], isPage: boolean): void {
+    if (this.options.insecure !== true) checkDirect(headers);
+    checkLocal(headers, this.scheme, isPage);
+  }
+
   /** All that is no operation of the API. @throws {Problem} */
   private serveOther(request: FastifyRequest, reply: FastifyReply): void {
-    if (this.options.tls === undefined) checkLocal(request.headers, this.scheme, true);
+    if (this.options.tls === undefined) this.checkCaller(request.headers, true);
     const [url = ""] = request.url.split("?");
     if (isRead(request) && !url.startsWith("/v1/")) {
       const fault = url === "/readyz" ? this.unready() : null;

@@ -1,7 +1,8 @@
 /**
  * Keeps foreign web pages out. A browser never adds a token by itself, so a gateway that demands tokens needs nothing
  * else. One without them trusts every program on its machine, and a browser there acts for any page that it shows:
- * `Origin` reveals such a page, and `Host` reveals one whose own name was made to resolve to this machine.
+ * `Origin` reveals such a page, and `Host` reveals one whose own name was made to resolve to this machine. A proxy acts for
+ * other machines, and most proxies reveal that in a header.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { tokenFault } from "../../wire/access-messages.ts";
@@ -9,7 +10,8 @@ import { Problem } from "./problem.ts";
 
 /** For every answer of the API. */
 export const apiHeaders = {
-  "cache-control": "no-store",
+  // A proxy that compresses would hold back the events of a stream.
+  "cache-control": "no-store, no-transform",
   vary: "accept",
   "x-content-type-options": "nosniff",
 };
@@ -31,6 +33,20 @@ export function checkLocal(headers: IncomingHttpHeaders, scheme: string, isPage:
   if (!isOwnSite || (origin !== undefined && origin !== `${scheme}://${host}`)) {
     throw new Problem(403, "foreign_origin", "pages of other sites may not use this gateway");
   }
+}
+
+/** The standard headers, the X-Forwarded family, and those in which proxies and CDNs name the caller. */
+const proxyHeader =
+  /forwarded|^via$|^cdn-loop$|(client|real|connecting|remote|originating)-?(ip|addr)|^x-envoy-|^x-original-/;
+
+/** @throws {Problem} */
+export function checkDirect(headers: IncomingHttpHeaders): void {
+  const name = Object.keys(headers).find((each) => proxyHeader.test(each));
+  if (name === undefined) return;
+  const detail =
+    `the header ${name} shows a proxy, and all its callers would have all rights; run 'pacioli gateway' with ` +
+    "--tls-ca so that they need tokens, or add --insecure";
+  throw new Problem(403, "foreign_host", detail);
 }
 
 /** Null if none is required. @throws {Problem} */
