@@ -31,7 +31,7 @@ export const clientTlsOptions = {
   }),
   token: text({
     help:
-      "Identify with this token; needs TLS. Other users can see it in the process list, " +
+      "Identify with this token; needs TLS. The process list shows it briefly, " +
       `so prefer --token-file or the environment variable ${tokenVariable}`,
     valueName: "TOKEN",
   }),

@@ -4,6 +4,7 @@ import { isatty } from "node:tty";
 import type { Terminal } from "../formats/terminal/terminal.ts";
 import { neverWait, ServerOutput, written } from "../service/server-output.ts";
 import { explain, run } from "./run.ts";
+import { hideSecrets } from "./secret-arguments.ts";
 
 /** How long to wait for a stalled reader to take a server's last output. Milliseconds. */
 const lastWordsMs = 3000;
@@ -52,7 +53,9 @@ process.on("uncaughtException", (error) => {
 
 // Node.js leaves the name of a link in the arguments.
 const dialect = parse(process.argv[1] ?? "").name === "tigerbeetle" ? ["tigerbeetle"] : [];
-process.exitCode = await run([...dialect, ...process.argv.slice(2)], terminal);
+const args = [...dialect, ...process.argv.slice(2)];
+hideSecrets(args);
+process.exitCode = await run(args, terminal);
 // Output that a stalled reader has not taken would keep the process alive.
 if (log !== null && !(await written(streams, lastWordsMs))) process.exit();
 // On exit, Node.js restores terminal settings and aborts if a terminal is gone. End by SIGHUP instead, as is usual.

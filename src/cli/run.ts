@@ -42,6 +42,7 @@ import { switchoverCommand } from "./commands/switchover.ts";
 import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
 import { npm } from "./paths.ts";
+import { refuseSecretsThroughNpm } from "./secret-arguments.ts";
 import { shortageText } from "./shortage.ts";
 import { translate } from "./tigerbeetle/arguments.ts";
 
@@ -123,6 +124,7 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
   if (name === "tigerbeetle") return dispatch(rest, { ...terminal, asTigerBeetle: true });
   if (name === "--version") return find("version").run(rest, terminal);
   if (name.startsWith("-")) throw new CommandError(optionFirst(name));
+  refuseSecretsThroughNpm(args);
   const { args: ours, notice } = translate(name, rest);
   if (name === "start") return startCommand.run(ours, { ...terminal, notice });
   const code = await find(name).run(ours, terminal);

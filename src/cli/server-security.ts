@@ -74,7 +74,7 @@ export async function openSecurity(
 function checkCombination(values: ServerTlsValues, given: readonly string[], alone: boolean): void {
   if (values["tls-cert"] === undefined) {
     throw new CommandError(
-      `--${given[0]} needs --tls-cert and --tls-key; 'pacioli certificates DIR' makes some for a test.`,
+      `--${given[0]} needs --tls-cert and --tls-key; 'pacioli certificates DIR' makes them.`,
     );
   }
   const peerOption = given.find((name) => name.startsWith("peer-"));
