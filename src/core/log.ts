@@ -42,7 +42,6 @@ export const logCodes = [
   "feed_ledger_failed",
   "feed_sink_failed",
   "file_deleted",
-  "file_in_memory",
   "file_moved",
   "file_save_failed",
   "file_saved",

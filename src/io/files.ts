@@ -26,7 +26,7 @@ import {
 } from "../native/file-errors.ts";
 import { flushWeakness } from "../native/flush.ts";
 import { allocatePages } from "../native/memory.ts";
-import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
+import { type CheckedFile, checkPageCache } from "../native/page-cache.ts";
 import { platform } from "../native/platform.ts";
 import { discard } from "./give-name.ts";
 import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
@@ -46,7 +46,7 @@ export interface DataFile {
   /** Writes bypass the page cache. */
   readonly bypassesCache: boolean;
   /** A log message about the file's location that an operator should see. */
-  readonly note: FileNote | null;
+  readonly note: string | null;
   /** A warning if syncs of an existing file may not make it durable. */
   readonly weakFlush: string | null;
 }

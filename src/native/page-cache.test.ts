@@ -90,7 +90,7 @@ test(
     for (const directIo of [true, false]) {
       const unsure = files.openDataFile(path, { directIo });
       expect(unsure.bypassesCache).toBe(false);
-      expect(unsure.note?.text).toMatch(
+      expect(unsure.note).toMatch(
         /cannot be checked against the disk: 8 KiB of it stay in memory.*\.$/,
       );
       files.closeDataFile(unsure);
@@ -146,7 +146,7 @@ test("where neither can be done, the log says so", async () => {
   const { files } = await load(false);
   const file = files.openDataFile(path, { directIo: false });
   expect(file.readFd).toBe(file.fd);
-  expect(file.note?.text).toMatch(
+  expect(file.note).toMatch(
     /cannot be checked against the disk: there is no native addon, and no Direct I\/O/,
   );
   files.closeDataFile(file);
@@ -170,7 +170,7 @@ test.each([true, false])(
     const { files } = await load(false);
     const cached = files.openDataFile(path, { directIo });
     expect(cached.bypassesCache).toBe(false);
-    expect(cached.note?.text).toMatch(/cannot be checked .* may come from the page cache/);
+    expect(cached.note).toMatch(/cannot be checked .* may come from the page cache/);
     files.closeDataFile(cached);
   },
 );
@@ -180,7 +180,6 @@ test("a file on a memory file system is reported", needs("proc"), async () => {
   vi.spyOn(process, "platform", "get").mockReturnValue("linux");
   const { files } = await load(has.addon);
   const file = files.openDataFile(path, { directIo: false });
-  expect(file.note).toMatchObject({ level: "warn" });
-  expect(file.note?.text).toMatch(/is stored in memory \(tmpfs\)/);
+  expect(file.note).toMatch(/is stored in memory \(tmpfs\)/);
   files.closeDataFile(file);
 });

@@ -31,18 +31,13 @@ import { codeOf, unsyncedWrites } from "./file-errors.ts";
 import { flushSync } from "./flush.ts";
 import { allocatePages } from "./memory.ts";
 
-/** For the log. */
-export interface FileNote {
-  readonly level: "info" | "warn";
-  readonly text: string;
-}
-
 export interface CheckedFile {
   /** The descriptor for reads: `fd`, or a second descriptor, which the caller closes. */
   readonly readFd: number;
   /** Writes bypass the page cache. */
   readonly bypassesCache: boolean;
-  readonly note: FileNote | null;
+  /** For the log. */
+  readonly note: string | null;
 }
 
 /** Pages may be in use for a moment; the journal of ext4 (`data=journal`) gives them up after another sync. */
@@ -67,7 +62,7 @@ export function checkPageCache(path: string, fd: number, directIo: boolean): Che
     const text =
       `'${path}' is stored in memory (${memory}): it is lost when this machine stops. ` +
       "Keep the data file on a disk.";
-    return { readFd: fd, bypassesCache: false, note: { level: "warn", text } };
+    return { readFd: fd, bypassesCache: false, note: text };
   }
   const addon = loadAddon();
   if (addon === null) return withoutAddon(path, fd, directIo);
@@ -77,7 +72,7 @@ export function checkPageCache(path: string, fd: number, directIo: boolean): Che
   readSector(fd);
   if (addon.fileCached(fd) === 0) return { readFd: fd, bypassesCache: true, note: null };
   const text = `the file system of '${path}' accepts Direct I/O but still uses the page cache.`;
-  return { readFd: fd, bypassesCache: false, note: { level: "info", text } };
+  return { readFd: fd, bypassesCache: false, note: text };
 }
 
 function syncFile(path: string, fd: number): void {
@@ -170,11 +165,11 @@ function bytesReadFromDisks(): number {
   }
 }
 
-function unchecked(path: string, reason: string): FileNote {
-  const text =
+function unchecked(path: string, reason: string): string {
+  return (
     `cached data of '${path}' cannot be checked against the disk: ${reason}. After ` +
-    "a disk error, reboot before you start this replica.";
-  return { level: "info", text };
+    "a disk error, reboot before you start this replica."
+  );
 }
 
 /** Opens the file again for direct reads; null if they are not supported. */

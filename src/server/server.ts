@@ -109,8 +109,7 @@ export class Server {
       this.io = holds === null ? io : guardIo(io, holds);
       if (options.reopened !== true) {
         events.onLog("info", note);
-        if (fileNote?.level === "warn") events.onLog("warn", fileNote.text, "file_in_memory");
-        else if (fileNote !== null) events.onLog("info", fileNote.text);
+        if (fileNote !== null) events.onLog("info", fileNote);
         const slow = takeAddonWarning();
         if (slow !== null) events.onLog("warn", slow, "addon_missing");
         if (weakFlush !== null) events.onLog("warn", weakFlush, "flush_weak");
