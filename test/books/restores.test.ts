@@ -4,7 +4,6 @@ import { openBooks } from "../../src/books/index.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
-import { lastRelease } from "../releases/modules.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import type { MemoryFileIo } from "../wal/memory-file-io.ts";
 import { Host } from "./seeds/network.ts";
@@ -99,23 +98,20 @@ test("a client reconnects if a restore ends its session before it has heard of t
 test.each([
   ["keeps its session", false, 600_000],
   ["is over a million views back", true, 2_000_000],
-])(
-  "a client reconnects to the last release after a second restore that %s",
-  async (_, endsSessions, view) => {
-    const world = new World(1, lastRelease);
+])("a client reconnects to 0.5.0 after a second restore that %s", async (_, endsSessions, view) => {
+  const world = new World(1, "9fd79128");
 
-    async function script(): Promise<void> {
-      await world.sleep(3000);
-      const books = await openBooks(world.connect(new Host(1000)).client as never);
-      await books.define(chart);
-      const backup = await world.backUp();
-      world.restore(backup, endsSessions, withView(view));
-      await books.entry("lost");
-      await books.post("lost", entry);
-      world.restore(backup, endsSessions, withView(200_000));
-      await expect(books.post("sent", entry)).rejects.toThrow("the ledger was restored");
-      expect(await books.post("sent", entry)).toMatchObject({ replayed: false });
-    }
-    await world.run(script()).finally(() => world.end());
-  },
-);
+  async function script(): Promise<void> {
+    await world.sleep(3000);
+    const books = await openBooks(world.connect(new Host(1000)).client as never);
+    await books.define(chart);
+    const backup = await world.backUp();
+    world.restore(backup, endsSessions, withView(view));
+    await books.entry("lost");
+    await books.post("lost", entry);
+    world.restore(backup, endsSessions, withView(200_000));
+    await expect(books.post("sent", entry)).rejects.toThrow("the ledger was restored");
+    expect(await books.post("sent", entry)).toMatchObject({ replayed: false });
+  }
+  await world.run(script()).finally(() => world.end());
+});

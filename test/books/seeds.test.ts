@@ -24,6 +24,7 @@ test.each(seeds(1, 30, 300))("the client keeps its promises in seed %i", sweep, 
 
 const oldServers = [
   ...seeds(1, 10, 100).map((seed) => ["0.4.0", seed, "6217dd75"] as const),
+  ...seeds(0, 10, 100).map((seed) => ["0.5.0", seed, "9fd79128"] as const),
   ...seeds(0, 10, 100).map((seed) => ["the last release", seed, lastRelease] as const),
 ];
 

@@ -1,7 +1,7 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. CI runs one from the last release, and each night one from 6217dd75 and one from 0514db22.
- * While the last release has today's level, its round has no raise, so run the one before it in CI too.
+ * a return and a raise. CI runs one from the last release, and each night one each from 9fd79128, 6217dd75 and
+ * 0514db22. While the last release has today's level, its round has no raise, so run the one before it in CI too.
  *
  * The whole sweep adds one each from c05a9a5 and 29dae8f3, and two from early 0.1.0, one with a standby. In CI,
  * first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
@@ -71,6 +71,11 @@ nightlyTest(
 nightlyTest(
   "a cluster of 6217dd75 upgrades, returns and raises its level without losing anything",
   () => upgradeOnce("6217dd75"),
+);
+
+nightlyTest(
+  "a cluster of 9fd79128 upgrades, returns and raises its level without losing anything",
+  () => upgradeOnce("9fd79128"),
 );
 
 test("a cluster of the last release upgrades, returns and raises its level without losing anything", () =>

@@ -31,7 +31,7 @@ import { releasedMain } from "./released.ts";
 
 const today: Library = { openBooks, createClient };
 
-function connect(ports: readonly number[], library = today): Open {
+export function connect(ports: readonly number[], library = today): Open {
   const client = library.createClient({ cluster_id: 0n, replica_addresses: [...ports] });
   onTestFinished(() => client.destroy());
   return (book) => library.openBooks(client, { book });
@@ -46,12 +46,9 @@ async function serve(path: string, main = mainScript, args: string[] = []): Prom
 
 /**
  * @param variantTest - Declares the tests that read the same data in another way.
- * @returns The folder with the unpacked files.
+ * @returns The unpacked files and their answers, for the tests of one level.
  */
-export function testBookSets(
-  release: keyof typeof questionsOf,
-  variantTest: typeof nightlyTest,
-): string {
+export function testBookSets(release: keyof typeof questionsOf, variantTest: typeof nightlyTest) {
   afterAll(cleanUp);
 
   const questions = questionsOf[release];
@@ -153,5 +150,5 @@ export function testBookSets(
     await expectAnswers(connect([port]), released.stopped);
   });
 
-  return folder;
+  return { folder, released, copyOf, expectAnswers };
 }

@@ -7,12 +7,14 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { digestOf } from "./lockstep.ts";
+import { nightlyTest } from "../support/sweeps.ts";
+import { digestOf, releasedLedger } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
+import { maskRead } from "./lockstep-level-5.ts";
 import { Level8Requests } from "./lockstep-level-8.ts";
 import { kernelShapes } from "./lockstep-level-8-limits.ts";
-import { PreparesRun } from "./lockstep-prepares.ts";
-import { type Way, wayOf } from "./lockstep-ways.ts";
+import { PreparesRun, releasedExecutor } from "./lockstep-prepares.ts";
+import { opRowsMax, type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = {
   all: "94dcbd4a3f8550dd60c58b8d342f07b8",
@@ -93,6 +95,21 @@ describe.each(["twins", "kernels and restarts"] as const)("with %s", (how) => {
     expect(digestOf(lines.join("\n"))).toBe(pinned.largest);
   });
 });
+
+nightlyTest.each(["all", "fresh", "largest"] as const)(
+  "965224d0 gives the pinned digest of the log of %s",
+  (log) => {
+    const options = {
+      ...logs[log],
+      releases: [releasedLedger("965224d0")],
+      restartCheckpoints: Number.POSITIVE_INFINITY,
+      engine: { opRowsMax },
+      maskRead,
+    };
+    const replica = new PreparesRun(options, releasedExecutor("965224d0"));
+    expect(digestOf(replica.play(new Level8Requests()[log]()).join("\n"))).toBe(pinned[log]);
+  },
+);
 
 test("level 8 has the properties of level 7, and three more", () => {
   expect(formatLevel(8)).toEqual({

@@ -5,18 +5,26 @@
  *     npx rolldown test/releases/make-book-sets.ts --platform=node --file=build/make-book-sets.mjs
  *     node build/make-book-sets.mjs
  */
+import { ok, rejects } from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
-import type { Books } from "../../src/books/index.ts";
+import type { Books, ChartPart } from "../../src/books/index.ts";
 import { freePorts } from "../support/ports.ts";
 import { untilLevel } from "../support/processes/levels.ts";
-import { type BookSets, type Open, questionsOf, record } from "./book-sets.ts";
+import { type BookSets, type DefineHalfway, type Open, questionsOf, record } from "./book-sets.ts";
+import { historyNameAt } from "./history-name.ts";
 import { chart } from "./level-5-questions.ts";
-import { lastRelease, releasedFolder, releasedLevel, releasedLibrary } from "./modules.ts";
+import {
+  lastRelease,
+  releasedFolder,
+  releasedLevel,
+  releasedLibrary,
+  releasedModule,
+} from "./modules.ts";
 
 const questions = questionsOf[lastRelease];
 const { openBooks, createClient } = releasedLibrary(lastRelease);
@@ -40,24 +48,60 @@ function format(files: readonly string[]): void {
 
 interface Served {
   readonly open: Open;
-  end(replica: number, signal: "SIGKILL" | "SIGTERM"): Promise<void>;
+  readonly defineHalfway: DefineHalfway;
+  /** Without a signal, it waits until the replica stops by itself. */
+  end(replica: number, signal?: "SIGKILL" | "SIGTERM"): Promise<void>;
+  /** Copies a replica's file as a snapshot of its machine would. */
+  snapshot(replica: number, name: string): void;
+}
+
+/** The library has no call that stops amid a count, so this uses the hook with which the command shows its progress. */
+async function defineHalfway(client: object, book: string, part: ChartPart): Promise<void> {
+  type Parts = typeof import("../../src/books/channel.ts") &
+    typeof import("../../src/books/writes/define.ts") &
+    typeof import("../../src/client/raw-requests.ts");
+  const module = (path: string): Parts => releasedModule(lastRelease, path);
+  const sender = module("client/raw-requests.js").senderOf(client)!;
+  const channel = new (module("books/channel.js").Channel)(sender, book, "taxi");
+  const counted = (): never => {
+    throw new Error("the program has died");
+  };
+  await rejects(module("books/writes/define.js").define(channel, part, {}, { counted }), /died/);
+}
+
+function copy(file: string, name: string): void {
+  execFileSync("cp", [file, name], { cwd });
 }
 
 /** The replicas that still run at the end are killed. */
-async function serve<T>(files: readonly string[], work: (served: Served) => Promise<T>) {
+async function serve<T>(
+  files: readonly string[],
+  work: (served: Served) => Promise<T>,
+  options: readonly string[] = [],
+) {
   const addresses = ports.slice(0, files.length);
   const servers = files.map((file) => {
-    const args = [main, "start", "--development", `--addresses=${addresses}`, file];
+    const args = [main, "start", "--development", `--addresses=${addresses}`, ...options, file];
     const server = spawn(process.execPath, args, { cwd, stdio: "inherit" });
     return { server, closed: once(server, "close") };
   });
   const end: Served["end"] = async (replica, signal) => {
-    servers[replica]!.server.kill(signal);
+    if (signal !== undefined) servers[replica]!.server.kill(signal);
     await servers[replica]!.closed;
+  };
+  const snapshot: Served["snapshot"] = (replica, name) => {
+    servers[replica]!.server.kill("SIGSTOP");
+    copy(files[replica]!, name);
+    servers[replica]!.server.kill("SIGCONT");
   };
   const client = createClient({ cluster_id: 0n, replica_addresses: addresses });
   try {
-    return await work({ open: (book) => openBooks(client, { book, by: "taxi" }), end });
+    return await work({
+      open: (book) => openBooks(client, { book, by: "taxi" }),
+      defineHalfway: (book, part) => defineHalfway(client, book, part),
+      end,
+      snapshot,
+    });
   } finally {
     client.destroy();
     await Promise.all(files.map((_, replica) => end(replica, "SIGKILL")));
@@ -70,10 +114,18 @@ async function makeSet(files: readonly string[], write: (served: Served) => Prom
   return askCopies(files, await serve(files, write));
 }
 
+const historyNames: Record<string, string> = {};
+
 function askCopies(files: readonly string[], moment: string) {
-  for (const file of files) execFileSync("cp", [file, `${file}.copy`], { cwd });
+  for (const file of files) copy(file, `${file}.copy`);
   const copies = files.map((file) => `${file}.copy`);
-  return serve(copies, ({ open }) => record(questions, open, moment));
+  return serve(copies, async ({ open }) => {
+    const recorded = await record(questions, open, moment);
+    const name = await historyNameAt(ports[0]!);
+    ok(name !== undefined, "the release names its history");
+    historyNames[files[0]!] = name;
+    return recorded;
+  });
 }
 
 /** A cut takes 2^17 rows, and its runs are complete before the next. Long, equal texts add rows that compress well. */
@@ -86,30 +138,48 @@ async function pushIntoRuns(filler: Books): Promise<void> {
 
 const exported = ["accounts", "transfers", "books"];
 
-const killed = await makeSet(["killed.pacioli"], async ({ open }) => {
-  const moment = await questions.fill(open);
+const killed = await makeSet(["killed.pacioli"], async ({ open, defineHalfway }) => {
+  const moment = await questions.fill(open, defineHalfway);
   for (const what of exported) run("export", at, `--what=${what}`, `${what}.jsonl`);
   run("backup", at, "backup");
   await pushIntoRuns(await open("filler"));
   return moment;
 });
 
-const stopped = await makeSet(["stopped.pacioli"], async ({ open, end }) => {
-  const moment = await questions.fill(open);
+const stopped = await makeSet(["stopped.pacioli"], async ({ open, defineHalfway, end }) => {
+  const moment = await questions.fill(open, defineHalfway);
   await end(0, "SIGTERM");
   return moment;
 });
 
 const replicas = [0, 1, 2].map((replica) => `cluster-${replica}.pacioli`);
-const cluster = await makeSet(replicas, async ({ open, end }) => {
-  // A cluster raises its level only while all its members run.
+format(replicas);
+// A cluster raises its level only while all its members run. The files count their starts from then on.
+await serve(replicas, async ({ open }) => {
   await untilLevel(ports, releasedLevel[lastRelease]);
+  await (await open("first")).define(chart);
+});
+const clusterMoment = await serve(replicas, async ({ open, defineHalfway, end, snapshot }) => {
+  await (await open("second")).define(chart);
+  await untilLevel(ports, releasedLevel[lastRelease]);
+  snapshot(1, "snapshot.pacioli");
   await end(2, "SIGKILL");
-  const moment = await questions.fill(open);
+  const moment = await questions.fill(open, defineHalfway);
   await end(0, "SIGKILL");
   await end(1, "SIGTERM");
   return moment;
 });
+const cluster = await askCopies(replicas, clusterMoment);
+
+// The snapshot is from the last start of replica 1, so only its mark gives it away.
+const withSnapshot = ["beside-0.pacioli", "refused.pacioli", "beside-2.pacioli"];
+for (const [replica, name] of withSnapshot.entries())
+  copy(replica === 1 ? "snapshot.pacioli" : replicas[replica]!, name);
+await serve(withSnapshot, ({ end }) => end(1));
+
+const restoredFiles = [0, 1, 2].map((replica) => `restored-${replica}.pacioli`);
+run("restore", ...replicas.map((file) => `--from=${file}`), ...restoredFiles);
+const restored = await askCopies(restoredFiles, clusterMoment);
 
 format(["imported.pacioli"]);
 await serve(["imported.pacioli"], async () =>
@@ -117,9 +187,22 @@ await serve(["imported.pacioli"], async () =>
 );
 const imported = await askCopies(["imported.pacioli"], killed.moment);
 
+// The mistake is further back than a journal reaches, so its undo needs a backup that has followed the whole log.
+format(["mistaken.pacioli"]);
+const undoneMoment = await serve(
+  ["mistaken.pacioli"],
+  async ({ open, defineHalfway }) => {
+    await (await open("first")).define(chart);
+    run("backup", at, "whole");
+    const moment = await questions.fill(open, defineHalfway);
+    run("backup", at, "whole");
+    return moment;
+  },
+  ["--backup-spool=256MiB"],
+);
 writeFileSync(join(cwd, "mistake.jsonl"), `${JSON.stringify(questions.mistake)}\n`);
-run("undo", "--from=backup", "--without=mistake.jsonl", "--accept=all", "undone.pacioli");
-const undone = await askCopies(["undone.pacioli"], killed.moment);
+run("undo", "--from=whole", "--without=mistake.jsonl", "--accept=all", "undone.pacioli");
+const undone = await askCopies(["undone.pacioli"], undoneMoment);
 
 const all: BookSets = {
   killed,
@@ -127,10 +210,14 @@ const all: BookSets = {
   cluster,
   imported: { figures: imported.figures, more: imported.more },
   byTools: { imported, undone },
+  restored,
+  historyNames,
 };
 writeFileSync(join(target, "books.json.gz"), gzipSync(JSON.stringify(all), { level: 9 }));
-const files = ["killed", "stopped", "imported", "undone"].map((name) => `${name}.pacioli`);
-files.push(...replicas, "backup", ...exported.map((what) => `${what}.jsonl`));
+const files = ["killed", "stopped", "imported", "undone", "snapshot", "refused"].map(
+  (name) => `${name}.pacioli`,
+);
+files.push(...replicas, ...restoredFiles, "backup", ...exported.map((what) => `${what}.jsonl`));
 // Holes in place of zeros make the archive quick to unpack.
 for (const file of files.filter((name) => name.endsWith(".pacioli")))
   execFileSync("fallocate", ["--dig-holes", file], { cwd });

@@ -19,6 +19,7 @@ export const releasedLevel = {
   "0514db22": 5,
   "6217dd75": 6,
   "9fd79128": 7,
+  "965224d0": 8,
 } as const;
 
 export type Release = keyof typeof releasedLevel;
@@ -27,7 +28,7 @@ export type Release = keyof typeof releasedLevel;
 export type ReleaseName = Exclude<Release, "c05a9a5">;
 
 /** Upgrade tests, mixed seeds and the soaks start from it. Its level may be today's or a lower one. */
-export const lastRelease = "9fd79128" satisfies ReleaseName;
+export const lastRelease = "965224d0" satisfies ReleaseName;
 
 const folders = new Map<ReleaseName, string>();
 

@@ -7,7 +7,7 @@ import { runRecordedSeed } from "../../support/recorded-seed.ts";
 import { firstInCi, nightlyTest } from "../../support/sweeps.ts";
 
 // In CI, some of the fixed seeds run the last release.
-test.each(firstInCi(1, ["0514db22", "feb387d", "6217dd75", "last-release"]))(
+test.each(firstInCi(1, ["0514db22", "feb387d", "6217dd75", "9fd79128", "last-release"]))(
   "a cluster follows primaries of %s and this release, goes back, and is raised",
   async (release) => {
     expect((await runRecordedSeed(`mixed-with-${release}`)).text).toBe("reached");

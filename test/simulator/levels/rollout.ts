@@ -26,6 +26,7 @@ const oldReleases = {
   feb387d,
   "0514db22": frozenRelease("0514db22"),
   "6217dd75": frozenRelease("6217dd75"),
+  "9fd79128": frozenRelease("9fd79128"),
   [lastRelease]: frozenRelease(lastRelease),
 };
 
@@ -82,6 +83,8 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
   if (old && random.chance(1 / 3)) plan = { ...plan, oldRelease: lastRelease, halfwayOps: 0 };
   if (plan.oldRelease === "0514db22" && random.chance(0.5))
     plan = { ...plan, oldRelease: "6217dd75" };
+  if (plan.oldRelease === "6217dd75" && random.chance(0.5))
+    plan = { ...plan, oldRelease: "9fd79128" };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 

@@ -85,6 +85,7 @@ export const mixedReleases: readonly Goal[] = [
   mixedWith("mixed-with-feb387d", "feb387d", ["books"]),
   mixedWith("mixed-with-0514db22", "0514db22"),
   mixedWith("mixed-with-6217dd75", "6217dd75"),
+  mixedWith("mixed-with-9fd79128", "9fd79128"),
   mixedWith("mixed-with-last-release", lastRelease),
   layoutBesideRelease,
   layoutAlone,
