@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Counted } from "../../src/ledger/books/kernel-memory.ts";
 import { RecordIndex } from "../../src/ledger/books/record-index.ts";
 import { loadAddon } from "../../src/native/addon.ts";
@@ -225,7 +226,7 @@ test.each(firstInCi(1, runs))(
       }
       if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
       if (count % 100 === 0) rig.restart();
-      if (count % 55 === 0 && rig.model.level < 8) rig.raise(rig.model.level + 1);
+      if (count % 55 === 0 && rig.model.level < levelLatest.number) rig.raise(rig.model.level + 1);
     }
     pair.compare();
     expect(pair.byKernel.all).toBeGreaterThan(rig.model.booked.length / 4);
@@ -234,7 +235,7 @@ test.each(firstInCi(1, runs))(
 );
 
 /** Its accounts "0 a" and "0 b" are open. */
-function openPair(level = 8, accounts?: object): Pair {
+function openPair(level = levelLatest.number, accounts?: object): Pair {
   const pair = new Pair(2, level);
   pair.rig.send(change, chartItem(2, accounts));
   pair.post([pair.entry([{ ...one, amount: 0n }])]);
@@ -367,34 +368,43 @@ test("the kernel judges a branch only until an account opens below it, even in t
   pair.compare();
 });
 
-test.each([6, 8])("at level %i, a list's guard counts an account that the list opens", (level) => {
-  const pair = openPair(level);
-  const capped = () => pair.entry([one], guarded([one], "0 a", 0n, 5n));
-  expect(pair.post(listOf(capped(), capped()))).toEqual([["ok", "ok"], 2]);
-  expect(pair.post(listOf(pair.entry(move("a:x", "b", 3n)), capped()))).toEqual([
-    ["other_refused", "expectation_failed"],
-    0,
-  ]);
-  expect(pair.post(listOf(capped(), pair.entry(move("a:x", "b", 3n))))).toEqual([["ok", "ok"], 0]);
-  expect(pair.post([capped()])).toEqual([["expectation_failed"], 0]);
-  pair.compare();
-});
+test.each([6, levelLatest.number])(
+  "at level %i, a list's guard counts an account that the list opens",
+  (level) => {
+    const pair = openPair(level);
+    const capped = () => pair.entry([one], guarded([one], "0 a", 0n, 5n));
+    expect(pair.post(listOf(capped(), capped()))).toEqual([["ok", "ok"], 2]);
+    expect(pair.post(listOf(pair.entry(move("a:x", "b", 3n)), capped()))).toEqual([
+      ["other_refused", "expectation_failed"],
+      0,
+    ]);
+    expect(pair.post(listOf(capped(), pair.entry(move("a:x", "b", 3n))))).toEqual([
+      ["ok", "ok"],
+      0,
+    ]);
+    expect(pair.post([capped()])).toEqual([["expectation_failed"], 0]);
+    pair.compare();
+  },
+);
 
-test.each([6, 8])("at level %i, a guard counts an account that its own entry opens", (level) => {
-  const pair = openPair(level);
-  const opening = (currency: number, name: string, max: bigint) => {
-    const lines: Line[] = [
-      one,
-      { debit: `${currency} ${name}`, credit: `${currency} c${max}`, amount: 9n },
-    ];
-    return pair.entry(lines, guarded(lines, "0 a", 0n, max));
-  };
-  // Neither of these is below the name.
-  expect(pair.post([opening(0, "ab", 1n), opening(1, "a:y", 2n)])).toEqual([["ok", "ok"], 2]);
-  expect(pair.post([opening(0, "a:x:y", 11n)])).toEqual([["expectation_failed"], 0]);
-  expect(pair.post([opening(0, "a:x:y", 12n)])).toEqual([["ok"], 0]);
-  pair.compare();
-});
+test.each([6, levelLatest.number])(
+  "at level %i, a guard counts an account that its own entry opens",
+  (level) => {
+    const pair = openPair(level);
+    const opening = (currency: number, name: string, max: bigint) => {
+      const lines: Line[] = [
+        one,
+        { debit: `${currency} ${name}`, credit: `${currency} c${max}`, amount: 9n },
+      ];
+      return pair.entry(lines, guarded(lines, "0 a", 0n, max));
+    };
+    // Neither of these is below the name.
+    expect(pair.post([opening(0, "ab", 1n), opening(1, "a:y", 2n)])).toEqual([["ok", "ok"], 2]);
+    expect(pair.post([opening(0, "a:x:y", 11n)])).toEqual([["expectation_failed"], 0]);
+    expect(pair.post([opening(0, "a:x:y", 12n)])).toEqual([["ok"], 0]);
+    pair.compare();
+  },
+);
 
 test("guards on branches end a request when its work is spent, and need level 6", () => {
   const pair = openPair(5);
@@ -560,7 +570,10 @@ test("the kernel leaves a sum to its twin before that outgrows 128 bits", () => 
 });
 
 test("the kernel books a list whole, and leaves no trace of one whose last entry it cannot take", () => {
-  const pair = openPair(8, { a: { type: "asset", max: "5" }, "*": { type: "asset" } });
+  const pair = openPair(levelLatest.number, {
+    a: { type: "asset", max: "5" },
+    "*": { type: "asset" },
+  });
   const [hold] = pair.holds(1);
   const list = (last: Item, name: string) =>
     listOf(pair.entry([one]), pair.entry(move(name, "b")), pair.entry([], hold), last);
@@ -582,7 +595,10 @@ test("the kernel books a list whole, and leaves no trace of one whose last entry
 });
 
 test("a list that the kernel takes back leaves no deadline, and one that is spent or torn books nothing", () => {
-  const pair = openPair(8, { a: { type: "asset", max: "50" }, "*": { type: "asset" } });
+  const pair = openPair(levelLatest.number, {
+    a: { type: "asset", max: "50" },
+    "*": { type: "asset" },
+  });
   const alone = () => pair.entry([one]);
   const expiring = pair.entry([one], { hold: true, seconds: 5 });
   expect(pair.post([alone(), ...listOf(expiring, pair.entry(move("a", "b", 99n)))])).toEqual([
@@ -651,7 +667,7 @@ test("a list gets a call of its own if it fits no other, and goes to the twin if
 });
 
 test("the kernel opens a name once, and only if that has a rule and no settings", () => {
-  const pair = openPair(8, {
+  const pair = openPair(levelLatest.number, {
     a: { type: "asset" },
     b: { type: "asset" },
     "n:*": { type: "liability", min: "0" },
@@ -681,7 +697,7 @@ test("the kernel opens a name once, and only if that has a rule and no settings"
 test("the twin opens the accounts of a request's further rules", () => {
   const names = times(70, (index) => `r${index}`);
   const rules = ["a", "b", ...names].map((name) => [name, { type: "asset" }]);
-  const pair = openPair(8, Object.fromEntries(rules));
+  const pair = openPair(levelLatest.number, Object.fromEntries(rules));
   expect(pair.post(names.map((name) => pair.entry(move(name, "b"))))[1]).toBe(64);
   pair.compare();
 });

@@ -3,6 +3,7 @@
  * with large caches and no restarts can execute the same ops, and must write the same replies and checkpoints.
  */
 import { expect } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { defaultReadBudgets, type ReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import { CrashHarness } from "../ledger/crash-harness.ts";
@@ -61,7 +62,7 @@ export class Rig {
       itemsMax = 8,
       twin = false,
       shrunken = false,
-      level = 8,
+      level = levelLatest.number,
       cacheBytes = 0,
     } = {},
   ) {

@@ -1,5 +1,6 @@
 /** The check of ids and balances passes every correct ledger, and names each planted fault. Runs and chunks are tiny. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { RecordIndex } from "../../src/ledger/books/record-index.ts";
 import { recordConstants } from "../../src/ledger/record-constants.ts";
@@ -88,7 +89,7 @@ describe("a correct ledger passes", () => {
   test("amid random requests to books, at level 4 and after a raise", () => {
     const rig = new Rig(3, { cutRows: 60, level: 4 });
     for (let step = 1; step <= 120; step += 1) {
-      if (step === 50) rig.raise(8);
+      if (step === 50) rig.raise(levelLatest.number);
       const { operation, body } = rig.workload.next();
       rig.submit(operation, body);
       rig.sleep(second);

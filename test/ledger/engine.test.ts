@@ -3,6 +3,7 @@
  * rows make many: most of what is looked up and queried lies in blocks on disk. `long-model.test.ts` takes every path.
  */
 import { expect, test } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { times } from "../books/items.ts";
 import { makeAccount, makeQueryFilter, makeTransfer } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
@@ -40,36 +41,45 @@ test("blocks that hold several keys", () => {
   expect(totals.addedAgain).toBeGreaterThan(10);
 });
 
-test.each([1, 8])("a start at level %i misses no row at the ends of its chunks", (level) => {
-  const harness = new StoreHarness(new EngineStore(1, { barOps: 2, cutRows: 40 }));
-  harness.rebuildLimits = { chunkRows: 3, accountsAtOnce: 4, statusesAtOnce: 7 };
-  const client = new MachineClient(harness);
-  const ids = times(70, (at) => BigInt(at + 1));
-  const accounts = ids.slice(0, 40).map((id) => makeAccount(id));
-  const hold = { flags: TransferFlag.pending, timeout: 60 };
-  const holds = ids.map((id) => makeTransfer(id, 1n + (id % 39n), 40n, 1n, hold));
-  client.createAccounts(accounts);
-  // The last page of a table stays in memory, so the holds cross into a second page of statuses.
-  for (let batch = 1; batch <= 5; batch += 1)
-    client.createTransfers(times(816, (at) => makeTransfer(BigInt(1000 * batch + at), 1n, 2n, 1n)));
-  // The gaps between them have every length, so some chunks have no hold.
-  for (const transfer of holds) {
-    const gap = times(Number(transfer.id % 17n), (at) => 10_000n + 20n * transfer.id + BigInt(at));
-    client.createTransfers([...gap.map((id) => makeTransfer(id, 1n, 2n, 1n)), transfer]);
-  }
-  // After the raise, the queue has the old holds only.
-  if (level > 1) harness.raise(level);
-  harness.restart();
-  const { indexes, pendingStatus } = harness.store;
-  expect(indexes.covered.transfers).toBeGreaterThan(4100);
-  expect(pendingStatus.count - indexes.covered.transfers).toBeGreaterThan(6);
-  expect([pendingStatus.complete, harness.store.accounts.complete]).toEqual([false, false]);
-  const statuses = (results: { status: number }[]) => new Set(results.map(({ status }) => status));
-  expect(statuses(client.createAccounts(accounts))).toEqual(new Set([AccountStatus.exists]));
-  expect(statuses(client.createTransfers(holds))).toEqual(new Set([TransferStatus.exists]));
-  harness.sleep(61_000_000_000n);
-  expect(harness.store.expiries.count).toBe(holds.length);
-});
+test.each([1, levelLatest.number])(
+  "a start at level %i misses no row at the ends of its chunks",
+  (level) => {
+    const harness = new StoreHarness(new EngineStore(1, { barOps: 2, cutRows: 40 }));
+    harness.rebuildLimits = { chunkRows: 3, accountsAtOnce: 4, statusesAtOnce: 7 };
+    const client = new MachineClient(harness);
+    const ids = times(70, (at) => BigInt(at + 1));
+    const accounts = ids.slice(0, 40).map((id) => makeAccount(id));
+    const hold = { flags: TransferFlag.pending, timeout: 60 };
+    const holds = ids.map((id) => makeTransfer(id, 1n + (id % 39n), 40n, 1n, hold));
+    client.createAccounts(accounts);
+    // The last page of a table stays in memory, so the holds cross into a second page of statuses.
+    for (let batch = 1; batch <= 5; batch += 1)
+      client.createTransfers(
+        times(816, (at) => makeTransfer(BigInt(1000 * batch + at), 1n, 2n, 1n)),
+      );
+    // The gaps between them have every length, so some chunks have no hold.
+    for (const transfer of holds) {
+      const gap = times(
+        Number(transfer.id % 17n),
+        (at) => 10_000n + 20n * transfer.id + BigInt(at),
+      );
+      client.createTransfers([...gap.map((id) => makeTransfer(id, 1n, 2n, 1n)), transfer]);
+    }
+    // After the raise, the queue has the old holds only.
+    if (level > 1) harness.raise(level);
+    harness.restart();
+    const { indexes, pendingStatus } = harness.store;
+    expect(indexes.covered.transfers).toBeGreaterThan(4100);
+    expect(pendingStatus.count - indexes.covered.transfers).toBeGreaterThan(6);
+    expect([pendingStatus.complete, harness.store.accounts.complete]).toEqual([false, false]);
+    const statuses = (results: { status: number }[]) =>
+      new Set(results.map(({ status }) => status));
+    expect(statuses(client.createAccounts(accounts))).toEqual(new Set([AccountStatus.exists]));
+    expect(statuses(client.createTransfers(holds))).toEqual(new Set([TransferStatus.exists]));
+    harness.sleep(61_000_000_000n);
+    expect(harness.store.expiries.count).toBe(holds.length);
+  },
+);
 
 test("a query finds the few rows that two long lists of masks share, in both directions", () => {
   const client = new MachineClient(

@@ -210,7 +210,7 @@ export class ReferenceBooks {
   /** How often each thing has happened, so that tests can tell what a workload reaches. */
   readonly seen = new Map<string, number>();
   /** The format level. Set it when the ledger's is raised, or is not the latest. */
-  level = 8;
+  level = 9;
   /** The expiry step of this op has left an overdue hold. */
   skipsEntries = false;
   /** The time of the newest record. */

@@ -8,7 +8,7 @@
  * `judge.ts` checks safety. This file checks that the cluster serves again, and has every op in the end.
  */
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
-import { levelLatest } from "../../../src/core/format-level.ts";
+import { levelOfSides } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { fail, second } from "../backup/loop.ts";
 import { FinalState } from "../checkers/final-state.ts";
@@ -64,7 +64,7 @@ export class Operator {
     const { site } = this;
     site.judge.counts.add("seeds");
     if (this.random.chance(0.2)) {
-      site.levelMax = levelLatest.number - 1;
+      site.levelMax = levelOfSides.number;
       site.judge.counts.add("seeds below level 8");
     }
     await createCluster(site);
