@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { issueAuthority, issueLeaf } from "../../src/cli/certificates/issue.ts";
 import { connect } from "../../src/edges/feeds/postgres/connect.ts";
 import { parseUrl } from "../../src/edges/feeds/postgres/url.ts";
+import { SinkAddresses } from "../../src/edges/feeds/sink-addresses.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { command, fails, freshLedger, succeeds } from "./harness.ts";
@@ -178,8 +179,15 @@ afterAll(async () => {
 });
 
 async function askAsFeed(url: string, environment: NodeJS.ProcessEnv): Promise<string> {
-  const around = { environment, readText: (_: string, path: string) => readFileSync(path, "utf8") };
-  const client = await connect(parseUrl(url, environment), around, new AbortController().signal);
+  const readText = (_: string, path: string) => readFileSync(path, "utf8");
+  const around = { environment, readText, ban: "add --insecure" };
+  const dial = new SinkAddresses().forSession();
+  const client = await connect(
+    parseUrl(url, environment),
+    around,
+    new AbortController().signal,
+    dial,
+  );
   return (await client.query(question).finally(() => client.end())).rows[0].answer;
 }
 
@@ -268,6 +276,7 @@ describe("with a stand-in server", () => {
     ["channel_binding=require", "method 'md5'", login(5, "salt")],
     ["channel_binding=require", "method 'none'", ready],
     ["sslmode=disable", "Kerberos", login(7)],
+    ["sslmode=disable", "a second login", login(10, "SCRAM-SHA-256\0\0") + login(3)],
     ["require_auth=scram-sha-256", "method 'password'", login(3) + login(0) + ready],
     [
       "require_auth=scram-sha-256",

@@ -171,12 +171,20 @@ export class Rabbit {
     const files = writeCredentials(folder, "broker", { ca: authority.ca, ...issued });
     const vhosts = [
       { name: "/" },
+      { name: "tidy" },
       { name: "quorum", default_queue_type: "quorum", metadata: { default_queue_type: "quorum" } },
     ];
     const rights = { user: "feed", configure: ".*", write: ".*", read: ".*" };
     const permissions = vhosts.map(({ name }) => ({ vhost: name, ...rights }));
     const users = [{ name: "feed", password, tags: "" }];
-    writeFileSync(join(folder, "definitions.json"), JSON.stringify({ vhosts, users, permissions }));
+    const definition = { "message-ttl": 500 };
+    const policies = [
+      { vhost: "tidy", name: "tidy", pattern: ".*", "apply-to": "queues", definition },
+    ];
+    writeFileSync(
+      join(folder, "definitions.json"),
+      JSON.stringify({ vhosts, users, permissions, policies }),
+    );
     const settings = [
       `listeners.tcp.1 = 127.0.0.1:${port}`,
       `listeners.ssl.1 = 127.0.0.1:${tlsPort}`,

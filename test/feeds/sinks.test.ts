@@ -1,6 +1,7 @@
 /** The feeds against real PostgreSQL and RabbitMQ. They share one file, because these servers are slow to start. */
+import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "amqplib";
@@ -13,6 +14,7 @@ import {
   type ExtendedClient,
   TransferFlags,
 } from "../../src/client/index.ts";
+import { saslPrepared } from "../../src/edges/feeds/postgres/saslprep.ts";
 import { SecurityFolder } from "../access/secured.ts";
 import { ask } from "../monitoring/scrape.ts";
 import { releasedMain } from "../releases/released.ts";
@@ -377,6 +379,110 @@ describe("PostgreSQL", () => {
       "cannot hold every text",
     );
   });
+
+  /** What PostgreSQL stores of a password. */
+  function verifierOf(text: string, salt: string, iterations: number): string {
+    const salted = pbkdf2Sync(text, Buffer.from(salt, "base64"), iterations, 32, "sha256");
+    const key = (name: string) => createHmac("sha256", salted).update(`${name} Key`).digest();
+    const stored = createHash("sha256").update(key("Client")).digest("base64");
+    return `SCRAM-SHA-256$${iterations}:${salt}$${stored}:${key("Server").toString("base64")}`;
+  }
+
+  test("the feed prepares a password for SCRAM as the server does", async () => {
+    const sql = await database("public");
+    await sql("create role prepared");
+    // Each has a character that normalization would change.
+    const passwords = [
+      ...["x²", "e\u0301", "a\u00a0b\u200b", "a\u00adb", "\u00ad", "❤\ufe0f", "א²ב", "ℵa"],
+      ...["😀²", "☕\ufe0f", "🈚", "ᵃ", "a\u0340", "²\t", "²\ue000", "א²", "אa²ב", "²\u200e"],
+    ];
+    for (const text of passwords) {
+      await sql(`alter role prepared password '${text}'`);
+      const [row] = await sql("select rolpassword from pg_authid where rolname = 'prepared'");
+      const [, iterations, salt] = row![0].split(/[$:]/);
+      expect(verifierOf(saslPrepared(text), salt, Number(iterations)), text).toBe(row![0]);
+    }
+  });
+
+  test("it logs in with an emoji in the password, and with many iterations", async () => {
+    const { at } = await freshLedger();
+    const sql = await database("public");
+    await sql("create role hardened superuser login");
+    const to = postgres.url().replace(`feed:${password}`, "hardened");
+    const feed = (PGPASSWORD: string) =>
+      command(["feed", at, `--to=${to}`, "--schema=hardened", "--once"], { env: { PGPASSWORD } });
+    await sql("alter role hardened password '😀²'");
+    await succeeds(feed("😀²"));
+    const verifier = verifierOf("x2", "c2FsdHNhbHQ=", 600_000);
+    // With `alter role`, the server would compute all iterations, to see whether the password is empty.
+    const store = (text: string) =>
+      sql(`update pg_authid set rolpassword = '${text}' where rolname = 'hardened'`);
+    await store(verifier);
+    await succeeds(feed("x²"));
+    await store(verifier.replace("$600000:", "$10000001:"));
+    await fails(feed("x²"), "lower scram_iterations");
+  });
+
+  test("a password file leaves only JSON in the log, also if others may read it", async () => {
+    const { at } = await freshLedger();
+    const env = { PGPASSFILE: newPath() };
+    const text = `*:*:other:feed:wrong\n127.0.0.1:${postgres.port}:postgres:feed:${password}\n`;
+    writeFileSync(env.PGPASSFILE, text, { mode: 0o600 });
+    const to = postgres.url().replace(`:${password}`, "");
+    const args = ["feed", at, `--to=${to}`, "--schema=pgpass", "--once", "--log=json"];
+    const feed = command(args, { env });
+    await succeeds(feed);
+    expect(feed.stderr).toMatch(/^(\{.*\}\n)+$/);
+    chmodSync(env.PGPASSFILE, 0o644);
+    expect(await fails(command(args, { env }), "it needs a password")).toMatch(/^.*0600.*\n$/);
+  });
+
+  test("the server gets the time limits of the URL, and otherwise the feed's own", async () => {
+    const { client, at } = await freshLedger();
+    const feed = (query: string) =>
+      succeeds(
+        command(["feed", at, `--to=${postgres.url()}?${query}`, "--schema=limits", "--once"]),
+      );
+    await feed("");
+    const sql = await database("limits");
+    await sql(`alter table transfers add limits text default
+      current_setting('statement_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout')`);
+    const cases = Object.entries({
+      "": "30s 30s",
+      "statement_timeout=25000&idle_in_transaction_session_timeout=0": "25s 0",
+      "options=-c%20statement_timeout%3D2min": "2min 30s",
+      "options=--idle-in-transaction-session-timeout%3D40s": "30s 40s",
+    });
+    for (const [index, [query, limits]] of cases.entries()) {
+      await pay(client, { id: BigInt(index + 1) });
+      await feed(query);
+      expect(await sql(`select limits from transfers where id = ${index + 1}`)).toEqual([[limits]]);
+    }
+  });
+
+  // A stand-in answers with the code and the texts of PgBouncer 1.18.
+  test.each([
+    ["password authentication failed", "cannot use"],
+    ["SASL authentication failed", "cannot use"],
+    ["no such database: reports", "cannot use"],
+    ["no more connections allowed (max_client_conn)", "retrying"],
+  ])("after PgBouncer's '%s', the feed says '%s'", async (text, words) => {
+    const fields = `SFATAL\0C08P01\0M${text}\0\0`;
+    const pooler = createServer((socket) => {
+      socket.on("error", () => {});
+      socket.once("data", () =>
+        socket.end(`E\0\0\0${String.fromCharCode(4 + fields.length)}${fields}`),
+      );
+    });
+    await once(pooler.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void pooler.close());
+    const to = `${postgres.url((pooler.address() as AddressInfo).port)}?sslmode=disable`;
+    const feed = command(["feed", `--addresses=${(await freePorts(1))[0]}`, `--to=${to}`]);
+    await feed.says(text);
+    expect(feed.stderr).toContain(words);
+    if (words === "retrying") expect(await feed.stop()).toBe(0);
+    else expect(await feed.ended).toBe(1);
+  });
 });
 
 async function brokerChannel(vhost?: string) {
@@ -388,6 +494,7 @@ async function brokerChannel(vhost?: string) {
 async function freshQueue(name: string) {
   const channel = await brokerChannel();
   await channel.deleteQueue(progressQueue);
+  await channel.deleteExchange(progressQueue);
   await channel.assertQueue(name, { durable: true });
   return channel;
 }
@@ -493,7 +600,9 @@ describe("amqp", () => {
         credit_account_code: 2,
       },
     });
-    await fails(command(args), "another job publishes");
+    expect(await fails(command(args), "another job publishes")).toMatch(
+      /has ended;.*wait about 30 s/,
+    );
     expect(await first.stop()).toBe(0);
 
     await pay(
@@ -530,6 +639,54 @@ describe("amqp", () => {
     expect(published()).toEqual(transfers.map(({ id }) => Number(id)));
   });
 
+  test("it stops if a policy has removed its progress, until the operator says where to continue", async () => {
+    const { client, at } = await freshLedger();
+    await pay(client, ...ids(1, 3));
+    const channel = await brokerChannel("tidy");
+    await channel.assertQueue("events");
+    const args = amqpArgs(at, "events").map((arg) => arg.replace("--vhost=/", "--vhost=tidy"));
+    async function publish(...more: string[]): Promise<string> {
+      const job = command([...args, ...more]);
+      await job.says("delivering to");
+      expect(await job.stop()).toBe(0);
+      return job.stderr;
+    }
+    expect(await publish()).toMatch(/no progress.*delivered: 3\n/s);
+    const hasExpired = async () => (await channel.checkQueue(progressQueue)).messageCount === 0;
+    await until(hasExpired, () => "the progress to expire");
+    await fails(command(args), "is gone; exempt that queue");
+    // The policy `expires` does this.
+    await channel.deleteQueue(progressQueue);
+    await fails(command(args), "is gone; exempt that queue");
+    const [second] = await client.lookupTransfers([2n]);
+    expect(await publish(`--timestamp-last=${second!.timestamp}`)).toContain("delivered: 1\n");
+  });
+
+  test("an idle job renews its progress", async () => {
+    const { client, at } = await freshLedger();
+    await pay(client, ...ids(1, 3));
+    const channel = await freshQueue("renewed");
+    const first = command([...amqpArgs(at, "renewed"), "--amqp-timeout-seconds=6"]);
+    await first.says("delivering to");
+    await channel.deleteQueue(progressQueue);
+    const model = await rabbit.connect();
+    onTestFinished(() => model.close());
+    await first.until(async () =>
+      (await model.createChannel())
+        .on("error", () => {})
+        .checkQueue(progressQueue)
+        .then(
+          ({ messageCount }) => messageCount === 1,
+          () => false,
+        ),
+    );
+    expect(await first.stop()).toBe(0);
+    const second = command(amqpArgs(at, "renewed"));
+    await second.says("delivering to");
+    expect(await second.stop()).toBe(0);
+    expect((await channel.checkQueue("renewed")).messageCount).toBe(3);
+  });
+
   nightlyTest(
     "it runs where queues are quorum by default, also after release 0.2.0 has tried",
     async () => {
@@ -553,6 +710,7 @@ describe("amqp", () => {
       const released = [releasedMain("29dae8f3"), ...args, `--password=${password}`];
       async function leaveQuorumQueue(): Promise<void> {
         await channel.deleteQueue(progressQueue);
+        await channel.deleteExchange(progressQueue);
         await fails(new Child(process.execPath, released, {}), "quorum queues");
       }
       expect(await publish(1)).toEqual([1]);

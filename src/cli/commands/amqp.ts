@@ -4,7 +4,7 @@ import type { Credentials } from "../../wire/credentials.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { readCredentials, readSmallText } from "../credential-files.ts";
-import { jobOptions, secretFileSizeMax } from "../feed/job-options.ts";
+import { banOf, jobOptions, secretFileSizeMax } from "../feed/job-options.ts";
 import { flag, integer, type OptionValues, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 
@@ -15,7 +15,7 @@ const seconds = { min: 1, max: 2_000_000, initial: 30 };
 
 const brokerTlsOptions = {
   "amqp-tls": flag(
-    "Connect to the broker with TLS, and verify it; the next three options imply this",
+    "Connect to the broker with TLS, and verify it; needed beyond loopback, and implied by the next three",
   ),
   "amqp-tls-ca": text({
     help: "The authority of the broker's certificate",
@@ -91,28 +91,30 @@ export const amqpCommand = defineCommand({
     const tls = tlsOf(values);
     const broker = brokerOf(values.host, tls !== undefined);
     const password = passwordOf(values.password, values["password-file"]);
-    // This replaces the arguments in the process list.
-    if (values.password !== undefined) process.title = "pacioli amqp";
 
     const { runJob } = await import("../feed/run-job.ts");
     const { changeSource } = await import("../../edges/feeds/amqp/changes.ts");
     const { amqpSink } = await import("../../edges/feeds/amqp/sink.ts");
     const level = values.verbose ? "debug" : values["log-level"];
     const ledgerMs = 1000 * values["tigerbeetle-timeout-seconds"];
-    await runJob({ ...values, "log-level": level }, terminal, ledgerMs, (link) => ({
+    await runJob({ ...values, "log-level": level }, terminal, ledgerMs, (link, log) => ({
       source: changeSource(link, values["event-count-max"], values["requests-per-second-limit"]),
-      sink: amqpSink({
-        broker,
-        tls,
-        vhost,
-        user,
-        password,
-        exchange,
-        routingKey,
-        cluster,
-        timestampLast,
-        timeoutSeconds: values["amqp-timeout-seconds"],
-      }),
+      sink: amqpSink(
+        {
+          broker,
+          tls,
+          ban: banOf(values),
+          vhost,
+          user,
+          password,
+          exchange,
+          routingKey,
+          cluster,
+          timestampLast,
+          timeoutSeconds: values["amqp-timeout-seconds"],
+        },
+        log,
+      ),
       timeoutMs: 1000 * values["amqp-timeout-seconds"],
       idleMs: values["idle-interval-ms"],
       failuresMax: 1,

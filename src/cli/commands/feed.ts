@@ -73,6 +73,7 @@ export const feedCommand = defineCommand({
   description:
     "Follows accounts, transfers, expiries and the records of books, in order. PostgreSQL gets each event exactly " +
     "once, and a webhook at least once. It retries until it is stopped, and never skips an event by itself.\n\n" +
+    "Beyond loopback, a webhook needs https, and PostgreSQL's sslmode is verify-full by default. " +
     "Keep passwords out of the command line: use PGPASSWORD or PACIOLI_FEED_TO.",
   options,
   positionals: [],

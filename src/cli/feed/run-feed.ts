@@ -3,6 +3,7 @@ import { balancesPageEvents, readWithBalances } from "../../books/event-balances
 import { CursorFile } from "../../edges/feeds/cursor-file.ts";
 import { eventIdPattern, parseTypes } from "../../edges/feeds/event-types.ts";
 import { type EventSink, eventSource } from "../../edges/feeds/events.ts";
+import type { ClearTextBan } from "../../edges/feeds/route.ts";
 import { stdoutSink } from "../../edges/feeds/stdout.ts";
 import {
   pageLimitOf,
@@ -16,7 +17,7 @@ import { CommandError } from "../command-error.ts";
 import type { FeedValues } from "../commands/feed.ts";
 import { readSmallText } from "../credential-files.ts";
 import { userPath } from "../paths.ts";
-import { secretFileSizeMax } from "./job-options.ts";
+import { banOf, secretFileSizeMax } from "./job-options.ts";
 import { runJob } from "./run-job.ts";
 
 const idleMs = 100;
@@ -51,14 +52,13 @@ export async function runFeed(values: FeedValues, terminal: Terminal): Promise<v
       "a webhook needs --cursor-file=FILE, so that a restart continues where it stopped.",
     );
   const wants = values.types === undefined ? undefined : parseTypes(values.types, book);
-  const webhook = kind === "webhooks" ? webhookOf(to, values) : undefined;
-  // This replaces the arguments in the process list.
-  if (/\/\/.*:.*@|\?/.test(values.to ?? "")) process.title = "pacioli feed";
-
   const timeoutMs = 1000 * values["timeout-seconds"];
+  const webhook = kind === "webhooks" ? webhookOf(to, values, timeoutMs) : undefined;
+
   const file = path === undefined ? undefined : new CursorFile(userPath(path), book);
   try {
-    const database = kind === "PostgreSQL" ? await databaseOf(to, schema, timeoutMs) : undefined;
+    const database =
+      kind === "PostgreSQL" ? await databaseOf(to, schema, timeoutMs, banOf(values)) : undefined;
     const pageLimit = webhook && pageLimitOf(webhook.batch);
     const limit = balances
       ? Math.min(balancesPageEvents, pageLimit ?? Number.POSITIVE_INFINITY)
@@ -96,14 +96,19 @@ function kindOf(to: string): keyof typeof foreign {
   );
 }
 
-async function databaseOf(to: string, schema: string, timeoutMs: number): Promise<EventSink> {
+async function databaseOf(
+  to: string,
+  schema: string,
+  timeoutMs: number,
+  ban: ClearTextBan,
+): Promise<EventSink> {
   const { postgresSink } = await import("../../edges/feeds/postgres/sink.ts");
   const readText = (subject: string, path: string) =>
     readSmallText(subject, userPath(path), pemFileSizeMax);
-  return postgresSink(to, { environment: process.env, readText }, schema, timeoutMs);
+  return postgresSink(to, { environment: process.env, readText, ban }, schema, timeoutMs);
 }
 
-function webhookOf(to: string, values: FeedValues): WebhookOptions {
+function webhookOf(to: string, values: FeedValues, timeoutMs: number): WebhookOptions {
   const { "batch-events": events, "batch-bytes": bytes, skip } = values;
   if (events === undefined && bytes !== undefined)
     throw new CommandError("--batch-bytes limits batches; turn them on with --batch-events=N.");
@@ -117,6 +122,8 @@ function webhookOf(to: string, values: FeedValues): WebhookOptions {
     keys: keysOf(values["secret-file"]),
     batch: events === undefined ? undefined : { events, bytes: bytes ?? batchBytesDefault },
     skip: new Set(skip),
+    ban: banOf(values),
+    timeoutMs,
   };
 }
 

@@ -18,8 +18,10 @@ import type { CursorStore } from "./cursor-file.ts";
 import { eventJson } from "./event-json.ts";
 import { eventText } from "./event-types.ts";
 import { type EventSink, only } from "./events.ts";
+import type { ClearTextBan } from "./route.ts";
 import { Setback } from "./runner.ts";
 import { SinkAddresses } from "./sink-addresses.ts";
+import { agentFor, proxyFor, withoutProxyLogin } from "./webhook-agent.ts";
 
 export interface BatchLimits {
   readonly events: number;
@@ -34,6 +36,8 @@ export interface WebhookOptions {
   readonly batch: BatchLimits | undefined;
   /** The ids of events that the operator has given up. */
   readonly skip: ReadonlySet<string>;
+  readonly ban: ClearTextBan;
+  readonly timeoutMs: number;
 }
 
 interface Message {
@@ -77,11 +81,12 @@ export function pageLimitOf(batch: BatchLimits | undefined): number {
 }
 
 export function webhookSink(
-  { url, keys, batch, skip }: WebhookOptions,
+  { url, keys, batch, skip, ban, timeoutMs }: WebhookOptions,
   store: CursorStore,
   log: Log,
 ): EventSink {
-  const { Agent, request } = url.protocol === "https:" ? https : http;
+  const { request } = url.protocol === "https:" ? https : http;
+  const proxy = proxyFor(url);
   const addresses = new SinkAddresses();
   let batchEvents = batch?.events ?? 1;
   let unaccepted: Message | undefined;
@@ -112,7 +117,7 @@ export function webhookSink(
         });
         answer.on("close", () => resolve(answer));
       });
-      sent.on("error", reject).end(body);
+      sent.on("error", (error) => reject(withoutProxyLogin(error, proxy))).end(body);
     });
   }
 
@@ -126,8 +131,7 @@ export function webhookSink(
     },
     async open(signal) {
       store.save();
-      // The timeout drops an idle connection before most receivers do.
-      const agent = new Agent({ ...addresses.forSession(), keepAlive: true, timeout: 4000 });
+      const agent = await agentFor({ url, proxy, ban, timeoutMs }, addresses.forSession());
       signal.addEventListener("abort", () => agent.destroy());
       return {
         get cursor() {

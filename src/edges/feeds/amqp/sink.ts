@@ -1,13 +1,19 @@
 /**
  * Publishes to an AMQP 0-9-1 broker with the queues of TigerBeetle's job: an exclusive one as a lock, and a durable one
  * for the progress. Progress is published only after the broker has confirmed a whole batch and returned none of it.
+ *
+ * A broker's policy can remove an old message or an unused queue, and a client cannot exempt its own. So a running job
+ * renews both queues and the progress. An exchange with the progress queue's name, which no policy removes, records
+ * that there has been progress. If only that is left, the job stops instead of publishing the whole past again.
  */
 import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
-import { type ChannelModel, type ConfirmChannel, connect } from "amqplib";
+import { type ChannelModel, type ConfirmChannel, connect, type Options } from "amqplib";
+import type { Log } from "../../../core/log.ts";
 import { UserError } from "../../../core/user-error.ts";
 import { formatAddress, type SocketAddress } from "../../../wire/addresses.ts";
 import type { Credentials } from "../../../wire/credentials.ts";
+import { type ClearTextBan, dialLocally } from "../route.ts";
 import type { Session, Sink } from "../runner.ts";
 import { SinkAddresses } from "../sink-addresses.ts";
 import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
@@ -18,6 +24,7 @@ export interface AmqpOptions {
   readonly broker: SocketAddress;
   /** Undefined: no TLS. */
   readonly tls: Credentials | undefined;
+  readonly ban: ClearTextBan;
   readonly vhost: string;
   readonly user: string;
   readonly password: string;
@@ -38,6 +45,7 @@ interface OpenChannel extends ConfirmChannel {
 
 /** The field has 16 bits. */
 const heartbeatSecondsMax = 65_535;
+const notFound = 404;
 const resourceLocked = 405;
 const preconditionFailed = 406;
 /** Messages per write, so that the broker works while the rest is encoded. */
@@ -51,10 +59,17 @@ const queueArguments = (length: number) => ({
   "x-single-active-consumer": true,
 });
 
-export function amqpSink(options: AmqpOptions): Sink<Progress, ChangeBatch> {
+const lockOptions = {
+  durable: false,
+  exclusive: true,
+  autoDelete: true,
+  arguments: queueArguments(0),
+};
+
+export function amqpSink(options: AmqpOptions, log: Log): Sink<Progress, ChangeBatch> {
   return {
     name: `the broker at ${formatAddress(options.broker.host, options.broker.port)}`,
-    open: (signal) => new AmqpSession(options).start(signal),
+    open: (signal) => new AmqpSession(options, log).start(signal),
   };
 }
 
@@ -62,21 +77,35 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
   cursor: Progress | undefined;
   private channel!: OpenChannel;
   private socket!: Socket;
+  private readonly lockQueue: string;
   private readonly progressQueue: string;
+  private progressOptions!: Options.AssertQueue;
+  /** What the broker has. Until the first event it has nothing, although `cursor` is set. */
+  private stored: Progress | undefined;
+  private renewedAtMs = performance.now();
   private unconfirmed = 0;
   private failure: Error | undefined;
   private wake = (): void => {};
 
-  constructor(private readonly options: AmqpOptions) {
+  constructor(
+    private readonly options: AmqpOptions,
+    private readonly log: Log,
+  ) {
+    this.lockQueue = `tigerbeetle.internal.locker.${options.cluster}`;
     this.progressQueue = `tigerbeetle.internal.progress.${options.cluster}`;
   }
 
   async start(signal: AbortSignal): Promise<this> {
-    const { broker, tls, vhost, user, password, exchange, cluster, timestampLast } = this.options;
+    const { broker, tls, ban, vhost, user, password, exchange, cluster, timestampLast } =
+      this.options;
+    // A failure ends the process, so only chance keeps the next one from the same bad address.
+    const dial = new SinkAddresses(randomInt).forSession();
+    const refusal = `the broker at ${broker.host} would get the password in the clear beyond loopback; add --amqp-tls, or ${ban}.`;
     const socketOptions = {
       ...tls,
-      // A failure ends the process, so only chance keeps the next one from the same bad address.
-      ...new SinkAddresses(randomInt).forSession(),
+      ...(tls === undefined && ban !== undefined
+        ? await dialLocally(broker.host, dial, refusal)
+        : dial),
       signal,
       noDelay: true,
       clientProperties: { connection_name: "pacioli amqp" },
@@ -113,37 +142,52 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
     channel.on("error", this.fail);
     channel.on("return", () => this.fail(new Error("no queue is bound to receive a message")));
     if (exchange !== "") await channel.checkExchange(exchange);
-    const lock = {
-      durable: false,
-      exclusive: true,
-      autoDelete: true,
-      arguments: queueArguments(0),
-    };
-    await channel
-      .assertQueue(`tigerbeetle.internal.locker.${cluster}`, lock)
-      .catch((error: { code?: number }) => {
-        if (error.code !== resourceLocked) throw error;
-        throw new UserError(
-          `another job publishes cluster ${cluster} to this virtual host; stop it first.`,
-        );
-      });
+    await channel.assertQueue(this.lockQueue, lockOptions).catch((error: { code?: number }) => {
+      if (error.code !== resourceLocked) throw error;
+      // A broker does not read a connection that it blocks, so it sees the end only when heartbeats fail.
+      throw new UserError(
+        `another job publishes cluster ${cluster} to this virtual host, or the broker still holds the lock of one that has ended; ` +
+          `stop the other job, or wait about ${this.options.timeoutSeconds} s and start again.`,
+      );
+    });
     if (timestampLast !== undefined) refuseFuture(progressAt(timestampLast));
-    await this.declareProgressQueue(model);
-    this.cursor =
+    this.progressOptions = await this.declareProgressQueue(model);
+    const progress =
       timestampLast === undefined
         ? await readProgress(channel, socket, this.progressQueue)
         : progressAt(timestampLast);
-    if (this.cursor === undefined) return this;
-    if (timestampLast === undefined) refuseFuture(this.cursor);
-    else await this.store(this.cursor);
+    if (progress === undefined) {
+      await this.refuseLostProgress(model);
+      this.log("info", "the broker has no progress of this cluster; beginning at the first event");
+      return this;
+    }
+    refuseFuture(progress);
+    await this.store(progress);
+    this.cursor = progress;
     return this;
+  }
+
+  private async refuseLostProgress(model: ChannelModel): Promise<void> {
+    // A refusal closes its channel.
+    const trial = (await model.createChannel()).on("error", () => {});
+    try {
+      await trial.checkExchange(this.progressQueue);
+    } catch (error) {
+      if ((error as { code?: number }).code === notFound) return;
+      throw error;
+    }
+    throw new UserError(
+      `the progress in the queue ${this.progressQueue} is gone; exempt that queue from policies with message-ttl or expires, ` +
+        "and give the last published event's timestamp as --timestamp-last once, or 0 to publish everything again.",
+    );
   }
 
   /**
    * It must be classic whatever the virtual host's default, because a quorum queue with these arguments refuses
    * `basic.get`. A job that named no type may have left such a queue. We hold the lock, so no job is using it.
+   * Returns the options that the queue has.
    */
-  private async declareProgressQueue(model: ChannelModel): Promise<void> {
+  private async declareProgressQueue(model: ChannelModel): Promise<Options.AssertQueue> {
     const { channel, progressQueue: queue } = this;
     const untyped = { durable: true, arguments: queueArguments(1) };
     const classic = {
@@ -156,12 +200,15 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
       () => undefined,
       (error: Error & { code?: number }) => error,
     );
-    if (refusal === undefined) return trial.close();
+    if (refusal === undefined) {
+      await trial.close();
+      return classic;
+    }
     if (refusal.code !== preconditionFailed) throw refusal;
     if (!/current is [a-z ]*'quorum'/.test(refusal.message)) {
       // A broker may tell a queue without a type from a classic one.
       await channel.assertQueue(queue, untyped);
-      return;
+      return untyped;
     }
     const { messageCount } = await channel.checkQueue(queue);
     if (messageCount > 0 && this.options.timestampLast === undefined)
@@ -170,6 +217,7 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
       );
     await channel.deleteQueue(queue);
     await channel.assertQueue(queue, classic);
+    return classic;
   }
 
   async write(
@@ -185,12 +233,26 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
       this.socket.write(framesOf(route, memory, slice));
     }
     await this.confirmed();
-    if (events.length === 0) {
-      this.cursor = cursor;
-      return;
+    // Not more often, because a policy may keep each replaced message as a dead letter.
+    const isDue = performance.now() >= this.renewedAtMs + 1000 * this.options.timeoutSeconds;
+    if (isDue) await this.renewQueues();
+    if (events.length > 0) {
+      await this.store(cursor);
+      onDelivered(events.length);
+    } else if (isDue && this.stored !== undefined) await this.store(this.stored);
+    this.cursor = cursor;
+  }
+
+  /** Messages do not count as use of a queue, but a declaration does. */
+  private async renewQueues(): Promise<void> {
+    try {
+      await this.channel.assertQueue(this.lockQueue, lockOptions);
+      await this.channel.assertQueue(this.progressQueue, this.progressOptions);
+    } catch (error) {
+      // The error of the call says only that the channel has ended.
+      throw this.failure ?? error;
     }
-    await this.store(cursor);
-    onDelivered(events.length);
+    this.renewedAtMs = performance.now();
   }
 
   private async store(progress: Progress): Promise<void> {
@@ -202,7 +264,12 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
       this.onConfirm,
     );
     await this.confirmed();
-    this.cursor = progress;
+    if (this.stored === undefined)
+      await this.channel.assertExchange(this.progressQueue, "fanout", {
+        durable: true,
+        internal: true,
+      });
+    this.stored = progress;
   }
 
   /** A broker returns a message before it confirms it. */

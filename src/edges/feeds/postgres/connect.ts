@@ -5,17 +5,23 @@
  * Invariants:
  * - A server that does not meet a demand gets neither the password nor a query.
  * - A password that was refused with TLS is not repeated without.
+ * - Whether the server is beyond loopback is decided anew for each connection, by the addresses that it dials.
  */
-import { Socket, type TcpSocketConnectOpts } from "node:net";
+import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ConnectionOptions, TLSSocket } from "node:tls";
 import pg from "pg";
+import { type ClearTextBan, type Dial, routeTo } from "../route.ts";
 import { reasonOf } from "../runner.ts";
+import { forScram, readPasswordFile } from "./password.ts";
 import { type Surroundings, systemUser, type TlsMode, tlsModeOf, tlsOptionsOf } from "./tls.ts";
 import type { PostgresUrl, Settings } from "./url.ts";
 
 /** The server does not offer what the URL demands. The message says what to do. */
 export class UnmetDemand extends Error {}
+
+/** The demand is that of the ban on clear text. */
+export class ClearTextRefusal extends UnmetDemand {}
 
 /** The server has no TLS, or the handshake has failed. */
 class TlsFailure extends Error {
@@ -31,15 +37,21 @@ class TlsFailure extends Error {
 /** The SQLSTATE of a refusal by pg_hba.conf, but also of a password that LDAP, PAM or RADIUS did not confirm. */
 const notAdmitted = "28000";
 const noTls = "The server does not support SSL connections";
+/** A few seconds of computing. libpq has no limit, but then a server could occupy a thread for many minutes. */
+const scramIterationsMax = 10_000_000;
 
 /** @param signal - Closes the connection. */
 export async function connect(
   url: PostgresUrl,
   around: Surroundings,
   signal: AbortSignal,
-  dial: Partial<TcpSocketConnectOpts> = {},
+  dialByName: Dial,
 ): Promise<pg.Client> {
-  const tlsMode = tlsModeOf(url);
+  const { isLocal, dial } = url.host.startsWith("/")
+    ? { isLocal: true, dial: dialByName }
+    : await routeTo(url.host, dialByName);
+  signal.throwIfAborted();
+  const tlsMode = tlsModeOf(url, !isLocal && around.ban !== undefined);
   const { mode } = tlsMode;
   let sentPasswordByTls = false;
   const open = (withTls: boolean) =>
@@ -55,7 +67,9 @@ export async function connect(
     return await open(mode !== "disable" && mode !== "allow");
   } catch (first) {
     if (mode !== "prefer" && mode !== "allow")
-      throw first instanceof TlsFailure && first.isLasting ? explain(first, tlsMode) : first;
+      throw first instanceof TlsFailure && first.isLasting
+        ? explain(first, tlsMode, around.ban)
+        : first;
     if (sentPasswordByTls || !otherWayMayWork(first)) throw first;
     signal.throwIfAborted();
     return open(mode === "allow").catch((second: Error) => {
@@ -66,11 +80,7 @@ export async function connect(
 }
 
 /** node-postgres calls `connect` itself, and has no way to pass options to it. */
-function socketFor(
-  { host, port }: PostgresUrl,
-  signal: AbortSignal,
-  dial: Partial<TcpSocketConnectOpts>,
-): Socket {
+function socketFor({ host, port }: PostgresUrl, signal: AbortSignal, dial: Dial): Socket {
   const socket = new Socket({ signal });
   const open = socket.connect.bind(socket);
   if (!host.startsWith("/")) socket.connect = () => open({ ...dial, host, port });
@@ -83,7 +93,17 @@ function otherWayMayWork(error: unknown): boolean {
   );
 }
 
-function explain({ message }: TlsFailure, { mode, raisedBy }: TlsMode): UnmetDemand {
+function explain(
+  { message }: TlsFailure,
+  { mode, raisedBy, isForced }: TlsMode,
+  ban: ClearTextBan,
+): UnmetDemand {
+  if (isForced)
+    return new ClearTextRefusal(
+      message === noTls
+        ? `the server has no TLS, which a password needs beyond loopback; turn it on there, or ${ban}, or put sslmode=disable in the URL`
+        : `sslmode=verify-full, the default beyond loopback, rejects the server's certificate (${message}); use a host that it names and give its authority as sslrootcert=FILE, or ${ban}`,
+    );
   const subject =
     raisedBy === undefined
       ? `sslmode=${mode}`
@@ -107,8 +127,16 @@ async function attempt(
   socket: Socket,
   onBarePassword: () => void,
 ): Promise<pg.Client> {
-  const client = new pg.Client({ ...configOf(url, tls), stream: () => socket });
+  let isScram = false;
+  async function password(): Promise<string> {
+    const found = url.settings.password ?? (await passwordFromFile(client));
+    return isScram ? forScram(found) : found;
+  }
+  const client = new pg.Client({ ...configOf(url, tls), password, stream: () => socket });
   const { connection } = client;
+  connection.on("authenticationSASL", () => {
+    isScram = true;
+  });
   // A lost connection also fails the next query.
   client.on("error", () => {});
   connection.on("authenticationCleartextPassword", onBarePassword);
@@ -129,10 +157,22 @@ async function attempt(
     socket.destroy();
     const reason = reasonOf(error);
     if (reason === noTls) throw new TlsFailure(reason, true);
+    if (reason.includes("exceeds scramMaxIterations"))
+      throw new UnmetDemand(
+        `the password is stored with more than ${scramIterationsMax} iterations; lower scram_iterations, and set it again`,
+      );
     // This is `connect_timeout`. A slow handshake is no reason to do without TLS.
     if (handshake === undefined || reason === "timeout expired") throw error;
     throw new TlsFailure(reason, Boolean(handshake.authorizationError));
   }
+}
+
+async function passwordFromFile({ host, port, database, user }: pg.Client): Promise<string> {
+  const { password, complaint } = await readPasswordFile({ host, port, database, user });
+  if (password !== undefined) return password;
+  throw new UnmetDemand(
+    `it needs a password${complaint === undefined ? "" : ` (${complaint})`}; set PGPASSWORD, or put it in ~/.pgpass`,
+  );
 }
 
 /** node-postgres throws from its listener at a message that it cannot read, which would crash the process. */
@@ -159,7 +199,7 @@ function configOf({ host, port, settings }: PostgresUrl, ssl: ConnectionOptions 
     host,
     port,
     user: settings.user ?? systemUser()?.username,
-    password: settings.password,
+    scramMaxIterations: scramIterationsMax,
     database: settings.dbname,
     options: settings.options,
     application_name:
@@ -170,10 +210,8 @@ function configOf({ host, port, settings }: PostgresUrl, ssl: ConnectionOptions 
     connectionTimeoutMillis: 1000 * Number(settings.connect_timeout ?? 0),
     keepAlive: Number(settings.keepalives ?? 1) !== 0,
     keepAliveInitialDelayMillis: 1000 * Number(settings.keepalives_idle ?? 0),
-    statement_timeout: Number(settings.statement_timeout ?? 0),
     lock_timeout: Number(settings.lock_timeout ?? 0),
     query_timeout: Number(settings.query_timeout ?? 0),
-    idle_in_transaction_session_timeout: Number(settings.idle_in_transaction_session_timeout ?? 0),
   } as const;
 }
 
@@ -187,6 +225,8 @@ function watchLogin(connection: pg.Connection, settings: Settings): Promise<neve
       connection.stream.destroy();
     }
     function onMethod(method: string, binds = false): void {
+      // After SCRAM has begun, node-postgres would answer with the password in the form for SCRAM.
+      if (wasAsked) refuse("the server asks for a second login; check the host");
       wasAsked = true;
       const hasTls = connection.stream instanceof TLSSocket;
       const offer = `the server's login method '${method}'`;

@@ -11,7 +11,7 @@ import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
 import { SinkAddresses } from "../sink-addresses.ts";
 import { optionalViews } from "./book-views.ts";
-import { connect, UnmetDemand } from "./connect.ts";
+import { ClearTextRefusal, connect, UnmetDemand } from "./connect.ts";
 import { chunksOf } from "./rows.ts";
 import {
   createStatements,
@@ -23,12 +23,16 @@ import {
   viewStatements,
 } from "./schema.ts";
 import type { Surroundings } from "./tls.ts";
-import { parseUrl } from "./url.ts";
+import { parseUrl, type Settings } from "./url.ts";
 
 /** How often an idle feed checks that the database still has its rows. */
 const checkMs = 1000;
 /** SQLSTATEs: a refused login, no such database, a missing right, or a name that is taken. */
 const mistake = /^(28|3D|42)...$/;
+/** PgBouncer gives all its errors one SQLSTATE, also those that pass, so only the text tells a mistake. */
+const poolerError = "08P01";
+const poolerMistake =
+  /^(\S+ authentication failed|no such (user|database)|login rejected|SSL required|unsupported startup parameter)/;
 const missingRight = "42501";
 
 export function postgresSink(
@@ -40,51 +44,64 @@ export function postgresSink(
   const url = parseUrl(to, around.environment);
   const name = `PostgreSQL at ${formatAddress(url.host, url.port)}`;
   const addresses = new SinkAddresses();
+  const begin = beginStatements(url.settings, timeoutMs);
   let hasWorked = false;
   return {
     name,
     async open(signal) {
       try {
         const client = await connect(url, around, signal, addresses.forSession());
-        const session = new PostgresSession(client, pg.escapeIdentifier(schema), timeoutMs);
+        const session = new PostgresSession(client, pg.escapeIdentifier(schema), begin);
         await session.start();
         hasWorked = true;
         return session;
       } catch (error) {
-        if (hasWorked) throw error;
+        if (hasWorked && !(error instanceof ClearTextRefusal)) throw error;
         if (error instanceof UnmetDemand)
           throw new UserError(`cannot use ${name}: ${error.message}.`);
-        const isMistake =
-          error instanceof pg.DatabaseError
-            ? mistake.test(error.code ?? "")
-            : reasonOf(error).startsWith("SASL");
-        if (!isMistake) throw error;
-        const reason = reasonOf(error).replace(/^SASL.*password must be.*/, "it needs a password");
-        throw new UserError(`cannot use ${name}: ${reason}; check --to, --schema and PGPASSWORD.`);
+        if (!isMistake(error)) throw error;
+        throw new UserError(
+          `cannot use ${name}: ${reasonOf(error)}; check --to, --schema and PGPASSWORD.`,
+        );
       }
     },
   };
+}
+
+function isMistake(error: unknown): boolean {
+  if (!(error instanceof pg.DatabaseError)) return reasonOf(error).startsWith("SASL");
+  return error.code === poolerError
+    ? poolerMistake.test(error.message)
+    : mistake.test(error.code ?? "");
+}
+
+/**
+ * The server must give up too, or a runner that has vanished would keep the cursor locked. So its limits are the
+ * feed's own, unless the operator has given others, as parameters or in `options`.
+ */
+function beginStatements(settings: Settings, timeoutMs: number): string {
+  const options = settings.options?.toLowerCase().replaceAll("-", "_") ?? "";
+  const limits = (["statement_timeout", "idle_in_transaction_session_timeout"] as const)
+    .filter((name) => name in settings || !options.includes(`${name}=`))
+    .map((name) => `set local ${name} = ${Number(settings[name] ?? timeoutMs)};`);
+  return `begin isolation level read committed; ${limits.join(" ")}
+    set local tcp_keepalives_idle = 10; set local tcp_keepalives_interval = 3`;
 }
 
 class PostgresSession implements Session<string, EventBatch> {
   cursor: string | undefined;
   private checkedAtMs = 0;
   private lost: Error | undefined;
-  private readonly begin: string;
 
   /** @param schema - Quoted. */
   constructor(
     private readonly client: pg.Client,
     private readonly schema: string,
-    timeoutMs: number,
+    private readonly begin: string,
   ) {
     client.on("error", (error) => {
       this.lost ??= error;
     });
-    // The server must give up too, or a runner that has vanished would keep the cursor locked.
-    this.begin = `begin isolation level read committed;
-      set local statement_timeout = ${timeoutMs}; set local idle_in_transaction_session_timeout = ${timeoutMs};
-      set local tcp_keepalives_idle = 10; set local tcp_keepalives_interval = 3`;
   }
 
   async start(): Promise<void> {

@@ -1,15 +1,19 @@
 /**
  * Decides whether a connection to PostgreSQL uses TLS, and what it checks.
  *
- * Invariant: settings with which release 0.2.0 verified the server's certificate and name still do. That release took
- * nearly every mention of TLS for `verify-full`, and nobody would notice if an upgrade ended the check. All other
- * settings have libpq's meaning.
+ * Invariants:
+ * - Where clear text is banned, only `disable` connects without TLS. With `prefer` and `allow`, anybody on the way could
+ *   choose clear text, so they become `verify-full`.
+ * - Settings with which release 0.2.0 verified the server's certificate and name still do. That release took nearly
+ *   every mention of TLS for `verify-full`, and nobody would notice if an upgrade ended the check.
+ * - All other settings have libpq's meaning.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { userInfo } from "node:os";
 import { delimiter, join } from "node:path";
 import { type ConnectionOptions, createSecureContext, type SecureVersion } from "node:tls";
 import { UserError } from "../../../core/user-error.ts";
+import type { ClearTextBan } from "../route.ts";
 import { reasonOf } from "../runner.ts";
 import type { PostgresUrl, Settings } from "./url.ts";
 
@@ -17,6 +21,7 @@ export interface Surroundings {
   readonly environment: NodeJS.ProcessEnv;
   /** @param subject - For messages. @throws {UserError} */
   readText(subject: string, path: string): string;
+  readonly ban: ClearTextBan;
 }
 
 export interface TlsMode {
@@ -24,10 +29,12 @@ export interface TlsMode {
   readonly mode: string;
   /** The setting that counts as `verify-full` here, but not for libpq. */
   readonly raisedBy?: string;
+  /** The mode would be `prefer` or `allow` without the ban on clear text. */
+  readonly isForced?: boolean;
 }
 
-/** @throws {UserError} */
-export function tlsModeOf({ host, stated, settings }: PostgresUrl): TlsMode {
+/** @param isBanned - The server is beyond loopback, and the operator has not allowed clear text. @throws {UserError} */
+export function tlsModeOf({ host, stated, settings }: PostgresUrl, isBanned: boolean): TlsMode {
   const hasSystemRoots = settings.sslrootcert === "system";
   const bySsl = stated.ssl && ({ 0: "disable", "no-verify": "no-verify" }[stated.ssl] ?? "require");
   const mode =
@@ -43,6 +50,11 @@ export function tlsModeOf({ host, stated, settings }: PostgresUrl): TlsMode {
       const other = bySsl === "require" ? "ssl=true" : "sslnegotiation=direct";
       throw new UserError(`--to: ${other} contradicts sslmode=${mode}; set sslmode=verify-full.`);
     }
+    // With channel binding, the server must have TLS and prove itself by the password, so no certificate is needed.
+    if (isBanned && mode !== "disable")
+      return settings.channel_binding === "require"
+        ? { mode: "require" }
+        : { mode: "verify-full", isForced: true };
   }
   return { mode };
 }

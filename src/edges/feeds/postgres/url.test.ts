@@ -52,6 +52,26 @@ test.each([
   expect(parse).not.toThrow("s3cret");
 });
 
+test.each([
+  ["h", {}, "prefer", "verify-full"],
+  ["h?sslmode=prefer&uselibpqcompat=true", {}, "prefer", "verify-full"],
+  ["h", { PGSSLMODE: "allow" }, "allow", "verify-full"],
+  ["h?require_auth=scram-sha-256", {}, "prefer", "verify-full"],
+  ["h?channel_binding=require", {}, "prefer", "require"],
+  ["h?sslmode=require&uselibpqcompat=true", {}, "require", "require"],
+  ["h?sslmode=require", {}, "verify-full", "verify-full"],
+  ["h?sslmode=disable", {}, "disable", "disable"],
+  ["h?ssl=0", {}, "disable", "disable"],
+  ["h", { PGSSLMODE: "disable" }, "disable", "disable"],
+  ["%2Fsockets", {}, "disable", "disable"],
+])(
+  "postgres://%s with %o has the mode %s, and %s where clear text is banned",
+  (rest, variables, ...modes) => {
+    const url = parseUrl(`postgres://${rest}`, variables);
+    expect([false, true].map((isBanned) => tlsModeOf(url, isBanned).mode)).toEqual(modes);
+  },
+);
+
 test("whatever verifies the server in node-postgres 8, as release 0.2.0 used it, still does", () => {
   const warning = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => {
@@ -84,7 +104,9 @@ test("whatever verifies the server in node-postgres 8, as release 0.2.0 used it,
     const verifying = urls.filter(verified);
     expect(verifying.length).toBeGreaterThan(200);
     expect(
-      verifying.filter((url) => tlsModeOf(parseUrl(url, { PGSSLMODE })).mode !== "verify-full"),
+      verifying.filter(
+        (url) => tlsModeOf(parseUrl(url, { PGSSLMODE }), false).mode !== "verify-full",
+      ),
     ).toEqual([]);
   }
 });
