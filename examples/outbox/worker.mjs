@@ -1,7 +1,7 @@
 // Posts the outbox's rows, and records what the ledger decided. The keys make every step safe to repeat.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Refused } from "pacioli/books";
-import { db } from "./database.mjs";
+import { db, transaction } from "./database.mjs";
 import { books, patiently } from "./ledger.mjs";
 
 /** Returns the code of the refusal, or undefined if the list is booked. */
@@ -33,10 +33,31 @@ async function decide({ key, entries }) {
   return again && ((await books.entry(list[0].key)).tags?.refused ?? again);
 }
 
+/**
+ * Returns the next rows once PostgreSQL can no longer lose them. It may show a commit before its disk or its standby
+ * has it. So this writes the rows again, and waits for that commit, which comes later in the same log.
+ */
+async function durableRows() {
+  let rows;
+  // If the wait for a standby is cancelled, the commit succeeds with only a warning. Warnings have codes of class 01.
+  const warnings = [];
+  const onNotice = ({ code, message }) => code.startsWith("01") && warnings.push(message);
+  db.on("notice", onNotice);
+  await transaction(async () => {
+    await db.query("set local synchronous_commit = on; set local client_min_messages = warning");
+    ({ rows } = await db.query(`
+      with next as (select id from outbox where status = 'waiting' order by id limit 100 for update),
+        written as (update outbox set status = status where id in (select id from next) returning id, key, entries)
+      select * from written order by id`));
+  });
+  db.off("notice", onNotice);
+  if (warnings.length > 0)
+    throw new Error(`the rows may not be durable (${warnings[0]}); start the worker again`);
+  return rows;
+}
+
 for (;;) {
-  const { rows } = await db.query(
-    "select id, key, entries from outbox where status = 'waiting' order by id limit 100",
-  );
+  const rows = await durableRows();
   for (const row of rows) {
     const reason = await patiently(() => decide(row));
     await db.query("update outbox set status = $2, reason = $3 where id = $1", [
