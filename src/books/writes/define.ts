@@ -11,7 +11,12 @@ import { type Chart, chartFields, isObject, type Rule } from "../../protocol/boo
 import { chartJson, notedChartFault, revisionFault } from "../../protocol/books/chart-notes.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../../protocol/books/format.ts";
-import { limitFields, rulesInForce, withoutNulls } from "../../protocol/books/inheritance.ts";
+import {
+  AmountCount,
+  limitFields,
+  rulesInForce,
+  withoutNulls,
+} from "../../protocol/books/inheritance.ts";
 import { writeChart } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { Rules } from "../../protocol/books/rules.ts";
@@ -210,13 +215,16 @@ function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
       trimLimits(rule, chart.currencies);
       given.set(pattern, rule as Rule);
     }
-    const isNew = (code: string): boolean => !Object.hasOwn(known?.currencies ?? {}, code);
-    const currencies = { decimals: chart.currencies, isNew };
+    const codes = Object.keys(chart.currencies);
+    const added = codes.filter((code) => !Object.hasOwn(known?.currencies ?? {}, code));
+    const currencies = { decimals: chart.currencies, all: codes, added };
+    const amounts = new AmountCount();
     // A new currency also changes the rules that the part omits.
     const all = Object.keys({ ...known?.accounts, ...Object.fromEntries(given) });
     chart.accounts = Object.fromEntries(
       all.map((name) => {
         const rule = mergedRule(ruleOf(known?.accounts, name), given.get(name), currencies);
+        if (isObject(rule)) for (const field of limitFields) amounts.add(rule[field]);
         return [name, chart.inherit || !isObject(rule) ? rule : withoutNulls(rule)];
       }),
     );

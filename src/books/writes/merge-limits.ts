@@ -14,7 +14,9 @@ import {
 
 export interface Currencies {
   readonly decimals: Readonly<Record<string, number>>;
-  isNew(code: string): boolean;
+  readonly all: readonly string[];
+  /** Those that the stored chart lacks. */
+  readonly added: readonly string[];
 }
 
 /**
@@ -37,10 +39,13 @@ export function mergedLimit(
   const forAll = (isForAll || known === null) && { [laterCurrencies]: known };
   const merged: typeof part = { ...forAll, ...before, ...part };
   const others = isForAll ? known : merged[laterCurrencies];
-  for (const [code, decimals] of Object.entries(currencies.decimals)) {
-    const hasHadIt = typeof before[laterCurrencies] === "string" && !currencies.isNew(code);
-    if (typeof others === "string" && !hasHadIt && !Object.hasOwn(merged, code))
-      merged[code] = fitted(others, decimals, field);
+  if (typeof others === "string") {
+    // The older currencies have had their turn, and one that lacks the amount was given `null`.
+    const codes = typeof before[laterCurrencies] === "string" ? currencies.added : currencies.all;
+    for (const code of codes) {
+      if (!Object.hasOwn(merged, code))
+        merged[code] = fitted(others, currencies.decimals[code]!, field);
+    }
   }
   const isKnown = (code: string): boolean =>
     code === laterCurrencies || Object.hasOwn(currencies.decimals, code);

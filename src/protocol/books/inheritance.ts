@@ -7,6 +7,7 @@
  */
 import { type Chart, isObject, type LimitPart, limitPattern, type Rule } from "./chart.ts";
 import { bookLimits } from "./format.ts";
+import { Refused } from "./refused.ts";
 import { Rules } from "./rules.ts";
 import { moneyText } from "./texts.ts";
 
@@ -55,28 +56,75 @@ export function withoutNulls(given: Rule): Rule {
   return rule;
 }
 
-/** @param lineage - A rule, and then those that it inherits from. */
-function limitOf(lineage: readonly Rule[], field: LimitField, chart: Chart): LimitPart | undefined {
-  const limits = lineage.map((rule) => rule[field]).filter((limit) => limit !== undefined);
-  if (limits.length === 1 || !isObject(limits[0])) return limits[0];
-  const amountIn = (code: string): string | null =>
-    limits.map((limit) => statedIn(limit, code)).find((amount) => amount !== undefined) ?? null;
-  const amounts = Object.entries(chart.currencies).map(([code, decimals]) => {
-    const amount = amountIn(code);
-    return [code, amount && fitted(amount, decimals, field)];
-  });
-  return Object.fromEntries([[laterCurrencies, amountIn(laterCurrencies)], ...amounts]);
+/** `"A":"0"` is the shortest amount by currency in a chart's JSON. */
+const amountsMax = Math.floor(bookLimits.chartBytes / 7);
+
+/**
+ * Counts the amounts by currency that a chart is going to store. A short chart can imply one for each rule and currency,
+ * so its size must be refused before they are all written out.
+ */
+export class AmountCount {
+  private count = 0;
+
+  /** @throws {Refused} as soon as the chart cannot fit. */
+  add(limit: LimitPart | undefined): void {
+    if (!isObject(limit)) return;
+    this.count += Object.values(limit).filter((amount) => amount !== null).length;
+    if (this.count <= amountsMax) return;
+    throw new Refused(
+      "too_large",
+      `a chart may have at most ${bookLimits.chartBytes} bytes, with each limit by currency written out for every currency and rule that gets it; use a pattern in place of many names`,
+    );
+  }
 }
 
-/** @param chart - Stated, and without a fault. */
-export function rulesInForce(chart: Chart): Chart["accounts"] {
-  if (!chart.inherit) return chart.accounts;
+/** Returns a function that finds a rule in force. It visits all currencies only for a rule with an amount for all. */
+export function inheritor(chart: Chart): (pattern: string, own: Rule) => Rule {
   const rules = new Rules(chart);
-  const inForce = ([pattern, own]: [string, Rule]): [string, Rule] => {
+  const positions = new Map(rules.currencies.map((code, position) => [code, position]));
+
+  /** @param lineage - A rule, and then those that it inherits from. */
+  const limitOf = (lineage: readonly Rule[], field: LimitField): LimitPart | undefined => {
+    const limits = lineage.map((rule) => rule[field]).filter((limit) => limit !== undefined);
+    if (limits.length === 1 || !isObject(limits[0])) return limits[0];
+    const stated = new Map<string, string | null>();
+    let others: string | null = null;
+    for (const limit of limits) {
+      if (!isObject(limit)) {
+        others = limit;
+        break;
+      }
+      for (const code of Object.keys(limit)) if (!stated.has(code)) stated.set(code, limit[code]!);
+      if (stated.has(laterCurrencies)) break;
+    }
+    const amountIn = (code: string) => (stated.has(code) ? stated.get(code)! : others);
+    const amounts = (others === null ? [...stated.keys()] : rules.currencies)
+      .filter((code) => amountIn(code) !== null && code !== laterCurrencies)
+      .sort((a, b) => positions.get(a)! - positions.get(b)!)
+      .map((code) => [code, fitted(amountIn(code)!, chart.currencies[code]!, field)]);
+    return Object.fromEntries([[laterCurrencies, amountIn(laterCurrencies)], ...amounts]);
+  };
+
+  return (pattern, own) => {
     const wider = rules.widerThan(pattern).map(({ rule }) => rule);
     const lineage = [own, ...wider.filter(({ type }) => type === own.type)];
-    const [min, max] = limitFields.map((field) => limitOf(lineage, field, chart));
-    return [pattern, withoutNulls({ type: own.type, min, max })];
+    const [min, max] = limitFields.map((field) => limitOf(lineage, field));
+    return withoutNulls({ type: own.type, min, max });
+  };
+}
+
+/**
+ * @param chart - Stated, and without a fault.
+ * @throws {Refused} if the result could never be stored.
+ */
+export function rulesInForce(chart: Chart): Chart["accounts"] {
+  if (!chart.inherit) return chart.accounts;
+  const ruleOf = inheritor(chart);
+  const amounts = new AmountCount();
+  const inForce = ([pattern, own]: [string, Rule]): [string, Rule] => {
+    const rule = ruleOf(pattern, own);
+    for (const field of limitFields) amounts.add(rule[field]);
+    return [pattern, rule];
   };
   return Object.fromEntries(Object.entries(chart.accounts).map(inForce));
 }

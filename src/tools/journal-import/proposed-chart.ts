@@ -5,9 +5,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { AmountReader, ifReadable, type ValueRules } from "../../formats/columns/journal-values.ts";
 import type { AccountType } from "../../protocol/books/account-types.ts";
-import type { Chart } from "../../protocol/books/chart.ts";
+import type { Chart, Rule } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import { rulesInForce } from "../../protocol/books/inheritance.ts";
+import { inheritor } from "../../protocol/books/inheritance.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import type { JournalFile } from "./journal-file.ts";
 import type { FileAccount } from "./posting.ts";
@@ -83,6 +83,9 @@ export function proposeChart(chart: Chart, accounts: readonly FileAccount[]): Pr
   }
   const { zone, currencies } = chart;
   // A proposal must not put limits on the accounts that the book has.
-  const inherit = isDeepStrictEqual(rulesInForce(chart), rulesInForce({ ...chart, inherit: true }));
+  const inheriting = inheritor(chart);
+  const isUnchanged = ([pattern, own]: [string, Rule]) =>
+    isDeepStrictEqual(own, inheriting(pattern, own));
+  const inherit = chart.inherit || Object.entries(chart.accounts).every(isUnchanged);
   return { zone, currencies, inherit, accounts: Object.fromEntries(proposed) };
 }
