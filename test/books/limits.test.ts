@@ -243,6 +243,18 @@ const ofTables: Record<string, Check> = {
       })),
     { isSlow },
   ),
+  "New rows: #": ofList(
+    async (rows, books) => {
+      const shared = named(4, (depth) => `n${":*".repeat(depth + 1)}`, { side: "debit" } as const);
+      await books.define({ accounts: { "n:*": { type: "asset" } }, shared });
+      await books.post("sale", { lines });
+      // Each of these accounts brings four branches.
+      const deep = times(Math.floor(rows / 5), (at) => pay(`n:${at}:b:c:d:e`));
+      const all = [...deep, ...star((rows % 5) + 1)];
+      return portions(all.length, 1000).map((count) => ({ lines: all.splice(0, count) }));
+    },
+    { says: ledgerAdds },
+  ),
   "Reply: # bytes": ofList(
     (bytes) => {
       const rest = bytes - 249 * (20 + 18 * 52) - (20 + 2 * 52) - (8 + 8 + 4 + 8);
