@@ -150,6 +150,8 @@ describe("versions", () => {
     expect(out).toMatch(new RegExp(`^format levels +1 to ${latest}$`, "m"));
     expect(json["levels"]).toEqual({ min: 1, max: latest });
     expect(json["clients"]).toEqual({ min: "0.16.4", max: "0.17.9" });
+    expect(out).toMatch(new RegExp(`^time zone data +${process.versions["tz"]}$`, "m"));
+    expect(json["zoneData"]).toBe(process.versions["tz"]);
   });
 
   test("the pages for newcomers name the releases of clients that are served", () => {

@@ -25,6 +25,8 @@ export const versionCommand = defineCommand({
     const levels = { min: levelFirst.number, max: levelLatest.number };
     const checksum = checksumImplementation();
     const advice = addonAdvice();
+    // Each client's own zone data decides which day it is in a book's zone.
+    const zoneData = process.versions["tz"] ?? null;
     if (values.json) {
       const node = process.version;
       const { platform, arch } = process;
@@ -39,6 +41,7 @@ export const versionCommand = defineCommand({
           node,
           platform,
           arch,
+          zoneData,
         }),
       );
     } else {
@@ -51,6 +54,7 @@ export const versionCommand = defineCommand({
           ["checksum", checksum],
           ["addon", advice ?? "loaded"],
           ["node", `${process.version} (${process.platform}, ${process.arch})`],
+          ["time zone data", zoneData ?? "unknown"],
         ]),
       );
     }
