@@ -23,15 +23,15 @@ jobs:
       matrix:
         part: [quick, confined, servers, long, matrix, simulator]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       # .ci/run uses both the recommended Node.js and the oldest supported one.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: echo "PACIOLI_NODE_24=$(command -v node)" >>"$GITHUB_ENV"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: "20.19"
           cache: npm
@@ -47,10 +47,10 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
           cache: npm
@@ -64,7 +64,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: >-
@@ -75,15 +75,18 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: docker build -f deploy/Dockerfile -t pacioli .
       - run: docker run --rm --volume data:/data pacioli format --cluster=1 /data/0.pacioli
-      - run: docker run --detach --name replica --volume data:/data --publish 127.0.0.1:3001:3001 pacioli
+      - run: docker run --rm --volume tls:/data pacioli certificates /data
+      - run: docker run --detach --name replica --volume data:/data --volume tls:/tls:ro --publish 127.0.0.1:3001:3001 pacioli
       - name: Check that the replica answers on its published port
         timeout-minutes: 3
-        run: until docker run --rm --network host pacioli status --cluster=1 --addresses=3001; do sleep 1; done
+        run: >-
+          until docker run --rm --network host --volume tls:/tls:ro pacioli status --cluster=1 --addresses=3001
+          --tls-ca=/tls/ca.pem --tls-cert=/tls/client.pem --tls-key=/tls/client.key; do sleep 1; done
       - name: Check that it stops cleanly
         run: |
           docker stop -t 60 replica
@@ -95,7 +98,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

@@ -23,15 +23,15 @@ jobs:
           - { stage: tests, node: "20.19" }
           - { stage: matrix, node: "20.19" }
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - if: matrix.stage == 'tests' || matrix.stage == 'systems'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
       - if: matrix.stage == 'tests'
         run: |

@@ -19,7 +19,7 @@ jobs:
     outputs:
       stages: ${{ steps.list.outputs.stages }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -34,15 +34,15 @@ jobs:
       matrix:
         stage: ${{ fromJSON(needs.list.outputs.stages) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: "20.19"
           cache: npm
       - if: startsWith(matrix.stage, 'tests-') || matrix.stage == 'systems' || matrix.stage == 'wine-clone'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       # Ubuntu restricts the namespaces that the tests of 'soak --large' need.
       - if: startsWith(matrix.stage, 'tests-')
         run: |
@@ -59,7 +59,7 @@ jobs:
       - run: sudo --preserve-env env "PATH=$PATH" npm run test:release -- --stage=${{ matrix.stage }}
         env:
           PACIOLI_DEBIAN_MIRROR: ${{ vars.PACIOLI_DEBIAN_MIRROR }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: stage-${{ matrix.stage }}
           path: build/release-stages.json
@@ -70,11 +70,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: stage-*
       - run: jq --slurp add stage-*/release-stages.json | tee release-stages.json
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: report
           path: release-stages.json
