@@ -123,6 +123,24 @@ describe("certificates", () => {
     expect(readdirSync(folder)).toHaveLength(12);
   });
 
+  test("for other machines, it prints the options of a replica's own pair and of the client", async () => {
+    const folder = newPath();
+    const optionsOf = (name: string, at = ""): string =>
+      `  --tls-ca=${at}ca.pem --tls-cert=${at}${name}.pem --tls-key=${at}${name}.key`;
+    const printed = async (to: string, ...options: string[]) =>
+      (await make(to, ...options)).match(/^ .*--tls-ca.*|^Without --hosts/gm);
+    expect(await printed(folder, "--replica-count=3", "--hosts=a,b,c")).toEqual([
+      optionsOf("replica-0"),
+      optionsOf("client", `${folder}/`),
+    ]);
+    expect(await printed(folder, "--replica-count=4")).toEqual([
+      optionsOf("replica-3"),
+      "Without --hosts",
+    ]);
+    expect(await printed(folder, "--client=app")).toEqual([optionsOf("app", `${folder}/`)]);
+    expect(await printed(newPath(), "--hosts=a")).toContain(optionsOf("replica"));
+  });
+
   test("an existing CA issues more, and the other files stay as they are", async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, "notes.txt"), "mine");

@@ -51,7 +51,7 @@ export async function makeCertificates(order: CertificateOrder): Promise<readonl
 
   const made: (Made & Issued)[] = [];
   if (!adds) {
-    made.push({ name: "ca", purpose: "the test CA", notAfter: authorityEnd, ...authority });
+    made.push({ name: "ca", purpose: "the CA", notAfter: authorityEnd, ...authority });
   }
   for (const leaf of leavesOf(order, adds)) {
     const issued = await issueLeaf({ ...leaf, notBefore, notAfter }, authority);
@@ -84,7 +84,7 @@ function leavesOf(order: CertificateOrder, adds: boolean): Leaf[] {
   const all = upTo(replicasMax + standbysMax);
   const trial = !adds || (replicaCount === 0 && client === undefined);
   const leaves = [
-    ...(trial ? [replicaLeaf("replica", "any replica, for local trials", all)] : []),
+    ...(trial ? [replicaLeaf("replica", "a single server, or local trials", all)] : []),
     ...upTo(replicaCount).map((at) => replicaLeaf(`replica-${at}`, `replica ${at} only`, [at])),
     ...(trial ? [clientLeaf("client")] : []),
   ];
@@ -97,8 +97,8 @@ function leavesOf(order: CertificateOrder, adds: boolean): Leaf[] {
 }
 
 function newAuthority(notBefore: Date, nowMs: number): Promise<Issued> {
-  // With equal names, a certificate from another test CA would be reported as forged instead of unknown.
-  const name = `Pacioli test CA ${randomBytes(4).toString("hex")}`;
+  // With equal names, a certificate from another such CA would be reported as forged instead of unknown.
+  const name = `Pacioli CA ${randomBytes(4).toString("hex")}`;
   const notAfter = new Date(nowMs + authorityDays * dayMs);
   return issueAuthority({ name, notBefore, notAfter }, null);
 }

@@ -1,4 +1,4 @@
-/** `pacioli certificates`: a CA and certificates for trying TLS. */
+/** `pacioli certificates`: a CA and certificates for TLS, and what to do with them. */
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { replicasMax, standbysMax } from "../../core/limits.ts";
@@ -6,7 +6,7 @@ import { formatTable } from "../../formats/terminal/output.ts";
 import { visible } from "../../formats/terminal/visible.ts";
 import { isHostName, withoutFinalDot } from "../../wire/addresses.ts";
 import { replicaName } from "../../wire/credentials.ts";
-import type { Made } from "../certificates/make-certificates.ts";
+import type { CertificateOrder, Made } from "../certificates/make-certificates.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { integer, text } from "../options.ts";
@@ -17,10 +17,10 @@ const hostsMax = 64;
 
 export const certificatesCommand = defineCommand({
   name: "certificates",
-  summary: "Create a test CA and certificates for TLS",
+  summary: "Create a CA and certificates for TLS",
   description:
     "Creates ca.pem, replica.pem and client.pem in DIR, each with its key. It never overwrites a file. " +
-    "replica.pem can act as every replica, so use it only for local trials. If DIR already has a CA, " +
+    "replica.pem can act as every replica, so give a cluster --replica-count. If DIR already has a CA, " +
     "--client and --replica-count issue further certificates from it.",
   options: {
     "replica-count": integer({
@@ -56,7 +56,10 @@ export const certificatesCommand = defineCommand({
     }
     const order = { folder: userPath(given!), days, replicaCount, client, ...parseHosts(hosts) };
     const { makeCertificates } = await import("../certificates/make-certificates.ts");
-    terminal.out(visible(report(given!, await makeCertificates(order), client ?? "client")));
+    const made = await makeCertificates(order);
+    const isTrial = replicaCount === 0 && hosts === undefined && client === undefined;
+    const next = isTrial ? trialSteps(given!, made) : machineSteps(given!, made, order);
+    terminal.out(visible(`created in ${given}:\n${tableOf(made)}${next}`));
     return 0;
   },
 });
@@ -84,27 +87,48 @@ function parseHosts(list: string | undefined): { dns: string[]; ips: string[] } 
   return { dns, ips: hosts.filter(isAddress) };
 }
 
-/** @param folder - As the user wrote it. */
-function report(folder: string, made: readonly Made[], client: string): string {
+function tableOf(made: readonly Made[]): string {
   const rows = made.map(({ name, purpose, notAfter }) => [
     `${name}.pem`,
     `${name}.key`,
     notAfter.toISOString().slice(0, 10),
     purpose,
   ]);
+  return formatTable(["certificate", "key", "expires", "for"], rows);
+}
+
+/** @param folder - As the user wrote it. */
+function tlsOptions(folder: string, name: string): string {
   const path = (file: string): string => quoted(join(folder, file));
-  const options = (name: string): string =>
-    `--tls-ca=${path("ca.pem")} --tls-cert=${path(`${name}.pem`)} --tls-key=${path(`${name}.key`)}`;
-  const has = (name: string): boolean => made.some((each) => each.name === name);
-  const next: string[] = [];
-  if (has("ca")) next.push("pacioli format --cluster=0 --development 0.pacioli");
-  if (has("ca") || has("replica-0")) {
-    const replica = has("replica-0") ? "replica-0" : "replica";
-    next.push(`pacioli start --addresses=3001 --development ${options(replica)} 0.pacioli`);
-  }
-  if (has(client)) next.push(`pacioli repl --addresses=3001 ${options(client)}`);
+  return `--tls-ca=${path("ca.pem")} --tls-cert=${path(`${name}.pem`)} --tls-key=${path(`${name}.key`)}`;
+}
+
+/** Commands for a server and a client on this machine. A renewal needs none. */
+function trialSteps(folder: string, made: readonly Made[]): string {
+  if (!made.some(({ name }) => name === "ca")) return "";
   return (
-    `created in ${folder}:\n${formatTable(["certificate", "key", "expires", "for"], rows)}` +
-    (next.length === 0 ? "" : `\nTo try them:\n${next.map((line) => `  ${line}\n`).join("")}`)
+    "\nTo try them:\n" +
+    "  pacioli format --cluster=0 --development 0.pacioli\n" +
+    `  pacioli start --addresses=3001 --development ${tlsOptions(folder, "replica")} 0.pacioli\n` +
+    `  pacioli repl --addresses=3001 ${tlsOptions(folder, "client")}\n`
   );
+}
+
+/** Says which files go to other machines, and which options use them. */
+function machineSteps(folder: string, made: readonly Made[], order: CertificateOrder): string {
+  const { replicaCount, dns, ips, client = "client" } = order;
+  const names = made.map(({ name }) => name);
+  const servers = names.filter((name) => name !== client && name.startsWith("replica"));
+  const server = servers.find((name) => replicaCount === 0 || name !== "replica");
+  const lines = ["", "Give each machine only ca.pem and its own pair. Keep ca.key to yourself."];
+  if (server !== undefined) {
+    lines.push(`On the machine that has ${server}.pem, add to 'pacioli start':`);
+    lines.push(`  ${tlsOptions(".", server)}`);
+    if (dns.length + ips.length === 0)
+      lines.push("Without --hosts, clients accept these replicas only as localhost.");
+  }
+  if (names.includes(client)) {
+    lines.push("Add to commands such as 'pacioli status':", `  ${tlsOptions(folder, client)}`);
+  }
+  return `${lines.join("\n")}\n`;
 }
