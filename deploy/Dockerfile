@@ -17,4 +17,7 @@ USER node
 VOLUME /data
 EXPOSE 3001
 ENTRYPOINT ["node", "/app/node_modules/pacioli/scripts/pacioli.mjs"]
-CMD ["start", "--addresses=[::]:3001", "/data/0.pacioli"]
+# A single server, which admits only clients with a certificate from the CA that is mounted in /tls.
+CMD ["start", "--addresses=[::]:3001", \
+  "--tls-ca=/tls/ca.pem", "--tls-cert=/tls/replica.pem", "--tls-key=/tls/replica.key", \
+  "/data/0.pacioli"]

@@ -7,9 +7,17 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { ada, line } from "../books/shop.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { until } from "../support/processes/cluster.ts";
-import { cleanUp, killAtCleanUp, temporaryFolder } from "../support/processes/server.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  killAtCleanUp,
+  ServerProcess,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { firstInCi } from "../support/sweeps.ts";
+import { Api, startGateway } from "./http.ts";
 import { book, env, inProject, run, startBook, startNginx } from "./nginx.ts";
 
 afterAll(cleanUp);
@@ -47,6 +55,33 @@ test("a proxy that decodes paths cannot change a key that the body states", asyn
     (await api.put(`/ledger${pathOf(key)}`, { key, ...entry })).outcome;
   expect([await put("x/../y"), await put("z")]).toEqual(["400 key_mismatch", "201"]);
   expect((await direct.get(`${book}/entries`)).body.items).toMatchObject([{ key: "z" }]);
+});
+
+test("a gateway without tokens serves nobody through nginx, whatever Host says", async () => {
+  const server = await ServerProcess.start(freshDataFile());
+  const { gateway, api: direct } = await startGateway(server.port);
+  const { url } = await startNginx(Number(new URL(gateway.url).port));
+  const anonymous = new Api(url, { host: "localhost" });
+  expect((await direct.get("/v1/status")).status).toBe(200);
+  expect((await anonymous.get("/ledger/v1/status")).status).toBe(403);
+});
+
+test("the comments' lines for another machine use HTTPS, and verify the gateway", async () => {
+  const [authority, other] = [await makeAuthority(), await makeAuthority("Other CA")];
+  const https = await authority.issue({ name: "web", dns: ["gateway.example.com"] });
+  const { gateway } = await startGateway(1, { https, tls: { ca: authority.ca } });
+  const port = Number(new URL(gateway.url).port);
+  async function statusWith(ca: string): Promise<number> {
+    const path = writeCredentials(temporaryFolder(), "gateway", { ca }).ca;
+    const { url } = await startNginx(port, (config) =>
+      config
+        .replace(/^ +proxy_(bind|pass) .*/gm, "")
+        .replaceAll("# proxy_", "proxy_")
+        .replace("/etc/pacioli/gateway-ca.pem", path),
+    );
+    return (await fetch(`${url}/ledger/livez`)).status;
+  }
+  expect([await statusWith(authority.ca), await statusWith(other.ca)]).toEqual([200, 502]);
 });
 
 test("the example reader begins now, survives a 502, and misses nothing", async () => {

@@ -1,14 +1,21 @@
 /** The addresses in deploy/ work on every kind of network, also on one that comes late. */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 import { formatAddress } from "../../src/wire/addresses.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { TestNetwork } from "../support/hosts.ts";
-import { cleanUp, freshDataFile, mainScript } from "../support/processes/server.ts";
+import {
+  cleanUp,
+  format,
+  freshDataFile,
+  mainScript,
+  temporaryFolder,
+} from "../support/processes/server.ts";
 import { nightlyTest } from "../support/sweeps.ts";
 import { needs } from "../support/systems.ts";
+import { imageCommand, serviceCommand } from "./deployed-commands.ts";
 
 afterEach(cleanUp);
 
@@ -23,26 +30,36 @@ describe("on a test host", needs("testHosts"), () => {
   ])("a replica, its metrics and a gateway answer with %s", async (kind, address) => {
     const network = await TestNetwork.open();
     const host = await network.host("pod", address);
-    const env = ["env", "PACIOLI_INSECURE=1"];
+    const env = ["env"];
     if (kind === "IPv6 switched off") host.sh("echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6");
     if (kind === "a kernel without IPv6") {
       host.sh(`cc -shared -fPIC -o refuse.so '${join(import.meta.dirname, "refuse-ipv6.c")}'`);
       env.push("LD_PRELOAD=./refuse.so");
     }
+    const folder = temporaryFolder();
     const authority = await makeAuthority();
-    const issued = await authority.issue({ name: "gateway" });
-    const { ca } = writeCredentials(network.folder, "gateway", { ca: authority.ca, ...issued });
+    const { cert, key } = await authority.issue({ name: "pod", ips: [address] });
+    writeFileSync(join(folder, "ca.pem"), authority.ca);
+    for (const name of ["replica", "gateway", "web"]) {
+      writeFileSync(join(folder, `${name}.pem`), cert);
+      writeFileSync(join(folder, `${name}.key`), key);
+    }
+    format(join(folder, "0.pacioli"), { development: true });
     const start = (...args: string[]) =>
       host.start(...env, process.execPath, mainScript, ...args).untilLog(/listening on/);
-    const replica = [option("Dockerfile", "addresses"), option("kubernetes.yaml", "metrics")];
+    const variables = { CLUSTER: "0", ADDRESSES: formatAddress(address, 3001) };
+    const gateway = serviceCommand("Compose", "gateway", folder, variables);
     await Promise.all([
-      start("start", ...replica, "--development", freshDataFile()),
-      start("gateway", option("compose.yaml", "listen"), "--behind-proxy", `--tls-ca=${ca}`),
+      start(...imageCommand(folder), option("kubernetes.yaml", "metrics"), "--development"),
+      start(...gateway),
     ]);
     const probe = host.node(`
-      for (const at of ["${formatAddress(address, 9301)}", "${formatAddress(address, 8443)}"])
-        process.stdout.write(await (await fetch("http://" + at + "/livez")).text());`);
-    const status = host.pacioli("status", `--addresses=${formatAddress(address, 3001)}`);
+      import { get } from "node:https";
+      process.stdout.write(await (await fetch("http://${formatAddress(address, 9301)}/livez")).text());
+      const ca = ${JSON.stringify(authority.ca)};
+      get("https://${formatAddress(address, 8443)}/livez", { ca }, (body) => body.pipe(process.stdout));`);
+    const tls = gateway.filter((word) => word.startsWith("--tls-"));
+    const status = host.pacioli("status", `--addresses=${variables.ADDRESSES}`, ...tls);
     await Promise.all([probe.ended, status.untilLog(/primary/)]);
     expect(probe.log).toBe("ok\nok\n");
   });
@@ -50,8 +67,12 @@ describe("on a test host", needs("testHosts"), () => {
   async function startEarly(options: string) {
     const network = await TestNetwork.open();
     const host = await network.host("machine", "10.0.0.9");
-    const args = [...options.split(" "), "--insecure", "--development"];
-    const server = host.pacioli("start", ...args, freshDataFile());
+    const authority = await makeAuthority();
+    const pair = await authority.replica(0);
+    const files = writeCredentials(network.folder, "replica", { ca: authority.ca, ...pair });
+    const tls = Object.entries(files).map(([part, path]) => `--tls-${part}=${path}`);
+    const rest = [...tls, "--development", freshDataFile()];
+    const server = host.pacioli("start", ...options.split(" "), ...rest);
     await server.untilLog(/retrying for 30 seconds/);
     return { network, host, server };
   }
