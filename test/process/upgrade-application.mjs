@@ -1,16 +1,18 @@
 // An application on a test host, which takes its calls over Node's channel between processes. It repeats no call, so
-// that the test sees every failure. Its arguments are the command of a package and the replicas' addresses.
+// that the test sees every failure. Its arguments are the command of a package, the replicas' addresses, and
+// `tls` or `plain`.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import process from "node:process";
 
-const [main, addresses] = process.argv.slice(2);
+const [main, addresses, transport] = process.argv.slice(2);
+const hasTls = transport === "tls";
 const require = createRequire(main);
-const [ca, cert, key] = ["ca.pem", "app.pem", "app.key"].map((name) => readFileSync(`tls/${name}`));
+const pem = (name) => readFileSync(`tls/${name}`);
 const client = require("pacioli/client").createClient({
   cluster_id: 0n,
   replica_addresses: addresses.split(","),
-  tls: { ca, cert, key },
+  ...(hasTls && { tls: { ca: pem("ca.pem"), cert: pem("app.pem"), key: pem("app.key") } }),
 });
 const books = await require("pacioli/books").openBooks(client);
 
@@ -21,7 +23,7 @@ const methods = {
     const response = await fetch(`http://${gateway}/v1/books/main/entries/${key}`, {
       method: "PUT",
       headers: {
-        authorization: `Bearer ${readFileSync("web.token", "utf8").trim()}`,
+        ...(hasTls && { authorization: `Bearer ${readFileSync("web.token", "utf8").trim()}` }),
         "content-type": "application/json",
       },
       body: JSON.stringify(entry),

@@ -1,11 +1,12 @@
 // @module-tag nightly
 /**
- * Follows "Upgrading from 0.5.0" of the changelog under load, on test hosts with names, TLS and an access file: three
- * replicas, a following backup, a gateway, a feed and an application. No call may fail, and none is repeated.
- * The hosts have no systemd, Prometheus or Kubernetes, so step 6 is left out.
+ * Follows "Upgrading from 0.6.0" of the changelog under load, on test hosts with names: three replicas, a following
+ * backup, a gateway, a feed and an application. No call may fail, and none is repeated. One cluster has TLS and an access
+ * file. The other has neither, and its operator forgets step 1. The hosts have no nginx or containers, so step 6 is left out.
  */
 import type { SpawnOptions } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { createReadStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { NewEntry, Posted } from "../../src/books/index.ts";
@@ -23,15 +24,27 @@ import { entriesOf, Service, untilCurrent, untilReady, withRestored } from "./up
 
 afterAll(cleanUp);
 
-const release = "9fd79128";
+const release = "965224d0";
 const names = ["ledger-0", "ledger-1", "ledger-2"];
 const at = `--addresses=${names}`;
-const as = (name: string) => [
+const withTls = (name: string) => [
   at,
   "--tls-ca=tls/ca.pem",
   `--tls-cert=tls/${name}.pem`,
   `--tls-key=tls/${name}.key`,
 ];
+
+/** What an operator adds to a program's command, and to its environment. */
+interface Additions {
+  readonly options?: readonly string[];
+  readonly variables?: Readonly<Record<string, string>>;
+}
+
+async function digestOf(path: string): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const chunk of createReadStream(path)) hash.update(chunk);
+  return hash.digest("hex");
+}
 
 function runOn(host: Host, args: readonly string[], options: SpawnOptions = {}): Child {
   const [program, ...rest] = host.command([process.execPath, ...args]);
@@ -39,10 +52,15 @@ function runOn(host: Host, args: readonly string[], options: SpawnOptions = {}):
 }
 
 /** Starts upgrade-application.mjs with the library of that command's package. */
-function application(host: Host, main: string) {
+function application(host: Host, main: string, hasTls: boolean) {
   const child = runOn(
     host,
-    [join(import.meta.dirname, "upgrade-application.mjs"), main, `${names}`],
+    [
+      join(import.meta.dirname, "upgrade-application.mjs"),
+      main,
+      `${names}`,
+      hasTls ? "tls" : "plain",
+    ],
     { stdio: ["ignore", "pipe", "pipe", "ipc"], serialization: "advanced" },
   );
   const answers = new Map<number, { result: unknown; error?: string }>();
@@ -64,10 +82,14 @@ function application(host: Host, main: string) {
   return { call, post, through };
 }
 
-test(
-  "a cluster of 0.5.0 on test hosts upgrades while it serves, with a gateway, a feed and a backup",
+test.each([
+  ["with", true],
+  ["without", false],
+])(
+  "a cluster of 0.6.0 %s TLS upgrades on test hosts while it serves, with a gateway, a feed and a backup",
   needs("testHosts"),
-  async () => {
+  async (_, hasTls) => {
+    const as = (name: string) => (hasTls ? withTls(name) : [at]);
     const oldMain = releasedMain(release);
     const network = await TestNetwork.open();
     const hosts: Host[] = [];
@@ -78,19 +100,26 @@ test(
     }
     const [services, vault, office] = hosts.slice(3) as [Host, Host, Host];
     const command = (main: string, ...args: string[]) => succeeds(runOn(office, [main, ...args]));
+    const additions = new Map<Host, Additions>();
+    function start(host: Host, main: string, args: readonly string[]): Child {
+      const { options = [], variables } = additions.get(host) ?? {};
+      return runOn(host, [main, ...args, ...options], { env: { ...process.env, ...variables } });
+    }
     const service = (host: Host, ...args: string[]) =>
-      new Service(oldMain, (main) => runOn(host, [main, ...args]));
+      new Service(oldMain, (main) => start(host, main, args));
 
-    await command(oldMain, "certificates", "--replica-count=3", `--hosts=${names}`, "tls");
-    for (const name of ["app", "backup", "feed", "gateway"])
-      await command(oldMain, "certificates", `--client=${name}`, "tls");
-    const [digest] = /sha256:\w+/.exec(await command(oldMain, "token", "web.token"))!;
-    const identities = [
-      { name: "app", certificates: ["app"], tokens: [digest], admin: "all" },
-      { name: "operator", certificates: ["client", "backup"], admin: "all" },
-      { name: "feed", certificates: ["feed"], read: "all" },
-    ];
-    writeFileSync(join(network.folder, "access.json"), JSON.stringify({ identities }));
+    if (hasTls) {
+      await command(oldMain, "certificates", "--replica-count=3", `--hosts=${names}`, "tls");
+      for (const name of ["app", "backup", "feed", "gateway"])
+        await command(oldMain, "certificates", `--client=${name}`, "tls");
+      const [digest] = /sha256:\w+/.exec(await command(oldMain, "token", "web.token"))!;
+      const identities = [
+        { name: "app", certificates: ["app"], tokens: [digest], admin: "all" },
+        { name: "operator", certificates: ["client", "backup"], admin: "all" },
+        { name: "feed", certificates: ["feed"], read: "all" },
+      ];
+      writeFileSync(join(network.folder, "access.json"), JSON.stringify({ identities }));
+    }
 
     const replicas: Service[] = [];
     for (const index of names.keys()) {
@@ -104,15 +133,17 @@ test(
         ...file,
       );
       // These journals are tiny. With the option, a restarted replica keeps its ops however late the backup reconnects.
-      const options = [...as(`replica-${index}`), "--access=access.json", "--backup-spool=64MiB"];
+      const options = [...as(`replica-${index}`), "--backup-spool=64MiB"];
+      if (hasTls) options.push("--access=access.json");
       replicas.push(service(hosts[index]!, "start", ...options, ...file));
     }
     // The steps replace the command late, so the old one asks.
     const status = (main = oldMain) => runOn(office, [main, "status", "--json", ...as("client")]);
     await untilReady(status, releasedLevel[release]);
 
-    const old = application(office, oldMain);
-    await old.call("define", { ...chart, inherit: true });
+    const old = application(office, oldMain, hasTls);
+    const shared = { "wallets:*": { side: "credit", max: "1000000" } };
+    await old.call("define", { ...chart, inherit: true, shared });
     const folder = join(network.folder, "backup");
     const backup = service(
       vault,
@@ -124,15 +155,20 @@ test(
     );
     const feedArgs = ["feed", ...as("feed"), "--to=stdout"];
     const feed = service(services, ...feedArgs, "--cursor-file=feed.cursor");
+    // Without tokens, a gateway serves only its own machine.
+    const gatewayAt = (port: number) => `${hasTls ? "services" : "127.0.0.1"}:${port}`;
     async function startGateway(main: string, port: number): Promise<Child> {
-      const options = [`--listen=[::]:${port}`, "--behind-proxy", "--timeout=30"];
-      const gateway = runOn(services, [main, "gateway", ...as("gateway"), ...options]);
+      const listen = hasTls
+        ? [`--listen=[::]:${port}`, "--behind-proxy"]
+        : [`--listen=${gatewayAt(port)}`];
+      const args = ["gateway", ...as("gateway"), ...listen, "--timeout=30"];
+      const gateway = start(hasTls ? services : office, main, args);
       await gateway.says("listening on");
       return gateway;
     }
     const oldGateway = await startGateway(oldMain, 8080);
     await backup.child.says("is complete");
-    const load = new Load({ library: old.post, http: old.through("services:8080") });
+    const load = new Load({ library: old.post, http: old.through(gatewayAt(8080)) });
     const routes = () => Object.values(load.callers);
 
     async function untilAllWork(): Promise<void> {
@@ -149,6 +185,18 @@ test(
       return { time, keysMin, keysMax: load.keys };
     }
 
+    // This deposit exceeds the limit only together with the entries that the wallet already has.
+    const deposit = { lines: [line("bank", "wallets:library:savings", 1_000_000)] };
+    async function expectLimitBinds(through: readonly Post[]): Promise<void> {
+      for (const post of through)
+        await expect(post("beyond-limit", deposit)).rejects.toThrow(
+          /wallets:library\b(?!:).*maximum/,
+        );
+    }
+
+    // Step 1: this gateway takes tokens over plain HTTP from another machine. Replicas with TLS need nothing.
+    if (hasTls) additions.set(services, { variables: { PACIOLI_INSECURE: "1" } });
+
     // Steps 2 and 3: the backup is current, and the new one continues its folder.
     await untilAllWork();
     const expectRetries = load.retries();
@@ -156,38 +204,57 @@ test(
     await backup.restart();
     await untilAllWork();
 
-    // Step 4: one replica at a time, and the primary last. Each then listens on more addresses, as step 1 warns.
+    // Step 4: one replica at a time, and the primary last.
+    async function untilBack(replica: Service): Promise<void> {
+      await replica.child.says("listening on");
+      await untilReady(status);
+      await untilAllWork();
+    }
     async function upgradeReplica(index: number): Promise<void> {
-      const listeners = () => hosts[index]!.sh("ss -Hltn").trim().split("\n");
-      expect(listeners()).toHaveLength(1);
       await replicas[index]!.stop();
       await load.untilMore();
       replicas[index]!.startNew();
-      await replicas[index]!.child.says("listening on");
-      await untilReady(status);
-      expect(listeners()).toHaveLength(2);
+      await untilBack(replicas[index]!);
+    }
+    /** Only this replica stops. The operator then takes the variable and the option from its message. */
+    async function forgetStep1(index: number, next: number): Promise<void> {
+      const replica = replicas[index]!;
+      await replica.stop();
+      const file = join(network.folder, `${index}.pacioli`);
+      const before = await digestOf(file);
+      replica.startNew();
+      const { child } = replica;
+      const said = () => child.stdout + child.stderr;
+      await child.until(() => child.hasEnded || said().includes("listening on"));
+      expect(said()).not.toContain("listening on");
+      expect(await child.ended, said()).toBe(1);
+      expect(await digestOf(file)).toBe(before);
       await untilAllWork();
+      expect(replicas.filter((each) => each.child.hasEnded)).toEqual([replica]);
+
+      const message = child.stderr.trim().split("\n").at(-1)!;
+      expect(message).toMatch(/ledger-\d.* is not a loopback address/);
+      const [, name, value] = /\b(PACIOLI_\w+)=(\w+)/.exec(message)!;
+      const [option] = /--insecure\b/.exec(message)!;
+      for (const host of hosts.slice(0, 3)) additions.set(host, { variables: { [name!]: value! } });
+      additions.set(hosts[next]!, { options: [option] });
+      // 0.6.0 still starts the file, and ignores the variable.
+      replica.startOld();
+      await untilBack(replica);
     }
     const primary = await untilReady(status);
-    for (const index of names.keys()) if (index !== primary) await upgradeReplica(index);
-    const upgraded = application(office, mainScript);
-    const shared = { "wallets:*": { side: "credit", max: "1000000" } };
-    await expect(upgraded.call("define", { shared })).rejects.toThrow("ERR_FORMAT_LEVEL");
+    const [first, second] = [...names.keys()].filter((index) => index !== primary) as [
+      number,
+      number,
+    ];
+    if (!hasTls) await forgetStep1(first, second);
+    for (const index of [first, second]) await upgradeReplica(index);
+    await untilReady(status, releasedLevel[release]);
+    await expectLimitBinds(routes());
     const beforeRaise = await moment();
     await upgradeReplica(primary);
     await untilReady(status, levelLatest.number);
     await expectRetries(routes());
-
-    // This deposit exceeds the limit only together with the entries that the wallet already has.
-    const deposit = { lines: [line("bank", "wallets:library:savings", 1_000_000)] };
-    await old.call("post", "beyond-limit", deposit, { dryRun: true });
-    await upgraded.call("define", { shared });
-    async function expectLimitBinds(through: readonly Post[]): Promise<void> {
-      for (const post of through)
-        await expect(post("beyond-limit", deposit)).rejects.toThrow(
-          /wallets:library\b(?!:).*maximum/,
-        );
-    }
     await expectLimitBinds(routes());
     const afterRaise = await moment();
     await untilAllWork();
@@ -197,9 +264,10 @@ test(
     await untilReady(() => status(mainScript), levelLatest.number);
     await feed.restart();
     await startGateway(mainScript, 8081);
+    const upgraded = application(office, mainScript, hasTls);
     Object.assign(load.callers, {
       library: upgraded.post,
-      http: upgraded.through("services:8081"),
+      http: upgraded.through(gatewayAt(8081)),
     });
     await untilAllWork();
     expect(await oldGateway.stop(), oldGateway.stderr).toBe(0);
@@ -223,10 +291,9 @@ test(
     await untilCurrent(backup, folder);
     for (const each of [feed, backup, ...replicas]) await each.stop();
 
-    // The feed has every event once, and in order. Beside `shared`, that of 0.5.0 ignores a chart's note on `inherit`.
-    const asDelivered = events.replaceAll(/("shared":.*),"inherit":true/g, "$1");
-    expect(feed.old.stdout + feed.child.stdout).toBe(asDelivered);
-    const delivered = asDelivered
+    // The feed has every event once, and in order.
+    expect(feed.old.stdout + feed.child.stdout).toBe(events);
+    const delivered = events
       .trim()
       .split("\n")
       .map((event) => JSON.parse(event));
@@ -242,7 +309,7 @@ test(
       await load.expectBalances(books, load.keys);
       expect((await allEvents(client)).map(({ id }) => id)).toEqual(delivered.map(({ id }) => id));
     });
-    // The way back: 0.5.0 serves a moment before the raise.
+    // The way back: 0.6.0 serves a moment before the raise.
     for (const [main, { time, keysMin, keysMax }] of [
       [oldMain, beforeRaise],
       [mainScript, afterRaise],
@@ -254,7 +321,7 @@ test(
         expect(keys).toEqual(expect.arrayContaining(keysMin));
         expect(keysMax).toEqual(expect.arrayContaining(keys));
         await load.expectBalances(books, keys);
-        if (main === mainScript) await expectLimitBinds([books.post]);
+        await expectLimitBinds([books.post]);
       });
     }
   },

@@ -22,7 +22,7 @@ export class Service {
   child: Child;
 
   constructor(
-    oldMain: string,
+    private readonly oldMain: string,
     private readonly start: (main: string) => Child,
   ) {
     this.old = start(oldMain);
@@ -41,6 +41,10 @@ export class Service {
 
   startNew(): void {
     this.child = this.start(mainScript);
+  }
+
+  startOld(): void {
+    this.child = this.start(this.oldMain);
   }
 }
 
