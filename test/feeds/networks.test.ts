@@ -229,13 +229,24 @@ describe("beyond loopback", needs("testHosts"), () => {
     const moving = feed("near");
     await moving.untilLog(/delivering to/);
     network.setNames({ near: "10.0.0.1" });
+    const sql = await own.connect();
+    // If a lookup is slow, the feed may use the old address once more.
+    const endsAfterCut = async () => {
+      await sql.query(
+        "select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'pacioli feed' and state = 'idle'",
+      );
+      return moving.child.exitCode !== null;
+    };
+    await until(endsAfterCut, () => moving.log);
+    await sql.end();
+    expect(await moving.ended).toBe(1);
+    expect(moving.log).toMatch(/pacioli: .*no TLS/);
+
     const { cert, key, files } = await credentialsOfFar(network.folder);
     await own.stop();
     own.put("server.crt", cert);
     own.put("server.key", key);
     await own.start("--ssl=on");
-    await moving.untilLog(/pacioli: .*rejects the server's certificate/);
-    expect(await moving.ended).toBe(1);
 
     await isRefused(feed("far"), /verify-full.*sslrootcert=FILE/);
     await isRefused(feed("10.0.0.1", ` PGSSLROOTCERT=${files.ca}`), /use a host that it names/);

@@ -101,7 +101,7 @@ function explain(
   if (isForced)
     return new ClearTextRefusal(
       message === noTls
-        ? `the server has no TLS, which a password needs beyond loopback; turn it on there, or ${ban}, or put sslmode=disable in the URL`
+        ? `the server has no TLS, which a password needs beyond loopback; turn it on there, put sslmode=disable in the URL, or ${ban}`
         : `sslmode=verify-full, the default beyond loopback, rejects the server's certificate (${message}); use a host that it names and give its authority as sslrootcert=FILE, or ${ban}`,
     );
   const subject =
