@@ -68,6 +68,8 @@ export interface MessageHandler {
   hasSession?(clientWords: Uint32Array, clientAt: number): boolean;
   /** Messages can be sent to this replica now: its connection was established or replaced. */
   onReplicaConnected?(replica: number): void;
+  /** Whether the replica rejects the process that is connected in that member's place, or is rejected by it. */
+  isStranger?(replica: number): boolean;
   /** The connection to this replica has ended. The replica may be down or unreachable. */
   onReplicaLost?(replica: number): void;
   /** Dialling a replica failed, and the bus will try again. */
@@ -364,6 +366,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner, LinkOwner {
 
   connectionTo(replica: number): Connection | null {
     return this.peers.replica(replica);
+  }
+
+  isStranger(replica: number): boolean {
+    return this.handler.isStranger?.(replica) ?? false;
   }
 
   openDialled(socket: SocketHandle, replica: number, host: string, kind: number): Connection {

@@ -9,6 +9,9 @@
  *                          ▲                        │
  *                          └── the first is heard ──┘
  *
+ * A process that the replica is at odds with may have dialled in while the right one was away. Its connection counts as a
+ * silent one, or it would keep that place for as long as it runs.
+ *
  * Invariants:
  * - A probe carries nothing but introductions, so it displaces nothing at the other end.
  * - A link has at most `dialledPerLink` connections that are not free.
@@ -34,6 +37,8 @@ export interface LinkOwner {
   readonly ticks: number;
   /** The connection that is in use, whichever side has dialled it. */
   connectionTo(replica: number): Connection | null;
+  /** Whether the replica rejects the process on that connection, or is rejected by it. */
+  isStranger(replica: number): boolean;
   /** Opens a connection and sends this `Introduction`. The connection may be closing already. */
   openDialled(socket: SocketHandle, replica: number, host: string, kind: number): Connection;
   /** Messages for its replica take this connection from now on. */
@@ -66,14 +71,15 @@ export class ReplicaLink {
   tick(): void {
     const { owner, probe } = this;
     const current = owner.connectionTo(this.replica);
-    if (current !== null && !current.isSilent) {
+    const isIntruder = current?.dialled === false && owner.isStranger(this.replica);
+    if (current !== null && !current.isSilent && !isIntruder) {
       this.dialer.rest();
       probe?.close(CloseCause.requested);
     } else if (probe === null) {
       if (this.dialled < dialledPerLink) this.dialer.tick(owner.ticks);
     } else if (current === null || (probe.answered && owner.ticks - this.probeTick >= graceTicks)) {
       this.probe = null;
-      current?.close(CloseCause.unheard);
+      current?.close(isIntruder ? CloseCause.replaced : CloseCause.unheard);
       owner.use(probe);
     } else if (owner.ticks - this.probeTick >= probeTicksMax) {
       probe.close(CloseCause.requested);

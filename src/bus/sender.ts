@@ -12,6 +12,8 @@ export interface Identity {
 export interface Sender {
   /** A `Peer`: the kind of process that the sender claims to be. */
   readonly peer: number;
+  /** The index of the member that the sender claims to be, or −1. */
+  readonly replica: number;
   /** Null if the transport does not authenticate. For a forwarded request it names the replica, not the client. */
   readonly identity: Identity | null;
 }

@@ -347,11 +347,17 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
     switch (message.bytes[frame.at.command]) {
       case Command.request:
+        if (sender.replica !== -1 && this.watch.isForeign(sender.replica)) return;
         this.distantClients.onRequest(message, sender);
         if (this.stateOpen && !this.leaving) this.requests.onRequest(message, sender);
         return;
       case Command.pingClient:
         if (this.stateOpen) this.port.onPingClient(message, sender);
+        return;
+      case Command.prepare:
+        // A prepare names its author. Only the connection shows whether a member of this cluster has sent it.
+        if (sender.replica === -1) this.counters.replica.dropped += 1;
+        else if (!this.watch.isForeign(sender.replica)) this.onPeerMessage(message);
         return;
       default:
         if (this.replicaCount > 1) this.onPeerMessage(message);
@@ -478,8 +484,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
       if (this.watch.onPong(message)) this.followers.onAnswer(from);
       return;
     }
-    // A prepare names its author, not its sender. Its checksum decides whether it is accepted.
-    if (command === Command.prepare ? !this.watch.isVetted : this.watch.isForeign(from)) return;
+    if (command !== Command.prepare && this.watch.isForeign(from)) return;
     switch (command) {
       case Command.prepare:
         if (!this.watch.hasOtherHistory(from)) this.onPrepare(message);

@@ -61,6 +61,8 @@ export const holdTicksMax = 300;
 export const inUseTicks = 600;
 /** Only an answer with at most this round trip proves that. A later one may still speak of a dead process. */
 export const inUseAnswerTicksMax = 200;
+/** A rejected process counts towards a majority against this file once it has had a replica's place for this long. */
+export const strangerTicks = 400;
 
 // ── Elections ──────────────────────────────────────────────────────────────────────────────────
 
@@ -128,6 +130,11 @@ assert(holdTicks >= 2 * pingTicks, "a process that pings keeps its place");
 assert(
   inUseTicks > holdTicksMax + inUseAnswerTicksMax,
   "the connection of a dead process stops no successor",
+);
+
+assert(
+  strangerTicks >= thereTicks + pingTicks,
+  "an old copy is refused before it can stop its judge",
 );
 
 assert(forgetTicks > 3 * longest(exitPeriod), "standing votes meet before they are forgotten");

@@ -18,7 +18,7 @@ import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import { Completion, type TimerIo } from "../io/io.ts";
 
-const client: Sender = { peer: Peer.client, identity: null };
+const client: Sender = { peer: Peer.client, replica: -1, identity: null };
 
 /** Delay before retrying a message for which the pool had no room. Milliseconds. */
 const noRoomMs = 1;

@@ -120,6 +120,7 @@ export class ServerNetwork {
         },
         hasSession: owner.hasSession,
         onReplicaConnected: (peer) => replica().onPeerConnected(peer),
+        isStranger: (peer) => replica().watch.isStranger(peer),
         onReplicaLost: (peer) => replica().onPeerLost(peer),
         onDialFailed: (peer, failures) => this.peerReport?.onDialFailed(peer, failures),
         onUnanswered: (connection, cause) => this.peerReport?.onUnanswered(connection, cause),

@@ -61,6 +61,7 @@ export class BusHarness implements MessageHandler {
   onDialFail: ((replica: number) => void) | null = null;
   /** Set by tests that know of sessions. */
   hasSession?: (clientWords: Uint32Array, clientAt: number) => boolean;
+  isStranger?: (replica: number) => boolean;
 
   constructor(options: HarnessOptions = {}) {
     this.random = new Prng(options.seed ?? 1);

@@ -122,6 +122,20 @@ describe("a replica at a new address", () => {
     expect(all[3]!.delivered).toEqual([]);
     for (const harness of all) harness.close();
   });
+
+  test("gives way to the process at the old one only if its peer rejects it", () => {
+    const io = new FakeIo(new Prng(2));
+    const all = [replicaOf(io, 0), replicaOf(io, 1), movedTo(io, 3009)];
+    live(all, 1000);
+    const original = replicaOf(io, 2);
+    all.push(original);
+    all[0]!.isStranger = (replica) => all[0]!.bus.connectionTo(replica)?.dialled === false;
+    all[1]!.isStranger = () => false;
+    live(all, 1000);
+    expect([0, 1].map((peer) => original.bus.isReplicaConnected(peer))).toEqual([true, false]);
+    expect(original.lost).toEqual([]);
+    for (const harness of all) harness.close();
+  });
 });
 
 describe("three replicas", () => {

@@ -36,8 +36,10 @@ import { MemoryFileIo, regionBuffer } from "../wal/memory-file-io.ts";
 import type { Volume } from "./volume.ts";
 
 const tickNs = 10_000_000n;
-export const fromClient = { peer: Peer.client } as Connection;
-export const fromReplica = { peer: Peer.replica } as Connection;
+export const fromClient = { peer: Peer.client, replica: -1 } as Connection;
+/** For a message that any trusted peer may have relayed. */
+export const fromReplica = { peer: Peer.replica, replica: -1 } as Connection;
+export const fromMember = (replica: number) => ({ peer: Peer.replica, replica }) as Connection;
 
 export const thisRelease: Release = {
   Superblock,
@@ -234,15 +236,22 @@ export class Node {
     const message = pool.get(bytes.length);
     if (message === null) return;
     message.bytes.set(bytes);
-    if (connection === fromReplica) {
+    const isFromPeer = connection.peer === Peer.replica;
+    if (isFromPeer) {
       assert(headerRule(message.bytes, message.words, 0) === HeaderRule.ok, "header rules hold");
     }
     // An earlier release has stricter rules, and its bus drops what breaks them.
     const dropped =
-      connection === fromReplica &&
-      this.release.headerRule(message.bytes, message.words, 0) !== HeaderRule.ok;
-    if (!dropped && this.driver.takes(message)) this.replica.onMessage(message, connection);
+      isFromPeer && this.release.headerRule(message.bytes, message.words, 0) !== HeaderRule.ok;
+    const sender = connection === fromReplica ? this.trustedPeer() : connection;
+    if (!dropped && this.driver.takes(message)) this.replica.onMessage(message, sender);
     pool.unref(message);
+  }
+
+  private trustedPeer(): Connection {
+    const isTrusted = ({ index }: Node) =>
+      index !== this.index && !this.replica.watch.isForeign(index);
+    return fromMember(this.cluster.nodes.find(isTrusted)?.index ?? -1);
   }
 }
 
@@ -288,7 +297,7 @@ export class Cluster {
   loses: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   /** What clients were told whose requests another replica had passed on. */
   readonly evictions: { client: number; view: number; reason: number }[] = [];
-  private readonly packets: { to: number; bytes: Uint8Array }[] = [];
+  private readonly packets: { from: number; to: number; bytes: Uint8Array }[] = [];
   /** Given to the primary until it is answered. */
   private request: Uint8Array | null = null;
 
@@ -311,7 +320,7 @@ export class Cluster {
     const size = message.words[frame.word.size]!;
     if (this.lost.has(message.bytes[frame.at.command]!)) return true;
     const bytes = message.bytes.slice(0, size);
-    if (!this.loses(from, to, bytes)) this.packets.push({ to, bytes });
+    if (!this.loses(from, to, bytes)) this.packets.push({ from, to, bytes });
     return true;
   }
 
@@ -375,7 +384,7 @@ export class Cluster {
       const packet = this.packets.shift();
       if (packet === undefined) continue;
       busy = true;
-      this.nodes[packet.to]!.receive(packet.bytes, fromReplica);
+      this.nodes[packet.to]!.receive(packet.bytes, fromMember(packet.from));
     }
   }
 

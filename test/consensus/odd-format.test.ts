@@ -14,7 +14,7 @@ function makeOdd(node: Node, recovering: boolean): void {
 
 /** Indexes of the replicas that have stopped after a while. */
 function stopped(cluster: Cluster): number[] {
-  cluster.until(() => false, 5);
+  cluster.until(() => false, 6);
   return cluster.nodes.filter(({ ended }) => ended !== null).map(({ index }) => index);
 }
 

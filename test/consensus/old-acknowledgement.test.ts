@@ -1,13 +1,10 @@
 // @module-tag quick
 /** An acknowledgement that comes late: its sender may have promised something else since. */
 import { expect, test } from "vitest";
-import { type Connection, Peer } from "../../src/bus/connection.ts";
 import { resealHeader } from "../../src/wire/build.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { Cluster, fromClient } from "./cluster.ts";
-
-const fromReplica = { peer: Peer.replica } as Connection;
+import { Cluster, fromClient, fromReplica } from "./cluster.ts";
 
 test("a primary commits nothing on what was acknowledged in a view before", () => {
   const cluster = new Cluster(3);

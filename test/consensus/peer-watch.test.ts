@@ -5,6 +5,7 @@ import { ClusterClock } from "../../src/consensus/membership/cluster-clock.ts";
 import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
 import { PeerWatch } from "../../src/consensus/membership/peer-watch.ts";
 import { ReplicaState } from "../../src/consensus/replica-state.ts";
+import { strangerTicks } from "../../src/consensus/timeouts.ts";
 import { Counters } from "../../src/core/counters.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
@@ -74,7 +75,7 @@ class Watched {
   pong(from: number, view: number): void {
     const { state } = this;
     // A pong counts only from a peer that has shown its file.
-    if (!this.watch.mayJudge(from)) this.ping(from, 0, null);
+    if (!this.watch.isKnown(from)) this.ping(from, 0, null);
     const ping = this.pool.get(headerSize)!;
     this.watch["stamps"].write(this.fields.monotonic);
     writePing(ping.bytes, ping.words, state.cluster, 0, state.replica, this.fields);
@@ -126,14 +127,19 @@ const other = Uint32Array.of(9, 9, 9, 9);
 test("standbys that were formatted otherwise stop nobody, however many they are", () => {
   const watched = new Watched(3, 6);
   expect([watched.ping(0, 0, null), watched.ping(2, 0, null)]).toEqual([true, true]);
-  for (const standby of [3, 4, 5]) {
-    expect(watched.ping(standby, 4, other, false, other)).toBe(false);
-  }
+  const keepPinging = (...members: number[]): void => {
+    for (let tick = 0; tick <= strangerTicks && watched.fatal.length === 0; tick += 1) {
+      for (const member of members)
+        expect(watched.ping(member, 4, other, false, other)).toBe(false);
+      watched.watch.tick();
+    }
+  };
+  keepPinging(3, 4, 5);
   expect([watched.fatal, watched.said.length]).toEqual([[], 3]);
   // Of the replicas a majority decides.
-  watched.ping(0, 4, other, false, other);
+  keepPinging(0, 3, 4, 5);
   expect(watched.fatal).toEqual([]);
-  watched.ping(2, 4, other, false, other);
+  keepPinging(0, 2);
   expect(watched.fatal).toHaveLength(1);
 });
 

@@ -111,7 +111,7 @@ export interface HostOptions {
 }
 
 /** What a request came on, as far as a replica looks at it. */
-const fromClient = { peer: Peer.client } as Connection;
+const fromClient = { peer: Peer.client, replica: -1 } as Connection;
 
 /** A replica over some file I/O, and what it said. */
 export class ReplicaHost {

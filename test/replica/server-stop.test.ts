@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import type { Connection } from "../../src/bus/connection.ts";
+import { Peer } from "../../src/bus/connection.ts";
 import { returnTicks } from "../../src/consensus/clients/presence.ts";
 import type { Completion, FileHandle, Io, IoBuffer } from "../../src/io/io.ts";
 import { formatFile } from "../../src/server/format-file.ts";
@@ -120,7 +120,7 @@ function deliver(server: Server, request: Uint8Array): void {
   parts.replica.presence["ticks"] = returnTicks;
   const message = parts.pool.get(request.length)!;
   message.bytes.set(request);
-  parts.replica.onMessage(message, null as unknown as Connection);
+  parts.replica.onMessage(message, { peer: Peer.client, replica: -1, identity: null });
   parts.pool.unref(message);
 }
 

@@ -19,6 +19,8 @@ import type { Network, Packet } from "./network.ts";
 /** A connection as the replica holds it: only good for answering on it. */
 interface ClientConnection {
   readonly end: number;
+  /** −1 for a client. */
+  readonly replica: number;
   /** The client that was heard on it last. */
   readonly client: Uint32Array;
   known: boolean;
@@ -49,11 +51,15 @@ export interface PacketBusOptions {
 
 export class PacketBus implements ReplicaBus {
   private readonly connections: ClientConnection[] = [];
+  /** No answer passes on these. */
+  private readonly peers: ClientConnection[] = [];
 
   constructor(private readonly options: PacketBusOptions) {
     const { network, replicaTotal } = options;
-    for (let end = replicaTotal; end < network.ends; end += 1) {
-      this.connections.push({ end, client: new Uint32Array(4), known: false });
+    for (let end = 0; end < network.ends; end += 1) {
+      const connection = { end, replica: -1, client: new Uint32Array(4), known: false };
+      if (end < replicaTotal) this.peers.push({ ...connection, replica: end });
+      else this.connections.push(connection);
     }
   }
 
@@ -88,7 +94,7 @@ export class PacketBus implements ReplicaBus {
     } else {
       message.bytes.set(bytes.subarray(0, size));
     }
-    const connection = client >= 0 ? this.connections[client]! : noConnection;
+    const connection = client >= 0 ? this.connections[client]! : this.peers[packet.from]!;
     if (this.options.takes(message))
       replica().onMessage(message, connection as unknown as Connection);
     pool.unref(message);
@@ -137,7 +143,5 @@ export class PacketBus implements ReplicaBus {
 
   relieve(): void {}
 }
-
-const noConnection: ClientConnection = { end: -1, client: new Uint32Array(4), known: false };
 
 assert(headerSize <= 512, "headers are copied word by word");

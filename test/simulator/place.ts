@@ -464,6 +464,7 @@ export class Place implements Receiver, SocketHost {
         if (takes(message)) replica().onMessage(message, connection);
       },
       onReplicaConnected: (peer: number) => replica().onPeerConnected(peer),
+      isStranger: (peer: number) => replica().watch.isStranger(peer),
       onReplicaLost: (peer: number) => replica().onPeerLost(peer),
     };
     this.messageBus = new release.MessageBus(owner.sockets.open(this), pool, handler, {

@@ -2,7 +2,7 @@
  * Lets peers tell this file from its copies (peer-starts.ts), and waits for their verdict.
  *
  *   start counted, durably ─▶ pings ─▶ all peers admit it, or one did 1.5 s ago ─▶ vetted: takes part
- *                               └────▶ one peer refuses it, at any time ─▶ refusal durable ─▶ exit
+ *                               └────▶ a peer refuses it, at any time (peer-verdicts.ts) ─▶ refusal durable ─▶ exit
  *
  * A count of starts alone would let a snapshot of a running file pass for a restart. So the file also has a _mark_,
  * which rises every 2 s while its log or view changes. Counting begins with the first op of format level 8.
@@ -31,7 +31,7 @@ const restPerTick = 10;
 export class OwnStart {
   /** Bit r: replica r has admitted or accepted a ping of this start. */
   private accepted = 0;
-  /** The tick at which the first did. A late network must not use up the wait for the others. */
+  /** The tick at which the first admitted peer did. A late network must not use up the wait for the others. */
   private acceptedAt = Infinity;
   /** Bit r: replica r has answered one, in any way. */
   private answered = 0;
@@ -39,6 +39,8 @@ export class OwnStart {
   /** By replica: the first and the last tick at which it said that another process is in this one's place. */
   private readonly inUseFirst: Float64Array;
   private readonly inUseLast: Float64Array;
+  /** By replica: the last tick at which it said so, or made an objection that this start must wait out. */
+  private readonly contestedAt: Float64Array;
   private readonly peers: number;
   private ticks = 0;
   private ticksToMark = markTicks;
@@ -56,6 +58,7 @@ export class OwnStart {
     const { replica, replicaCount, superblock } = state;
     this.inUseFirst = new Float64Array(replicaCount);
     this.inUseLast = new Float64Array(replicaCount).fill(-Infinity);
+    this.contestedAt = this.inUseLast.slice();
     this.peers = ((1 << replicaCount) - 1) & ~(1 << replica);
     // Peers of an earlier release give no verdict. A start that is vetted already has reopened its file.
     if (superblock.notes[countAt] === 0) superblock.process.isVetted = true;
@@ -80,7 +83,7 @@ export class OwnStart {
   }
 
   private hasWaitedFor(answers: number, since: number): boolean {
-    for (const last of this.inUseLast) if (this.ticks - last <= holdTicks) return false;
+    for (const last of this.contestedAt) if (this.ticks - last <= holdTicks) return false;
     return answers === this.peers || this.ticks - since >= firstAnswerTicks;
   }
 
@@ -89,7 +92,18 @@ export class OwnStart {
     this.acceptedAt = Math.min(this.acceptedAt, this.ticks);
     this.onAnswered(from);
     this.inUseLast[from] = -Infinity;
+    this.contestedAt[from] = -Infinity;
     this.vet();
+  }
+
+  /** This start need not wait for that replica any longer, but it still needs a peer that it admits itself. */
+  onStrangerApproved(from: number): void {
+    this.accepted |= 1 << from;
+    this.onAnswered(from);
+  }
+
+  onContested(from: number): void {
+    this.contestedAt[from] = this.ticks;
   }
 
   onAnswered(from: number): void {
@@ -101,11 +115,13 @@ export class OwnStart {
   onInUse(from: number): boolean {
     if (this.ticks - this.inUseLast[from]! > holdTicks) this.inUseFirst[from] = this.ticks;
     this.inUseLast[from] = this.ticks;
+    this.onContested(from);
     return this.ticks - this.inUseFirst[from]! >= inUseTicks;
   }
 
   private vet(): void {
-    if (this.isVetted || !this.hasWaitedFor(this.accepted, this.acceptedAt)) return;
+    if (this.isVetted || (this.acceptedAt === Infinity && this.peers !== 0)) return;
+    if (!this.hasWaitedFor(this.accepted, this.acceptedAt)) return;
     this.state.superblock.process.isVetted = true;
     this.onVetted();
   }
@@ -150,7 +166,7 @@ export class OwnStart {
     if (superblock.busy) return;
     const hasMoved =
       view !== this.markedView || op !== this.markedOp || commitMax !== this.markedCommit;
-    if (hasMoved && this.accepted !== 0) {
+    if (hasMoved && this.acceptedAt !== Infinity) {
       superblock.notes[markAt] = superblock.notes[markAt]! + 1;
       this.markedView = view;
       this.markedOp = op;

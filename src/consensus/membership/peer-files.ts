@@ -12,7 +12,7 @@
  * - An acknowledgement passes between two replicas only after each has the other's file id durably. So a file that holds
  *   a committed op rejects every other file in the place of its partners, also after a crash.
  * - A replacement's ping is answered only once its id is durable. So no crash lets the file that it replaces back in.
- * - One peer that knows a later replacement stops a file for good (peer-watch.ts).
+ * - One peer that knows a later replacement stops a file for good (peer-verdicts.ts).
  * - Otherwise the majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
  *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
  *   rejection. A restored file also stops if a majority of the files come from a later attempt at its restore.
@@ -63,6 +63,14 @@ export class PeerFiles {
   ) {
     const { view, checkpointOp, replacement } = superblock;
     this.blank = view === 0 && checkpointOp === 0 && !replacement;
+  }
+
+  /** Whether `accepts` would take the ping's file in the place of the remembered one, because it is from `recover`. */
+  isSuccessor({ words, bytes }: Message, from: number): boolean {
+    const ids = this.superblock.peerFileIds;
+    if (ids[2 * from] === 0 && ids[2 * from + 1] === 0) return false;
+    const isLater = words[pingHeader.word.fileId + 1]! > ids[2 * from + 1]!;
+    return isLater && bytes[pingHeader.at.replacement] === 1;
   }
 
   /** Returns false if the ping's sender has a different file than before, and it is not a valid replacement. */
@@ -185,8 +193,8 @@ export class PeerFiles {
     return 2 * later > replicaCount;
   }
 
-  /** Why this replica must stop, or null. */
-  get verdict(): string | null {
+  /** Why this replica must stop, or null. @param lasting - A bit for each rejected replica that counts. */
+  verdict(lasting: number): string | null {
     assert(this.strange >>> this.replicaCount === 0, "only voting replicas can stop this one");
     if (this.isLeftOver) {
       return (
@@ -194,7 +202,7 @@ export class PeerFiles {
         "stop all replicas, and create all their files with one run of 'pacioli restore'."
       );
     }
-    const strangers = bitCount(this.strange & ~this.outdated);
+    const strangers = bitCount(this.strange & ~this.outdated & lasting);
     if (2 * strangers > this.replicaCount) {
       return (
         `${strangers} other replicas have unexpected data files: they were recreated, or this ` +

@@ -6,7 +6,7 @@
  * - Two replicas with different histories ignore each other.
  * - A file changes its history only while it is empty and has no vote: one from `recover`, or a new standby's. The
  *   restored log is in a later view, so the superblock update that adopts that view also makes the history durable.
- * - A replica stops if a majority of the replicas has another history.
+ * - A replica stops if a majority of the replicas has another history (strangers.ts).
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
@@ -20,7 +20,6 @@ import { type ReplicaState, Status } from "../replica-state.ts";
 interface PeerHistoryOptions {
   readonly state: ReplicaState;
   readonly alarm: LogProblem;
-  readonly onFatal: (text: string) => void;
 }
 
 export class PeerHistory {
@@ -49,7 +48,7 @@ export class PeerHistory {
       superblock.adoptHistory(theirs);
       return true;
     }
-    this.refuse(from, isOriginal(superblock.history));
+    this.refuse(from);
     return false;
   }
 
@@ -60,15 +59,19 @@ export class PeerHistory {
     return empty && (superblock.recovering || isStandby);
   }
 
-  private refuse(from: number, original: boolean): void {
-    const { state, alarm, onFatal } = this.options;
+  /** Why this replica must stop, or null. @param lasting - A bit for each voting replica that counts. */
+  verdict(lasting: number): string | null {
+    const { replicaCount, superblock } = this.options.state;
+    if (2 * bitCount(this.other & lasting) <= replicaCount) return null;
+    return isOriginal(superblock.history) ? oldFileText : otherRestoreText;
+  }
+
+  private refuse(from: number): void {
+    const { state, alarm } = this.options;
     assert(from !== state.replica, "a replica does not ping itself");
     const known = (this.other & (1 << from)) !== 0;
     this.other |= 1 << from;
-    const voters = this.other & ((1 << state.replicaCount) - 1);
-    if (2 * bitCount(voters) > state.replicaCount) {
-      onFatal(original ? oldFileText : otherRestoreText);
-    } else if (!known) {
+    if (!known) {
       alarm(
         `replica ${from} has another history, so one of the two files is from before a restore or from ` +
           "another restore: ignoring that replica; restore all replicas in one run",

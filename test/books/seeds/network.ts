@@ -29,6 +29,7 @@ export class Host {
 
 class Socket implements ClientSocket, Sender {
   readonly peer = Peer.client;
+  readonly replica = -1;
   readonly identity = null;
   destroyed = false;
   /** The lowest word of the client's id. */
@@ -39,7 +40,8 @@ class Socket implements ClientSocket, Sender {
   constructor(
     private readonly network: Network,
     readonly host: Host,
-    readonly replica: number,
+    /** The replica at its other end. */
+    readonly server: number,
     readonly owner: ClientSocketOwner,
   ) {}
 
@@ -75,7 +77,7 @@ export class Network implements ClientNetwork {
     this.sockets.add(socket);
     this.carry(socket, 1, () => {
       if (socket.destroyed) return;
-      if (!host.isCutOff && this.cluster.nodes[socket.replica]!.opened) owner.connected();
+      if (!host.isCutOff && this.cluster.nodes[socket.server]!.opened) owner.connected();
       else socket.destroy(Object.assign(new Error("refused"), { code: "ECONNREFUSED" }));
     });
     return socket;
@@ -89,7 +91,7 @@ export class Network implements ClientNetwork {
     });
   }
 
-  cut(matches: (socket: { host: Host; replica: number }) => boolean): void {
+  cut(matches: (socket: { host: Host; server: number }) => boolean): void {
     for (const socket of this.sockets) if (matches(socket)) socket.destroy();
   }
 
@@ -108,7 +110,7 @@ export class Network implements ClientNetwork {
     if (bytes[frame.at.command] === Command.pingClient)
       socket.client = new Uint32Array(bytes.buffer)[pingClientHeader.word.client]!;
     if (this.random.chance(socket.host.loss)) return;
-    const node = this.cluster.nodes[socket.replica]!;
+    const node = this.cluster.nodes[socket.server]!;
     const { parts } = node;
     // What has left the client may arrive after its connection has ended, but not at a later process.
     this.carry(socket, 0, () => {
@@ -117,7 +119,7 @@ export class Network implements ClientNetwork {
   }
 
   sendToClient(from: number, client: number, message: Message): boolean {
-    const socket = [...this.sockets].find((one) => one.replica === from && one.client === client);
+    const socket = [...this.sockets].find((one) => one.server === from && one.client === client);
     return socket !== undefined && this.sendOn(socket, message);
   }
 

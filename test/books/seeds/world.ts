@@ -179,7 +179,7 @@ export class World {
   stop(node: Node): void {
     node.stop();
     node.opened = false;
-    this.network.cut(({ replica }) => replica === node.index);
+    this.network.cut(({ server }) => server === node.index);
   }
 
   /** A copy of the primary's file. */

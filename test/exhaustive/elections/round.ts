@@ -222,7 +222,7 @@ export class Round {
   private shortenVetting(): void {
     for (const { node } of this.running) {
       const start = node.replica.watch["start"];
-      if (start["accepted"] !== 0) start["acceptedAt"] = -Infinity;
+      if (start["acceptedAt"] !== Infinity) start["acceptedAt"] = -Infinity;
     }
   }
 

@@ -41,7 +41,7 @@ function answerEveryPing({ watch, peers }: Replica): void {
     hasAnswered = false;
     onPing(ping);
     const from = ping.bytes[frame.at.replica]!;
-    if (!hasAnswered && watch.mayJudge(from)) pong(ping, watch["wall"], Verdict.accepted, null);
+    if (!hasAnswered && watch.isKnown(from)) pong(ping, watch["wall"], Verdict.accepted, null);
   };
 }
 

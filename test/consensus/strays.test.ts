@@ -1,0 +1,259 @@
+/** A machine from a drill, or from a second cluster with the same id, reaches the real replicas. They go on, and it stops. */
+import { describe, expect, test } from "vitest";
+import { Refusal } from "../../src/wal/refusal.ts";
+import { Command, frame } from "../../src/wire/header.ts";
+import { Operation } from "../reference/operations.ts";
+import { memoryFileSize } from "../replica/harness.ts";
+import { formatInto } from "../wal/harness.ts";
+import { MemoryFileIo } from "../wal/memory-file-io.ts";
+import { Cluster, fromMember, type Node } from "./cluster.ts";
+import { copyOf, newClient } from "./copies.ts";
+import {
+  connect,
+  contend,
+  expectRefused,
+  isRebuilt,
+  machineWith,
+  recovered,
+  served,
+  votesOf,
+  wait,
+  work,
+} from "./machines.ts";
+
+const outvoted = expect.stringMatching(/^most replicas have gone on with another copy/);
+
+/** A second cluster has served with these files, in a network of its own. */
+function apart(real: Cluster, fileOf: (node: Node) => MemoryFileIo): Cluster {
+  const other = Object.assign(new Cluster(real.nodes.length, { stopped: true }), {
+    time: real.time,
+  });
+  for (const node of other.nodes) {
+    node.io = fileOf(real.nodes[node.index]!);
+    node.start();
+  }
+  newClient(other);
+  work(other, 2);
+  return other;
+}
+
+const drillOf = (real: Cluster): Cluster => apart(real, ({ io }) => copyOf(io));
+
+const secondOf = (real: Cluster): Cluster =>
+  apart(real, ({ index, format }) => {
+    const io = new MemoryFileIo(memoryFileSize, index, undefined, { ordered: true });
+    formatInto(io, format, false, 50 + index);
+    return io;
+  });
+
+function rebuild(cluster: Cluster, index: number): void {
+  cluster.nodes[index]!.stop();
+  const node = connect(cluster, recovered(cluster, cluster.nodes[index]!, 500));
+  expect(cluster.until(() => isRebuilt(node))).toBe(true);
+  work(cluster, 1);
+}
+
+/** That machine is in the real network from now on. It is not connected yet. */
+function strayOf(other: Cluster, real: Cluster, index: number, how = "boots"): Node {
+  const node = other.nodes[index]!;
+  if (how === "boots") node.stop();
+  return Object.assign(node, { cluster: real, mayEnd: true });
+}
+
+/** The original takes its place again. Any real replica that had ended would have thrown. */
+function expectWhole(cluster: Cluster, original: Node): void {
+  connect(cluster, original);
+  cluster.askTimes(2);
+  expect(cluster.until(() => cluster.level([...cluster.nodes.keys()]))).toBe(true);
+}
+
+describe.each(["boots", "keeps running"])("a machine of a drill that %s", (how) => {
+  test.each([
+    ["lags behind its original", false, true],
+    ["has got further than its original", false, false],
+    ["was rebuilt in the drill", true, true],
+  ])("and %s stops no real replica", (_, isRebuiltThere, realGoesOn) => {
+    const [cluster, , original] = served();
+    const drill = drillOf(cluster);
+    if (isRebuiltThere) rebuild(drill, original.index);
+    if (realGoesOn) for (let round = 0; round < 3; round += 1) work(cluster, 1);
+    original.stop();
+    wait(cluster, 4);
+    const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+    expect(cluster.until(() => stray.ended !== null)).toBe(true);
+    expect(stray.ended).toEqual(outvoted);
+    stray.stop();
+    cluster.askTimes(2);
+    expectWhole(cluster, original);
+  });
+
+  test("does not displace its running original", () => {
+    const [cluster, , original] = served();
+    const drill = drillOf(cluster);
+    rebuild(drill, original.index);
+    // After these starts, the stray has nothing against the real files.
+    for (let round = 0; round < 4; round += 1) {
+      for (const node of cluster.nodes) node.restart();
+      work(cluster, 1);
+    }
+    connect(cluster, original);
+    const stray = strayOf(drill, cluster, original.index, how);
+    contend(cluster, stray, original);
+    expect(stray.ended).not.toBe(null);
+    expectWhole(cluster, original);
+  });
+});
+
+test("a real replica that starts beside a stray is not refused", () => {
+  const [cluster, , original, restarted] = served();
+  original.stop();
+  const drill = drillOf(cluster);
+  wait(cluster, 4);
+  restarted.stop();
+  const stray = connect(cluster, strayOf(drill, cluster, original.index));
+  connect(cluster, restarted);
+  expect(cluster.until(() => stray.ended !== null)).toBe(true);
+  stray.stop();
+  cluster.askTimes(2);
+  expectWhole(cluster, original);
+});
+
+test("a stray that boots refuses no replica that runs alone", () => {
+  const [cluster, alone, original, other] = served();
+  for (const node of [original, other]) node.stop();
+  const drill = drillOf(cluster);
+  wait(cluster, 4);
+  const stray = connect(cluster, strayOf(drill, cluster, original.index));
+  wait(cluster, 10);
+  expect(alone.problems.map(({ code }) => code)).toContain("peer_wrong_file");
+  connect(cluster, other);
+  expect(cluster.until(() => stray.ended !== null)).toBe(true);
+  stray.stop();
+  cluster.askTimes(2);
+  expectWhole(cluster, original);
+});
+
+test("a stray that was rejected cannot refuse a file with its next start", () => {
+  const [cluster, primary, original, other] = served();
+  const drill = drillOf(cluster);
+  for (let round = 0; round < 4; round += 1) work(drill, 1);
+  work(cluster, 1);
+  for (const node of [original, other]) node.stop();
+  const stray = connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  wait(cluster, 5);
+  stray.stop();
+  connect(cluster, stray);
+  wait(cluster, 5);
+  expect(primary.replica.watch.isStranger(stray.index)).toBe(true);
+  stray.stop();
+  connect(cluster, other);
+  expectWhole(cluster, original);
+});
+
+test.each([2, 3])("a clone that contends with its original stops none of %i replicas", (count) => {
+  const [cluster, , original] = served(count);
+  const drill = drillOf(cluster);
+  connect(cluster, original);
+  wait(cluster, 1);
+  const stray = strayOf(drill, cluster, original.index);
+  contend(cluster, stray, original);
+  expectWhole(cluster, original);
+});
+
+test("two strays do not outvote a replica that its real peers still reach", () => {
+  const [cluster, , ...originals] = served();
+  const second = secondOf(cluster);
+  const strays = originals.map(({ index }) => strayOf(second, cluster, index));
+  for (let round = 0; round < 10; round += 1) {
+    for (const machines of [strays, originals]) {
+      for (const machine of machines) connect(cluster, machine);
+      wait(cluster, 0.5);
+    }
+  }
+  expectWhole(cluster, originals[0]!);
+});
+
+test("a rebuilt file of a second cluster replaces no real one", () => {
+  const [cluster, , original] = served();
+  const second = secondOf(cluster);
+  for (const { index } of second.nodes) rebuild(second, index);
+  original.stop();
+  wait(cluster, 4);
+  const stray = connect(cluster, strayOf(second, cluster, original.index));
+  expect(cluster.until(() => stray.ended !== null)).toBe(true);
+  stray.stop();
+  expectWhole(cluster, original);
+});
+
+test("a follower takes no prepare from a stray, although its real primary is the author's namesake", () => {
+  const [cluster, primary, follower, other] = served();
+  const second = secondOf(cluster);
+  const prepares: Uint8Array[] = [];
+  second.loses = (_from, _to, bytes) => {
+    if (bytes[frame.at.command] === Command.prepare) prepares.push(bytes);
+    return false;
+  };
+  second.askTimes(8);
+  expect(second.primary!.replica.view).toBe(primary.replica.view);
+  expect(second.primary!.replica.op).toBeGreaterThan(follower.replica.op + 1);
+  other.stop();
+  connect(cluster, strayOf(second, cluster, other.index, "keeps running"));
+  wait(cluster, 1);
+  const { op, commitMax } = follower.replica;
+  for (const sender of [other.index, -1])
+    for (const prepare of prepares) follower.receive(prepare, fromMember(sender));
+  expect(follower.replica).toMatchObject({ op, commitMax });
+});
+
+test("a primary takes no request that a stray forwards", () => {
+  const [cluster, primary, follower, other] = served();
+  const second = secondOf(cluster);
+  other.stop();
+  connect(cluster, strayOf(second, cluster, other.index));
+  wait(cluster, 1);
+  const request = cluster.client.request(Operation.noop, new Uint8Array(0));
+  const opAfter = ({ index }: Node): number => {
+    primary.receive(request, fromMember(index));
+    wait(cluster, 0.1);
+    return primary.replica.op;
+  };
+  const { op } = primary.replica;
+  expect([opAfter(other), opAfter(follower)]).toEqual([op, op + 1]);
+});
+
+test("a copy that already runs with a majority stops voting when a peer knows better, and is refused later", () => {
+  const [cluster, informed, copied, ignorant] = served();
+  const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+  ignorant.stop();
+  // Only the marks go on, so no write is lost.
+  copied.restart();
+  wait(cluster, 7);
+  copied.stop();
+  for (const { index } of [copied, ignorant]) cluster.cutBetween(informed.index, index);
+  ignorant.start();
+  connect(cluster, snapshot);
+  expect(cluster.until(() => cluster.level([copied.index, ignorant.index]))).toBe(true);
+
+  cluster.cut.clear();
+  connect(cluster, informed);
+  wait(cluster, 0.1);
+  const votes = votesOf(cluster, snapshot);
+  for (let round = 0; round < 20 && snapshot.ended === null; round += 1) {
+    cluster.ask();
+    wait(cluster, 2.2);
+  }
+  expect(votes).toEqual([]);
+  expect(snapshot.problems.map(({ code }) => code)).toContain("peer_wrong_file");
+  expectRefused(cluster, snapshot, Refusal.oldCopy);
+});
+
+test("two snapshots that start together are refused by the one replica that knows better", () => {
+  const [cluster, , ...originals] = served();
+  const snapshots = originals.map((node) => machineWith(cluster, node, copyOf(node.io)));
+  work(cluster, 3);
+  for (const node of cluster.nodes) node.stop();
+  for (const node of [cluster.nodes.find((each) => !originals.includes(each))!, ...snapshots])
+    connect(cluster, node);
+  wait(cluster, 10);
+  for (const snapshot of snapshots) expectRefused(cluster, snapshot, Refusal.oldCopy);
+});
