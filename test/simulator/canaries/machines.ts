@@ -2,6 +2,7 @@
 
 import type { Session } from "../../../src/client/session.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import { Refusal } from "../../../src/wal/refusal.ts";
 import { Introduction } from "../../../src/wire/introduction.ts";
 import type { Machine } from "../machines/machine.ts";
 import type { Canary } from "./canary.ts";
@@ -32,6 +33,26 @@ export const machineCanaries: readonly MachineCanary[] = [
     what: "peers admit every start of a file, whatever they remember of it",
     install({ replica }) {
       replica.watch["starts"].admits = () => true;
+    },
+  },
+  {
+    ...ofMachines,
+    name: "stranger-believed",
+    what: "any process in a voter's place can refuse a file, even one that the file rejects",
+    objection: /has a correct file, and has stopped/,
+    install({ replica }) {
+      replica.watch["verdicts"].onObjection = (_from, cause) => {
+        if (cause !== Refusal.none) replica.refuse(cause);
+      };
+    },
+  },
+  {
+    ...ofMachines,
+    name: "stray-remembered",
+    what: "a replica remembers a newcomer that objects to its own file",
+    objection: /takes a stray for replica/,
+    install({ replica }) {
+      replica.watch["awaitsApproval"] = () => false;
     },
   },
   {

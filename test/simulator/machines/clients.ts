@@ -7,6 +7,7 @@ import { ClientSession, Heard } from "../clients/session.ts";
 import { exponential } from "../streams.ts";
 import { anyOf } from "../workload/mix.ts";
 import { Workload } from "../workload/workload.ts";
+import type { Machine } from "./machine.ts";
 import { clientCount, machinesMax, type Site } from "./site.ts";
 
 const retryUs = 200_000;
@@ -17,8 +18,16 @@ const attemptsMax = 20;
 export function startClients(site: Site): void {
   const random = site.world.random("load");
   const workload = new Workload(random, { accounts: 12, eventsMax: 3 }, site.judge.history.ledger);
-  for (let index = 0; index < clientCount; index += 1)
-    new Client(site, index, workload, random).register();
+  for (let index = 0; index < clientCount; index += 1) {
+    const known = (): Machine[] =>
+      index === 0 ? site.members : site.running.filter(({ file }) => !file.isStray);
+    new Client(site, index, workload, random, known).register();
+  }
+}
+
+/** It only begins sessions, which takes an op each and needs no model of that ledger. */
+export function startStrayClient(site: Site, known: () => Machine[]): void {
+  new Client(site, clientCount, null, site.world.random("stray load"), known).register();
 }
 
 class Client {
@@ -28,8 +37,9 @@ class Client {
   constructor(
     private readonly site: Site,
     private readonly index: number,
-    private readonly workload: Workload,
+    private readonly workload: Workload | null,
     private readonly random: Prng,
+    private readonly known: () => Machine[],
   ) {
     const { sockets, world } = site;
     this.streams = new ClientStreams(
@@ -58,8 +68,7 @@ class Client {
       return;
     }
     const replica = (session.view + attempt) % site.replicaTotal;
-    const known = this.index === 0 ? site.members : site.running;
-    const machines = known.filter(({ index }) => index === replica);
+    const machines = this.known().filter(({ index }) => index === replica);
     if (machines.length > 0) this.streams.send(anyOf(this.random, machines).end, request);
     site.callbacks.after(retryUs, () => this.send(request, attempt + 1));
   }
@@ -68,7 +77,7 @@ class Client {
     const { site } = this;
     const heard = this.session.hear(message);
     // A session cannot follow two histories.
-    if (typeof heard === "string" && !site.judge.hasLoss) fail(heard);
+    if (typeof heard === "string" && !site.judge.hasLoss && this.workload !== null) fail(heard);
     if (heard === Heard.answered) {
       site.world.answered += 1;
       site.callbacks.after(exponential(this.random, 1.5 * second), () => this.next());
@@ -79,6 +88,10 @@ class Client {
   }
 
   private next(): void {
+    if (this.workload === null) {
+      this.register();
+      return;
+    }
     const { operation, body } = this.workload.next(this.session.bodySizeMax);
     this.send(this.session.begin(operation, body));
   }

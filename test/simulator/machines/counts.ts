@@ -12,6 +12,9 @@ const usual = [
   "abandoned machines returned",
   "snapshots started",
   "clones started",
+  "strays from a drill",
+  "strays of a second cluster",
+  "strays stopped",
   "files refused",
   "starts of refused files",
   "networks healed in time",
@@ -24,12 +27,14 @@ const limits = [
   "a clone that no peer in reach knew to be behind",
   "a replaced file that only a newer peer heard",
   "a copy below level 8",
+  "a stray that a peer could not tell from its original",
 ] as const;
 
 /** When it allows that a correct file is refused. */
 const refusalLimits = [
   "a peer had taken a copy for the original",
   "an earlier file had a later time",
+  "a stray had got further than its original",
 ] as const;
 
 export type Limit = (typeof limits)[number];
@@ -41,6 +46,7 @@ const others = [
   "seeds of names",
   ...refusalLimits.map((limit) => `refusals excused: ${limit}` as const),
   "pings excused: a copy had earned marks of its own",
+  "replicas outvoted by wrong files",
   "replicas stopped for a committed op",
   "assertions after an excused loss",
   "quorums lost to excused refusals",

@@ -20,6 +20,8 @@ export interface Knowledge {
 }
 
 export class FileRecord {
+  /** The cluster in which it has run: the real one, one of its clones, or a second one with the same id. */
+  realm: "real" | "drill" | "second" = "real";
   /** The latest creation time in a ping that has reached a peer. A crash may undo an advance. Seconds. */
   heardAt = 0;
   /** A peer has accepted one of its pings, after its vetting. */
@@ -27,6 +29,10 @@ export class FileRecord {
   /** Its creation time in its last ping, or in the last before its rebuild began. Seconds. */
   madeAt = 0;
   retired = false;
+  /** It is correct, and its last process stopped because only wrong files reached it. */
+  wasOutvoted = false;
+  /** It is correct, and a stray that it could not tell from its original has refused it. */
+  believedStray = false;
   isRebuilding: boolean;
   /** The text of its durable refusal. */
   refusal: string | null = null;
@@ -55,6 +61,10 @@ export class FileRecord {
     this.isRebuilding = generation > 0;
   }
 
+  get isStray(): boolean {
+    return this.realm !== "real";
+  }
+
   copy(): FileRecord {
     const copy = new FileRecord(this.replica, this.generation, true);
     const { madeAt, retired, isRebuilding, refusal, head, level, commitShown } = this;
@@ -78,7 +88,8 @@ export class FileRecord {
   /** What this file knows against a file of another replica, or null. */
   objectionTo(other: FileRecord): "replaced" | "out of date" | null {
     const known = this.knows.get(other.replica);
-    if (known === undefined) return null;
+    if (known === undefined || (this.realm === "second") !== (other.realm === "second"))
+      return null;
     if (known.generation !== other.generation) return replaces(known, other) ? "replaced" : null;
     return other.lacks(known.step) ? "out of date" : null;
   }

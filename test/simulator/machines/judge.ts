@@ -5,8 +5,10 @@
  * Invariants:
  * - All replicas execute the same op at each number.
  * - A peer accepts no ping of a file that it knows to be replaced or out of date. That file does not vote after the
- *   peer's answer, nor before it if nothing kept the two apart.
+ *   peer's answer, nor before it if nothing kept the two apart. One that already runs with others only has to pause.
  * - Only a replaced file, a copy, or an original whose copy a peer has accepted is refused.
+ * - No process that a correct file rejects refuses it. No stray does while a majority runs with that file, and wrong files
+ *   outvote it only while most correct ones are out of its reach.
  * - A refused file writes nothing but its superblock, sends nothing, and is refused at every start.
  * - No file writes or executes another op in the place of one that its journal has shown as committed.
  *
@@ -21,7 +23,7 @@ import { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { headerCommit, headerOp } from "../../../src/wal/headers.ts";
 import { Refusal } from "../../../src/wal/refusal.ts";
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
-import { pingHeader, pongHeader, Verdict } from "../../../src/wire/replica-headers.ts";
+import { pingHeader, pongHeader, startLayout, Verdict } from "../../../src/wire/replica-headers.ts";
 import { prepareLevel } from "../../../src/wire/upgrade.ts";
 import { History } from "../backup/history.ts";
 import { fail, second } from "../backup/loop.ts";
@@ -30,6 +32,7 @@ import { PlaceState } from "../place.ts";
 import { watched } from "../watched.ts";
 import { type Limit, MachineCounts, type RefusalLimit } from "./counts.ts";
 import { type FileRecord, replaces, type Step } from "./file-record.ts";
+import { Hearsay, isApproval } from "./hearsay.ts";
 import type { Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
 
@@ -37,6 +40,9 @@ const pollUs = second / 10;
 
 /** A file may take so many polls to mark a step, and its peer as many to store the mark: 5 s in all. */
 const storePolls = 25;
+
+/** An objection keeps a file from voting for longer than this. */
+const pauseUs = second;
 
 /** The messages by which a file takes part in a quorum, or leads one. */
 const votes: ReadonlySet<number> = new Set([
@@ -59,10 +65,17 @@ class Run {
   readonly unstored: { readonly step: Step; readonly atPoll: number }[] = [];
   /** By replica: the sender of the last ping, unless this process has refused it. */
   readonly admitted = new Map<number, Run>();
+  /** The replicas of which it has accepted a counted start. */
+  readonly vettedPeers = new Set<number>();
+  /** The low word of its file's id. */
+  fileId = 0;
   /** The peers that knew better when it began, and that it dials. */
   informed: Run[] = [];
   /** What the answer of such a peer has told it. */
   warning: string | null = null;
+  /** The same from a peer whose word only makes it wait. */
+  pause: { readonly text: string; readonly by: number; readonly untilUs: number } | null = null;
+  readonly hearsay: Hearsay;
 
   constructor(
     readonly machine: Machine,
@@ -70,6 +83,7 @@ class Run {
     readonly startUs: number,
   ) {
     this.absentUs = startUs;
+    this.hearsay = new Hearsay(file.replica, machine.options.format.replicaCount, startUs);
   }
 }
 
@@ -80,8 +94,8 @@ interface Ping {
   readonly mayRetry: boolean;
   /** A step that it must show. */
   readonly step: Step | null;
-  /** By replica: what the peer that has answered it knew against the sender. */
-  readonly objections: Map<number, string>;
+  /** By replica: the last process that has answered it, and what that knew against the sender. */
+  readonly answers: Map<number, { readonly peer: Run; readonly objection: string | null }>;
 }
 
 export class Judge {
@@ -90,6 +104,8 @@ export class Judge {
   /** A loss was excused, so there is no longer one history. */
   hasLoss = false;
   private excuse: Limit | null = null;
+  /** A real file has taken a stray for a member, as the fault model allows. Any file may be refused after that. */
+  private isMixed = false;
   private readonly runs = new Map<Machine, Run>();
   /** By stamp. */
   private readonly pings = new Map<string, Ping>();
@@ -142,7 +158,12 @@ export class Judge {
   }
 
   private filesOf(replica: number): FileRecord[] {
-    return this.site.machines.filter(({ index }) => index === replica).map(({ file }) => file);
+    const files = this.site.machines.map(({ file }) => file);
+    return files.filter((file) => file.replica === replica && !file.isStray);
+  }
+
+  private fileIdOf(replica: number): number {
+    return this.runs.get(this.site.members[replica]!)!.fileId;
   }
 
   private rivalsOf(file: FileRecord): FileRecord[] {
@@ -165,6 +186,7 @@ export class Judge {
   private isCorrect(file: FileRecord): boolean {
     return (
       !file.isMistake &&
+      !file.isStray &&
       this.filesOf(file.replica).every(({ generation }) => generation <= file.generation)
     );
   }
@@ -176,6 +198,7 @@ export class Judge {
     const run = new Run(machine, file, this.site.queue.nowUs);
     this.runs.set(machine, run);
     file.worked = file.step();
+    file.wasOutvoted &&= machine.lastWords !== null;
     // Only the last process knew that the later ones are committed.
     for (const op of file.executed.keys()) if (op > file.commitShown) file.executed.delete(op);
     if (file.refusal !== null) this.counts.add("starts of refused files");
@@ -194,15 +217,27 @@ export class Judge {
     if (file.refusal !== null) fail(`${name} runs again after its refusal: ${file.refusal}`);
   }
 
-  onStopped({ name, file, parts }: Machine, text: string): void {
+  onStopped(machine: Machine, text: string): void {
+    const { name, file, parts } = machine;
     if (file.retired || file.refusal !== null) return;
     const cause = parts?.superblock.refusal ?? Refusal.none;
     if (cause !== Refusal.none) file.refusal = text;
-    if (cause === Refusal.contradicted || text.includes("have diverged")) {
+    const { hearsay } = this.runs.get(machine)!;
+    file.wasOutvoted = false;
+    if (this.isMixed) return;
+    if (file.isStray) {
+      this.counts.add("strays stopped");
+    } else if (cause === Refusal.contradicted || text.includes("have diverged")) {
       this.onLoss(`${name} has stopped: ${text}`);
       this.counts.add("replicas stopped for a committed op");
     } else if (!this.isCorrect(file)) {
       this.counts.add("files refused");
+    } else if (cause === Refusal.none && hearsay.isAlone(this.site.queue.nowUs)) {
+      file.wasOutvoted = true;
+      this.counts.add("replicas outvoted by wrong files");
+    } else if (cause !== Refusal.none && hearsay.believesStray) {
+      file.believedStray = true;
+      this.excuseRefusal(name, "a stray had got further than its original");
     } else if (this.hasAcceptedRival(file)) {
       this.excuseRefusal(name, "a peer had taken a copy for the original");
     } else if (this.isDisplaced(file)) {
@@ -225,7 +260,9 @@ export class Judge {
   }
 
   onQuorumLost(lost: readonly Machine[]): void {
-    if (!lost.some(({ file }) => this.hasAcceptedRival(file) || this.isDisplaced(file)))
+    const isExcused = ({ file }: Machine): boolean =>
+      this.hasAcceptedRival(file) || this.isDisplaced(file) || file.believedStray;
+    if (!lost.some(isExcused))
       fail(`no quorum is left without ${lost.map(({ name }) => name).join(" and ")}`);
     this.counts.add("quorums lost to excused refusals");
   }
@@ -265,6 +302,7 @@ export class Judge {
     keepsCommitted(machine, op - 1, parent);
     file.executed.set(op, checksum);
     file.level = Math.max(file.level, prepareLevel(words, 0));
+    if (file.isStray) return;
     if (op > history.head || !history.has(op, checksum))
       this.site.world.note(name, "commit", `op ${op} ${checksum}`);
     if (this.hasLoss) return;
@@ -302,20 +340,29 @@ export class Judge {
       if (lostView === 0) file.madeAt = words[pingHeader.word.fileId + 1]!;
       const stamp = stampOf(words, pingHeader.word.monotonic);
       const step = run.work.at(-storePolls) ?? null;
+      run.fileId = words[pingHeader.word.fileId]!;
+      run.hearsay.isVetted = showsVetted(words);
+      run.hearsay.isStarting = words[pingHeader.word.unvetted] === 1;
       if (!this.pings.has(stamp))
         this.pings.set(stamp, {
           sender: run,
           madeAt: file.madeAt,
           mayRetry,
           step,
-          objections: new Map(),
+          answers: new Map(),
         });
     } else if (command === Command.pong) {
       const ping = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
       this.onAnswer(run, ping, words[pongHeader.word.verdict]!);
     } else if (votes.has(command)) {
       if (run.warning !== null) fail(`${name} votes, although ${run.warning}`);
-      const peer = run.informed.find((each) => this.wasInReach(run, each));
+      const { pause, hearsay } = run;
+      // The heartbeats of a paused primary end a little later, and commit nothing.
+      if (pause !== null && this.site.queue.nowUs < pause.untilUs && command !== Command.commit)
+        fail(`${name} does not pause, although ${pause.text}`);
+      const peer = run.informed.find(
+        (each) => this.wasInReach(run, each) && !hearsay.mayIgnore(hearsay.of(each)),
+      );
       if (peer !== undefined)
         fail(`${name} votes before it has heard ${peer.machine.name}, which knows better`);
       run.informed = [];
@@ -334,29 +381,77 @@ export class Judge {
 
   private onAnswer(
     peer: Run,
-    { sender, madeAt, mayRetry, step, objections }: Ping,
+    { sender, madeAt, mayRetry, step, answers }: Ping,
     verdict: number,
   ): void {
     const { replica, generation } = sender.file;
     const objection = peer.file.objectionTo(sender.file);
+    const passes = isApproval(verdict);
+    let warning: string | null = null;
     if (objection !== null) {
       const text = `${peer.machine.name} knows that the file of ${sender.machine.name} is ${objection}`;
-      const passes = verdict === Verdict.accepted || verdict === Verdict.admitted;
-      const hasOwnMarks = objection === "out of date" && sender.file.accepted;
+      // To a stray, every real file is a copy that has gone on by itself.
+      const hasGoneOn = sender.file.accepted || (peer.file.isStray && !sender.file.isStray);
+      const hasOwnMarks = objection === "out of date" && hasGoneOn;
       if (passes && !hasOwnMarks) fail(`${text}, and accepts it`);
       if (passes) this.counts.add("pings excused: a copy had earned marks of its own");
-      else if (verdict !== Verdict.inUse && !mayRetry) objections.set(peer.file.replica, text);
+      else if (verdict !== Verdict.inUse && !mayRetry) warning = text;
     }
+    answers.set(peer.file.replica, { peer, objection: warning });
+    const speaker = peer.hearsay.of(sender);
+    peer.hearsay.onAnswer(speaker, verdict, this.site.queue.nowUs);
+    if (passes && sender.file.isStray && !peer.file.isStray)
+      this.onStrayPassed(peer, sender, verdict);
     if (verdict !== Verdict.accepted) {
       peer.admitted.delete(replica);
       return;
     }
+    if (speaker.isVetted) peer.vettedPeers.add(replica);
     sender.accepted = true;
     sender.file.accepted = true;
     const known = peer.file.knows.get(replica);
     const stored = known?.generation === generation && objection === null ? known.step : null;
     peer.file.knows.set(replica, { generation, madeAt, step: stored });
     if (step !== null && countsStarts(peer.file)) peer.unstored.push({ step, atPoll: peer.polls });
+  }
+
+  /** A real file remembers a stray only if that approves of it, or if it knows nothing of the original. */
+  private onStrayPassed(peer: Run, stray: Run, verdict: number): void {
+    const { file } = stray;
+    const known = peer.file.knows.get(file.replica);
+    const { peerFileIds } = peer.machine.parts!.superblock;
+    // A file id is remembered before its start is accepted.
+    const hasOtherId = file.realm === "second" || stray.fileId !== this.fileIdOf(file.replica);
+    if (
+      verdict !== Verdict.accepted &&
+      !(hasOtherId && peerFileIds[2 * file.replica] === stray.fileId)
+    )
+      return;
+    const knowsOriginal = Boolean(known?.step) || peer.vettedPeers.has(file.replica);
+    const mayRemember =
+      peer.hearsay.of(stray).approves === true || !knowsOriginal || this.site.replicaTotal === 2;
+    const text = `${peer.machine.name} takes a stray for replica ${file.replica}`;
+    if (!mayRemember && !this.isMixed) fail(`${text}, although that objects to its file`);
+    this.isMixed = true;
+    this.excuse ??= "a stray that a peer could not tell from its original";
+    this.onLoss(text);
+  }
+
+  private onPong(run: Run, from: number, words: Uint32Array): void {
+    const { sender, answers } = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
+    if (sender !== run) return;
+    const { hearsay } = run;
+    const { nowUs } = this.site.queue;
+    const answer = answers.get(from)!;
+    const speaker = hearsay.of(answer.peer);
+    hearsay.onPong(speaker, words[pongHeader.word.verdict]!, nowUs);
+    if (speaker.approves) {
+      if (run.pause?.by === from) run.pause = null;
+    } else if (answer.objection !== null && hearsay.mustHeed(speaker)) {
+      const waits = hearsay.isVetted ? speaker.isVetted : hearsay.isStarting && !speaker.isVetted;
+      if (waits) run.pause = { text: answer.objection, by: from, untilUs: nowUs + pauseUs };
+      else if (!hearsay.isVetted) run.warning ??= answer.objection;
+    }
   }
 
   onDelivered(machine: Machine, { command, bytes, words }: Message): void {
@@ -366,14 +461,15 @@ export class Judge {
       const { sender, madeAt } = this.pings.get(stampOf(words, pingHeader.word.monotonic))!;
       sender.file.heardAt = Math.max(sender.file.heardAt, madeAt);
       run.admitted.set(from, sender);
+      const isCorrect = this.isCorrect(sender.file);
+      run.hearsay.onPing(sender, showsVetted(words), isCorrect, this.site.queue.nowUs);
     } else if (command === Command.pong) {
-      const { sender, objections } = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
-      if (sender === run) run.warning ??= objections.get(from) ?? null;
+      this.onPong(run, from, words);
     } else if (votes.has(command)) {
       const voter = run.admitted.get(from);
       if (voter === undefined) return;
       voter.file.voted = voter.file.step();
-      if (this.excuse !== null) return;
+      if (this.excuse !== null || voter.file.isStray || run.file.isStray) return;
       this.excuse = this.limitOf(voter.file, run.file);
       if (this.excuse !== null)
         this.site.world.note(voter.machine.name, "uncaught", `${this.excuse}, at ${machine.name}`);
@@ -404,6 +500,11 @@ function keepsCommitted({ name, file }: Machine, op: number, checksum: string): 
 
 function countsStarts({ level }: FileRecord): boolean {
   return formatLevel(level)?.countsStarts === true;
+}
+
+function showsVetted(ping: Uint32Array): boolean {
+  const isCounted = ping[pingHeader.word.start + startLayout.word.count] !== 0;
+  return isCounted && ping[pingHeader.word.unvetted] === 0;
 }
 
 function stampOf(words: Uint32Array, at: number): string {

@@ -2,7 +2,7 @@
  * One seed of machines. An operator works on one replica after the other, by the manual (docs/operating/replace.md) or
  * with the usual mistakes:
  *
- *   serve ▶ rebuild │ move │ restore a snapshot │ clone ▶ do what the messages say ▶ serve ▶ …
+ *   serve ▶ rebuild │ move │ restore a snapshot │ clone │ meet strays ▶ do what the messages say ▶ serve ▶ …
  *
  * A machine that the operator has given up returns at any later moment, and `weather.ts` goes on throughout.
  * `judge.ts` checks safety. This file checks that the cluster serves again, and has every op in the end.
@@ -21,6 +21,7 @@ import { startClients } from "./clients.ts";
 import { copyFile, createCluster, createFile, retire } from "./commands.ts";
 import { HostName, type Machine } from "./machine.ts";
 import type { Site } from "./site.ts";
+import { Strays } from "./strays.ts";
 import { Weather } from "./weather.ts";
 
 /** Faults go on for so long while the operator waits. The cluster then has `patienceUs` without them. */
@@ -33,20 +34,22 @@ const never = 1e12;
 export class Operator {
   private readonly random: Prng;
   private readonly weather: Weather;
+  private readonly strays: Strays;
   /** Each brings back one machine that was given up. */
   private readonly returns = new Set<() => void>();
-  private recoveries = 0;
   private isOver = false;
 
   constructor(private readonly site: Site) {
     this.random = site.world.random("operator");
     this.weather = new Weather(site);
+    this.strays = new Strays(site);
   }
 
   async run(): Promise<void> {
     const { site, random } = this;
     await this.begin();
     const tasks = [this.rebuild, this.rebuild, this.move, this.restore, this.restore, this.clone];
+    tasks.push(this.meetStrays, this.meetStrays);
     while (tasks.length > 0 && !this.isOver) {
       const [task] = tasks.splice(random.below(tasks.length), 1);
       await task!.call(this, random.below(site.replicaTotal));
@@ -142,6 +145,15 @@ export class Operator {
     await this.sleep(exponential(random, 2 * second));
   }
 
+  /** A machine of a drill is often forgotten, and boots again later. */
+  private async meetStrays(replica: number): Promise<void> {
+    const { site, random } = this;
+    // Below level 8, nothing tells a clone from its original.
+    const realm = site.levelMax === undefined && random.chance(0.7) ? "drill" : "second";
+    for (const stray of await this.strays.visit(realm, replica))
+      if (random.chance(0.3)) this.returnLater(stray, () => site.boot(stray));
+  }
+
   private async upgrade(): Promise<void> {
     this.site.levelMax = undefined;
     for (const machine of this.site.members) await this.restart(machine);
@@ -203,8 +215,7 @@ export class Operator {
   private async recover(replica: number, hasNewAddress: boolean): Promise<Machine> {
     const { site } = this;
     await this.sleep(second + exponential(this.random, second));
-    this.recoveries += 1;
-    const machine = await createFile(site, replica, this.recoveries);
+    const machine = await createFile(site, replica, site.nextGeneration());
     site.world.note(machine.name, "recover");
     site.judge.counts.add("files recovered");
     this.install(machine, hasNewAddress);
@@ -275,6 +286,13 @@ export class Operator {
   /** @returns Whether a member has got a new file. */
   private async answerRefusals(): Promise<boolean> {
     const { site } = this;
+    // Those that wrong files have outvoted serve again once the operator has found these.
+    for (const machine of site.members) {
+      if (machine.lastWords === null || !machine.file.wasOutvoted) continue;
+      for (const other of site.running) if (!site.members.includes(other)) site.stop(other, true);
+      machine.lastWords = null;
+      site.boot(machine);
+    }
     const refused = site.members.filter(({ lastWords }) => lastWords !== null);
     const [machine] = refused;
     if (machine === undefined) return false;

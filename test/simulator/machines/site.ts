@@ -23,7 +23,8 @@ import { type HostName, Machine } from "./machine.ts";
 import { NameService } from "./name-service.ts";
 
 /** The ends of the network from here on are clients. */
-export const machinesMax = 48;
+export const machinesMax = 64;
+/** One more works on a second cluster. */
 export const clientCount = 3;
 
 /** A service manager gives up after so many failed starts in a row, until its machine boots again. */
@@ -48,6 +49,7 @@ export class Site implements PlaceOwner {
   /** Each keeps its machines from all others, also from later ones. */
   private readonly partitions = new Set<ReadonlySet<Machine>>();
   private readonly random: Prng;
+  private generations = 0;
 
   constructor(
     readonly world: World,
@@ -61,7 +63,7 @@ export class Site implements PlaceOwner {
     const delayMinUs = logarithmicRange(random, 50, 5000);
     const faultless = { loss: 0, duplication: 0, reordering: 0, corruption: 0, linkMessagesMax: 0 };
     const links = { ...faultless, delayMinUs, delayMeanUs: delayMinUs };
-    this.network = new Network(this.queue, random, links, [], machinesMax + clientCount);
+    this.network = new Network(this.queue, random, links, [], machinesMax + clientCount + 1);
     this.sockets = new Sockets(this.queue, this.network, random);
     // A name keeps its port, whichever machine it leads to.
     this.sockets.route = (host) => ({ end: endOf(host), port: portOf(endOf(host)) });
@@ -76,6 +78,12 @@ export class Site implements PlaceOwner {
 
   get running(): Machine[] {
     return this.machines.filter(({ isDown }) => !isDown);
+  }
+
+  /** For each run of `recover`. */
+  nextGeneration(): number {
+    this.generations += 1;
+    return this.generations;
   }
 
   /** Its disk is empty, and its service is off. */
