@@ -147,8 +147,24 @@ const rebuilds = [
   { bug: "answer_before_file_stored", bounds: "RECOVERS=1", finds: "lost" },
 ];
 
+const strays = [
+  { name: "stray", bounds: "STARTS=1 MARKS=1", sample: true },
+  { name: "stray-starts", bounds: "STARTS=2 MARKS=1", large: true },
+  { name: "strays", bounds: "STRAYS=2 STARTS=1 MARKS=0", large: true },
+  // Only an admitted peer can refuse a file, and not one that runs with a majority.
+  { bug: "stranger_believed", bounds: "STARTS=0 MARKS=1", finds: "refused", sample: true },
+  { bug: "majority_ignored", bounds: "STARTS=1 MARKS=0", finds: "refused" },
+  // A newcomer is remembered only once it approves of this file.
+  { bug: "stray_remembered", bounds: "STARTS=0 MARKS=0", finds: "refused" },
+  // Only an admitted peer can vet a start.
+  { bug: "stranger_vets", bounds: "STARTS=1 MARKS=0", finds: "voted" },
+  // With all rules on, a stray that has got further than its original can refuse a file that runs with no other.
+  { bug: "unexcused_stray", bounds: "STARTS=1 MARKS=0", finds: "refused" },
+];
+
 /** Searches with several files of one replica. Those without `finds` must find nothing. No run of them is replayed. */
 export const fileChecks = [
   ...copies.map((check) => ({ model: "copies.pml", ...check })),
   ...rebuilds.map((check) => ({ model: "rebuilds.pml", ...check })),
+  ...strays.map((check) => ({ model: "strays.pml", ...check })),
 ];
