@@ -2,7 +2,7 @@
 /**
  * Follows "Upgrading from 0.6.0" of the changelog under load, on test hosts with names: three replicas, a following
  * backup, a gateway, a feed and an application. No call may fail, and none is repeated. One cluster has TLS and an access
- * file. The other has neither, and its operator forgets step 1. The hosts have no nginx or containers, so step 6 is left out.
+ * file. The other has neither, and its operator forgets step 1. The hosts have no nginx, so step 6 is left out.
  */
 import type { SpawnOptions } from "node:child_process";
 import { createHash } from "node:crypto";
