@@ -97,6 +97,10 @@ export class PeerVerdicts {
     return this.hearings[from]!.isRejected;
   }
 
+  isAdmittedOnly(from: number): boolean {
+    return this.hearings[from]!.standing === "admitted";
+  }
+
   /** Whether that peer's denial of this file's id counts, although the peer does not take part. */
   mayDeny(from: number): boolean {
     return this.mayJudge(from) && this.hearings[from]!.isVetted && !this.isBacked;
