@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { memoryFileSystem } from "../../src/native/page-cache.ts";
+import { serveHttp } from "../gateway/command.ts";
 import { type Host, TestNetwork } from "../support/hosts.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import {
@@ -78,6 +79,19 @@ describe.runIf(memoryFileSystem("/dev/shm") !== null)("In memory", () => {
     expect(refused.status).toBe(1);
     expect(refused.stderr).toMatch(/is stored in memory \(tmpfs\).*--development/);
     await (await ServerProcess.start(path, { args: ["--direct-io=off"] })).stop();
+  });
+
+  test("a gateway neither creates nor serves a file without --development.", async () => {
+    const path = join(temporaryFolder("/dev/shm"), "0.pacioli");
+    const gateway = ["gateway", `--file=${path}`, "--listen=0"];
+    const refusal = {
+      status: 1,
+      stderr: expect.stringMatching(/is stored in memory \(tmpfs\).*--development/),
+    };
+    expect(await pacioliHere(gateway)).toMatchObject(refusal);
+    expect(existsSync(path)).toBe(false);
+    expect(await (await serveHttp([...gateway, "--development"])).stop()).toBe(0);
+    expect(await pacioliHere([...gateway, "--insecure"])).toMatchObject(refusal);
   });
 
   nightlyTest("the benchmark says that it measures no disk.", () => {

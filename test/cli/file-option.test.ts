@@ -17,6 +17,8 @@ const chart = {
   currencies: { USD: 2 },
   accounts: { bank: { type: "asset" }, sales: { type: "income" } },
 } as const;
+/** The temporary folder may be in memory. */
+const gateway = ["gateway", "--listen=0", "--development"];
 const headers = { "content-type": "application/json" };
 const sale = { lines: [{ debit: "bank", credit: "sales", amount: "12.50 USD" }] };
 
@@ -92,7 +94,7 @@ test("what does not go with a file is refused, and creates none", async () => {
 test("a gateway serves a new file, keeps others out, and closes it on SIGTERM", async () => {
   const folder = temporaryFolder();
   const path = join(folder, "shop.pacioli");
-  const { url, child, stop } = await serveHttp(["gateway", `--file=${path}`, "--listen=0"]);
+  const { url, child, stop } = await serveHttp([...gateway, `--file=${path}`]);
   for (const [route, body] of Object.entries({ chart, "entries/sale-1": sale })) {
     const put = { method: "PUT", headers, body: JSON.stringify(body) };
     expect((await fetch(`${url}/v1/books/main/${route}`, put)).ok).toBe(true);
@@ -103,11 +105,7 @@ test("a gateway serves a new file, keeps others out, and closes it on SIGTERM", 
     healthy: true,
     replicas: [{ address: "this process", health: "ready" }],
   });
-  for (const command of [
-    ["backup", folder],
-    ["export", join(folder, "out.csv")],
-    ["gateway", "--listen=0"],
-  ]) {
+  for (const command of [["backup", folder], ["export", join(folder, "out.csv")], gateway]) {
     expect(await pacioli(...command, `--file=${path}`)).toMatchObject({
       code: 1,
       error: expect.stringMatching(
@@ -128,7 +126,7 @@ test("a gateway serves a new file, keeps others out, and closes it on SIGTERM", 
 
 test("a gateway ends with an error when its ledger fails", async () => {
   const path = join(temporaryFolder(), "shop.pacioli");
-  const { url, child, output } = await serveHttp(["gateway", `--file=${path}`, "--listen=0"]);
+  const { url, child, output } = await serveHttp([...gateway, `--file=${path}`]);
   const closed = once(child, "close");
   // The journal's headers follow the start by a moment. Their failure would end the gateway before the request.
   for (let written = 0; written !== statSync(path).mtimeMs; await sleep(500))

@@ -73,7 +73,7 @@ test("it refuses to listen beyond loopback without tokens or encryption", async 
 
 test("Without tokens, only --insecure allows a proxy.", async () => {
   const file = `--file=${join(temporaryFolder(), "0.pacioli")}`;
-  const gateway = ["gateway", file, "--listen=0", "--behind-proxy"];
+  const gateway = ["gateway", file, "--development", "--listen=0", "--behind-proxy"];
   expect((await pacioliHere(gateway)).stderr).toMatch(
     /reaches the proxy could move money.*--insecure/,
   );

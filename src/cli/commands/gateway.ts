@@ -15,6 +15,7 @@ const { port } = gatewayDefaults;
 const options = {
   ...clusterOptions(),
   file: fileOption,
+  development: flag("Allow a --file in memory, as on tmpfs"),
   listen: {
     valueName: "ADDRESS",
     help: "Serve at PORT (on 127.0.0.1), HOST:PORT or [IPv6]:PORT",

@@ -1,9 +1,8 @@
 /** `pacioli start`: runs the replica of one data file in the foreground. */
-import { memoryFileSystem } from "../../native/page-cache.ts";
 import { hostToListenOn } from "../../service/listening.ts";
 import { defineCommand } from "../command.ts";
-import { CommandError } from "../command-error.ts";
 import { Confinement } from "../confinement.ts";
+import { checkDurable } from "../durable-file.ts";
 import { insecureAdvice, insecureOption, insecureVariable, isInsecure } from "../insecure.ts";
 import { metricsOption } from "../metrics-option.ts";
 import { addresses, flag } from "../options.ts";
@@ -59,7 +58,7 @@ export const startCommand = defineCommand({
     const authenticates = (values["tls-ca"] ?? values.access) !== undefined;
     const confinement = insecure || authenticates ? null : new Confinement(advice(values, alone));
     await confinement?.check([...values.addresses, ...values.standbys]);
-    if (!values.development) checkDurable(path);
+    if (!values.development) checkDurable(path, { creates: false });
     const { serve } = await import("../serve.ts");
     return serve(
       {
@@ -97,15 +96,5 @@ function advice(values: ServerTlsValues, alone: boolean): string {
   return (
     `to join a cluster that runs without TLS, as in a rolling upgrade, add --insecure or set ${insecureVariable}=1 ` +
     `on each replica, and to close the cluster, stop all replicas and start them with ${tls}`
-  );
-}
-
-/** @throws {CommandError} */
-function checkDurable(path: string): void {
-  const memory = memoryFileSystem(path);
-  if (memory === null) return;
-  throw new CommandError(
-    `'${path}' is stored in memory (${memory}), so a reboot would erase acknowledged writes; move it to a disk, or add ` +
-      "--development if its data may be lost.",
   );
 }

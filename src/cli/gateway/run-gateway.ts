@@ -17,6 +17,7 @@ import { readClientSecurity } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 import type { GatewayValues } from "../commands/gateway.ts";
 import { readCredentials } from "../credential-files.ts";
+import { checkDurable } from "../durable-file.ts";
 import { insecureAdvice, isInsecure } from "../insecure.ts";
 import { listenForMetrics } from "../metrics-option.ts";
 import { userPath } from "../paths.ts";
@@ -95,6 +96,7 @@ export async function runGateway(values: GatewayValues, terminal: Terminal): Pro
   const reloader = new Reloader(fileOptions.map((name) => values[name] && userPath(values[name])));
   let current = readCertificates(values);
   checkExposure(address, current, values);
+  if (file !== undefined && !values.development) checkDurable(userPath(file), { creates: true });
   const log = beginLog({ level: values["log-level"], format: values.log }, terminal);
   const timeoutMs = 1000 * values.timeout;
   const reload = (current.tls ?? current.https) && (() => reloader.reload());
