@@ -1,4 +1,5 @@
 /** The API without tokens, over a real server. */
+import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { parse } from "csv-parse/sync";
@@ -338,6 +339,20 @@ test("A gateway without tokens refuses what a proxy has forwarded.", async () =>
   const direct = await api.with({ "x-request-id": "1" }).put(`${book}/entries/a`, topUp);
   expect(direct.status).toBe(201);
   expect(direct.headers["cache-control"]).toBe("no-store, no-transform");
+});
+
+test.each([
+  [false, "403"],
+  [true, "200"],
+])("With insecure %s, a request as from a bare proxy_pass gets %s.", async (insecure, status) => {
+  const { api, book } = await shop({ insecure });
+  const socket = connect(api.port, "127.0.0.1");
+  socket.write(`GET ${book}/chart HTTP/1.0\r\nHost: 127.0.0.1:${api.port}\r\n\r\n`);
+  expect(
+    Buffer.concat(await socket.toArray())
+      .toString()
+      .split(" ")[1],
+  ).toBe(status);
 });
 
 test("a silent cluster gives 503, and a repetition finds the outcome", async () => {

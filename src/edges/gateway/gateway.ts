@@ -296,11 +296,11 @@ export class Gateway {
   /** @throws {Problem} */
   private admit(
     route: Route,
-    { headers, url }: FastifyRequest,
+    { headers, url, raw }: FastifyRequest,
     response: FastifyReply["raw"],
   ): Visit | Promise<Visit> {
     const needsToken = this.options.tls !== undefined;
-    if (!needsToken) this.checkCaller(headers, false);
+    if (!needsToken) this.checkCaller(raw, false);
     const token = tokenOf(headers, needsToken);
     if (!encodedUrl.test(url)) throw badUrl;
     if (this.stopping.signal.aborted) {
@@ -317,14 +317,14 @@ export class Gateway {
   }
 
   /** For a gateway without tokens. @throws {Problem} */
-  private checkCaller(headers: FastifyRequest["headers"], isPage: boolean): void {
-    if (this.options.insecure !== true) checkDirect(headers);
-    checkLocal(headers, this.scheme, isPage);
+  private checkCaller(request: FastifyRequest["raw"], isPage: boolean): void {
+    if (this.options.insecure !== true) checkDirect(request);
+    checkLocal(request.headers, this.scheme, isPage);
   }
 
   /** All that is no operation of the API. @throws {Problem} */
   private serveOther(request: FastifyRequest, reply: FastifyReply): void {
-    if (this.options.tls === undefined) this.checkCaller(request.headers, true);
+    if (this.options.tls === undefined) this.checkCaller(request.raw, true);
     const [url = ""] = request.url.split("?");
     if (isRead(request) && !url.startsWith("/v1/")) {
       const fault = url === "/readyz" ? this.unready() : null;

@@ -4,7 +4,7 @@
  * `Origin` reveals such a page, and `Host` reveals one whose own name was made to resolve to this machine. A proxy acts for
  * other machines, and most proxies reveal that in a header.
  */
-import type { IncomingHttpHeaders } from "node:http";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { tokenFault } from "../../wire/access-messages.ts";
 import { Problem } from "./problem.ts";
 
@@ -39,12 +39,13 @@ export function checkLocal(headers: IncomingHttpHeaders, scheme: string, isPage:
 const proxyHeader =
   /forwarded|^via$|^cdn-loop$|(client|real|connecting|remote|originating)-?(ip|addr)|^x-envoy-|^x-original-/;
 
-/** @throws {Problem} */
-export function checkDirect(headers: IncomingHttpHeaders): void {
+/** A bare `proxy_pass` of nginx adds no header, but speaks HTTP/1.0, which hardly any client does. @throws {Problem} */
+export function checkDirect({ headers, httpVersion }: IncomingMessage): void {
   const name = Object.keys(headers).find((each) => proxyHeader.test(each));
-  if (name === undefined) return;
+  if (name === undefined && httpVersion !== "1.0") return;
+  const sign = name === undefined ? "HTTP/1.0 suggests" : `the header ${name} shows`;
   const detail =
-    `the header ${name} shows a proxy, and all its callers would have all rights; run 'pacioli gateway' with ` +
+    `${sign} a proxy, and all its callers would have all rights; run 'pacioli gateway' with ` +
     "--tls-ca so that they need tokens, or add --insecure";
   throw new Problem(403, "foreign_host", detail);
 }
