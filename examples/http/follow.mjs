@@ -5,6 +5,9 @@ import { EventSource } from "eventsource";
 
 const [bookUrl, after = "now"] = process.argv.slice(2);
 const token = process.env.PACIOLI_TOKEN;
+const { protocol, hostname } = new URL(bookUrl);
+if (token && protocol !== "https:" && !["localhost", "127.0.0.1", "[::1]"].includes(hostname))
+  throw new Error("a token needs https:// beyond this machine");
 
 const source = new EventSource(`${bookUrl}/events?after=${encodeURIComponent(after)}`, {
   async fetch(url, init) {

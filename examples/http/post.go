@@ -54,6 +54,15 @@ func put(address string, body []byte) (*http.Response, []byte, error) {
 
 // Post sends the same key and body in every attempt, so at most one of them books.
 func Post(bookURL string, entry Entry) ([]byte, error) {
+	book, err := url.Parse(bookURL)
+	if err != nil {
+		return nil, err
+	}
+	host := book.Hostname()
+	isLocal := host == "localhost" || host == "127.0.0.1" || host == "::1"
+	if os.Getenv("PACIOLI_TOKEN") != "" && book.Scheme != "https" && !isLocal {
+		return nil, errors.New("a token needs https:// beyond this machine")
+	}
 	body, err := json.Marshal(entry)
 	if err != nil {
 		return nil, err

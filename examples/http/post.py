@@ -10,8 +10,8 @@ import sys
 import time
 from http.client import HTTPException
 from urllib.error import HTTPError
-from urllib.parse import quote
-from urllib.request import Request, urlopen
+from urllib.parse import quote, urlsplit
+from urllib.request import ProxyHandler, Request, build_opener
 
 
 class Refused(Exception):
@@ -27,12 +27,18 @@ def post(book_url, key, entry):
     body = json.dumps({**entry, "key": key}).encode()
     request = Request(f"{book_url}/entries/{quote(key, safe='')}", body, method="PUT")
     request.add_header("Content-Type", "application/json")
+    url = urlsplit(book_url)
+    is_local = url.hostname in ("localhost", "127.0.0.1", "::1")
+    # Python would send even a request for this machine to the proxy in http_proxy.
+    opener = build_opener(ProxyHandler({} if is_local else None))
     if token := os.environ.get("PACIOLI_TOKEN"):
+        if url.scheme != "https" and not is_local:
+            raise ValueError("a token needs https:// beyond this machine")
         request.add_header("Authorization", f"Bearer {token}")
     for attempt in range(10):
         pause = 0.1 * 2**attempt * random.uniform(0.5, 1)
         try:
-            with urlopen(request, timeout=30) as answer:
+            with opener.open(request, timeout=30) as answer:
                 return json.load(answer)
         except HTTPError as error:
             if error.code < 500 and error.code not in (408, 429):

@@ -1,7 +1,14 @@
 // This process's connection to PostgreSQL. If it breaks, the process ends, and its supervisor starts it again.
 import pg from "pg";
 
-export const db = new pg.Client(process.env.DATABASE_URL);
+const connectionString = process.env.DATABASE_URL;
+const isLocal = /^(\/.*|localhost|127\.0\.0\.1|\[?::1\]?)$/.test(
+  new pg.Client(connectionString).host,
+);
+// By default, node-postgres sends the password without TLS. An sslmode in the URL overrides this.
+const ssl = isLocal || process.env.PGSSLMODE === "disable" ? undefined : true;
+
+export const db = new pg.Client({ connectionString, ssl });
 await db.connect();
 
 export async function transaction(work) {
