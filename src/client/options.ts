@@ -18,7 +18,13 @@ function isAboutTls(name: string): boolean {
     .toLowerCase()
     .split(/[^a-z]+/);
   if (words.some((word) => /^(m?tls|tsl|lts|ssl)$/.test(word))) return true;
-  return /^(tls|ssl|secure|(ca|cert)(certs?|file|path|pem)?$)/.test(words.join(""));
+  const joined = words.join("");
+  return (
+    /^(tls|ssl|secure|(pfx|rejectunauthorized|encrypt(ed|ion)?)$)/.test(joined) ||
+    /^(root|client|server)?(cas?|(ca)?cert(ificate)?s?)(chain|bundle)?(file|path|pem)?$/.test(
+      joined,
+    )
+  );
 }
 
 /** For a client without `tls`, which would trust any server although the program asked for more. @throws {TypeError} */

@@ -57,6 +57,14 @@ test.each([
   "ca",
   "ca_file",
   "cert",
+  "certificate",
+  "caCertificate",
+  "clientCert",
+  "rootCAs",
+  "ca_bundle",
+  "pfx",
+  "rejectUnauthorized",
+  "encrypt",
 ])("The option %s in place of tls is refused.", (name) => {
   vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   const create = (): unknown => connect([{ port: 1 }], { tls: undefined, [name]: tls });
