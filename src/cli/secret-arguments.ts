@@ -7,6 +7,8 @@ import { CommandError } from "./command-error.ts";
 const secretOption = /^--(token|password)(=|$)/;
 const urlWithSecret =
   /:\/\/([^/]*:.*@|.*[?&](?!sslkey=)[\w-]*(password|token|secret|key|sig|signature)=)/is;
+/** Receivers name their secrets freely, as in `?code=`, so any login or query counts. */
+const webhookWithSecret = /^(--to=)?\s*https?:\/\/([^/]*@|.*\?)/is;
 
 /** Any URL counts, because the path of a webhook may be its secret. */
 export function hideSecrets(args: readonly string[]): void {
@@ -27,7 +29,7 @@ export function refuseSecretsThroughNpm(
   for (const arg of args) {
     const option = secretOption.exec(arg)?.[1];
     if (option !== undefined) throw refusal(`--${option}`, `use --${option}-file`);
-    if (args[0] === "feed" && urlWithSecret.test(arg))
+    if (args[0] === "feed" && (urlWithSecret.test(arg) || webhookWithSecret.test(arg)))
       throw refusal("the secret in --to", "put the URL into PACIOLI_FEED_TO");
   }
 }

@@ -42,6 +42,8 @@ test.each([
   [["amqp", "--password", "hush"], "use --password-file"],
   [["feed", "--to=postgres://ada:hush@db/reports"], "PACIOLI_FEED_TO"],
   [["feed", "--to", "https://shop.example/hook?access_token=hush"], "PACIOLI_FEED_TO"],
+  [["feed", "--to=https://shop.example/hook?code=hush"], "PACIOLI_FEED_TO"],
+  [["feed", "--to=https://hush@shop.example/hook"], "PACIOLI_FEED_TO"],
 ])("Through npm, %j is refused without repeating the secret.", (args, advice) => {
   for (const environment of [npx, { npm_lifecycle_event: "pacioli" }]) {
     expect(() => refuseSecretsThroughNpm(args, environment)).toThrow(advice);
@@ -55,6 +57,7 @@ test.each([
 
 test.each([
   [["status", "--token-file=token"]],
+  [["feed", "--to=https://shop.example/hook"]],
   [["feed", "--to=postgres://ada@db:5432/reports?sslmode=verify-full&sslkey=ada.key"]],
 ])("Through npm, %j has no secret and runs.", (args) => {
   expect(() => refuseSecretsThroughNpm(args, npx)).not.toThrow();
