@@ -11,6 +11,7 @@ import {
   checkpointStateSize,
   headerSize,
   pipelinePrepareMax,
+  replicasMax,
   viewHeadersMax,
   viewStartsMax,
 } from "../core/limits.ts";
@@ -74,7 +75,9 @@ export const pingHeader = defineLayout(
     ["start", startLayout.size],
     /** 1: that start still waits for its peers' verdicts; otherwise 0. */
     ["unvetted", 4],
-    ["reserved", 28],
+    /** Level 9. By replica: a tag of the process that objects to the sender's file, or 0. */
+    ["objectors", 4 * replicasMax],
+    ["reserved", 4],
   ],
   128,
 );

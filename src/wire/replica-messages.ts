@@ -12,6 +12,7 @@ import {
   checkpointStateSize,
   headerSize,
   headerWords,
+  replicasMax,
   viewHeadersMax,
   viewStartsMax,
 } from "../core/limits.ts";
@@ -68,6 +69,7 @@ export class PingFields {
   /** In `startLayout`. */
   readonly start = new Uint32Array(4);
   unvetted = false;
+  readonly objectors = new Uint32Array(replicasMax);
   replicaCount = 0;
   voteless = false;
   replacement = false;
@@ -95,6 +97,7 @@ export function writePing(
   u128Copy(words, pingHeader.word.history, fields.history, 0);
   u128Copy(words, pingHeader.word.start, fields.start, 0);
   words[pingHeader.word.unvetted] = fields.unvetted ? 1 : 0;
+  words.set(fields.objectors, pingHeader.word.objectors);
   sealHeader(bytes, words, 0);
 }
 

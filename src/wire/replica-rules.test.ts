@@ -45,7 +45,7 @@ const reserved: readonly (readonly [string, () => Frame, number, number])[] = [
   ["ping padding", make.ping, 187, 192],
   ["ping without a history id", make.ping, 200, 208],
   ["ping without a count of starts", make.ping, 212, 228],
-  ["ping", make.ping, 228, 256],
+  ["ping of three replicas", make.ping, 240, 256],
   ["pong", make.pong, 148, 256],
   ["prepare_ok", make.prepareOk, 168, 256],
   ["commit", make.commit, 176, 256],

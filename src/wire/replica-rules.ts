@@ -113,7 +113,8 @@ function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boole
   if (words[word + pingHeader.word.unvetted]! > 1) return false;
   if (words[start + startLayout.word.count] === 0 && !zeroWords(words, start, 5)) return false;
   if (words[start + startLayout.word.base]! > words[start + startLayout.word.mark]!) return false;
-  return zeroWords(words, word + pingHeader.word.reserved, 7);
+  const unused = word + pingHeader.word.objectors + replicaCount;
+  return zeroWords(words, unused, replicasMax - replicaCount + 1);
 }
 
 function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {

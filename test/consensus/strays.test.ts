@@ -7,7 +7,7 @@ import { memoryFileSize } from "../replica/harness.ts";
 import { formatInto } from "../wal/harness.ts";
 import { MemoryFileIo } from "../wal/memory-file-io.ts";
 import { Cluster, fromMember, type Node } from "./cluster.ts";
-import { copyOf, newClient } from "./copies.ts";
+import { copyOf, newClient, restore } from "./copies.ts";
 import {
   connect,
   contend,
@@ -24,20 +24,21 @@ import {
 const outvoted = expect.stringMatching(/^most replicas have gone on with another copy/);
 
 /** A second cluster has served with these files, in a network of its own. */
-function apart(real: Cluster, fileOf: (node: Node) => MemoryFileIo): Cluster {
+function apart(real: Cluster, fileOf: (node: Node) => MemoryFileIo, absent?: Node): Cluster {
   const other = Object.assign(new Cluster(real.nodes.length, { stopped: true }), {
     time: real.time,
   });
   for (const node of other.nodes) {
     node.io = fileOf(real.nodes[node.index]!);
-    node.start();
+    if (node.index !== absent?.index) node.start();
   }
   newClient(other);
   work(other, 2);
   return other;
 }
 
-const drillOf = (real: Cluster): Cluster => apart(real, ({ io }) => copyOf(io));
+const drillOf = (real: Cluster, absent?: Node): Cluster =>
+  apart(real, ({ io }) => copyOf(io), absent);
 
 const secondOf = (real: Cluster): Cluster =>
   apart(real, ({ index, format }) => {
@@ -104,19 +105,23 @@ describe.each(["boots", "keeps running"])("a machine of a drill that %s", (how) 
   });
 });
 
-test("a real replica that starts beside a stray is not refused", () => {
-  const [cluster, , original, restarted] = served();
-  original.stop();
-  const drill = drillOf(cluster);
-  wait(cluster, 4);
-  restarted.stop();
-  const stray = connect(cluster, strayOf(drill, cluster, original.index));
-  connect(cluster, restarted);
-  expect(cluster.until(() => stray.ended !== null)).toBe(true);
-  stray.stop();
-  cluster.askTimes(2);
-  expectWhole(cluster, original);
-});
+test.each(["boots", "keeps running"])(
+  "a real replica that starts beside a stray that %s is not refused",
+  (how) => {
+    const [cluster, , original, restarted] = served();
+    original.stop();
+    const drill = drillOf(cluster);
+    wait(cluster, 4);
+    restarted.stop();
+    const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+    wait(cluster, 0.1);
+    connect(cluster, restarted);
+    expect(cluster.until(() => stray.ended !== null)).toBe(true);
+    stray.stop();
+    cluster.askTimes(2);
+    expectWhole(cluster, original);
+  },
+);
 
 test("a stray that boots refuses no replica that runs alone", () => {
   const [cluster, alone, original, other] = served();
@@ -256,4 +261,104 @@ test("two snapshots that start together are refused by the one replica that know
     connect(cluster, node);
   wait(cluster, 10);
   for (const snapshot of snapshots) expectRefused(cluster, snapshot, Refusal.oldCopy);
+});
+
+test("a snapshot cannot wait out the objection of a peer that is starting itself", () => {
+  const [cluster, informed, copied, ignorant] = served();
+  const snapshot = machineWith(cluster, copied, copyOf(copied.io));
+  for (const { index } of [informed, copied]) cluster.cutBetween(ignorant.index, index);
+  work(cluster, 3);
+  work(cluster, 3);
+  for (const node of [informed, copied]) node.stop();
+  cluster.cut.clear();
+  cluster.cutBetween(informed.index, ignorant.index);
+  const votes = votesOf(cluster, snapshot);
+  for (const node of [informed, snapshot]) connect(cluster, node);
+  wait(cluster, 0.5);
+  informed.stop();
+  expectRefused(cluster, snapshot, Refusal.oldCopy);
+  expect(votes).toEqual([]);
+});
+
+test.each(["boots", "keeps running"])(
+  "a replica that was away forms no quorum with a stray that %s, if a real peer rejects that",
+  (how) => {
+    const [cluster, informed, original, ignorant] = served();
+    ignorant.stop();
+    const drill = drillOf(cluster, ignorant);
+    for (let round = 0; round < 4; round += 1) work(cluster, 3);
+    const { commitMin, view } = informed.replica;
+    for (const node of [informed, original]) node.stop();
+    connect(cluster, ignorant);
+    const stray = connect(cluster, strayOf(drill, cluster, original.index, how));
+    connect(cluster, informed);
+    wait(cluster, 30);
+    expect(ignorant.problems.map(({ text }) => text)).toContainEqual(
+      expect.stringContaining("reject each other's data files"),
+    );
+    expect(ignorant.replica.logView).toBeLessThanOrEqual(view);
+    stray.stop();
+    cluster.askTimes(2);
+    expect(cluster.lastReply!.op).toBeGreaterThan(commitMin);
+  },
+);
+
+test("a stray that reaches one of five replicas does not refuse it", () => {
+  const [cluster, primary, original, reached] = served(5);
+  const drill = drillOf(cluster);
+  original.stop();
+  wait(cluster, 4);
+  for (const node of cluster.nodes)
+    if (node !== reached && node !== original) cluster.cutBetween(original.index, node.index);
+  const stray = connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  // The harness would follow the stray's view.
+  Object.defineProperty(cluster, "primary", { value: primary });
+  for (let round = 0; round < 15; round += 1) {
+    cluster.ask();
+    wait(cluster, 2.2);
+  }
+  expect(reached.replica.watch.isVetted).toBe(false);
+  stray.stop();
+  cluster.cut.clear();
+  expectWhole(cluster, original);
+});
+
+test("a rejected stray that reaches one replica does not hold up its restart", () => {
+  const [cluster, primary, original, restarted] = served();
+  const drill = drillOf(cluster);
+  for (let round = 0; round < 3; round += 1) work(cluster, 1);
+  original.stop();
+  cluster.cutBetween(original.index, primary.index);
+  connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  restarted.stop();
+  connect(cluster, restarted);
+  expect(cluster.until(() => restarted.replica.watch.isVetted, 2)).toBe(true);
+});
+
+test("two strays of a later restore do not stop a replica that its real peers still reach", () => {
+  const [source, { io }] = served();
+  const restored = (madeAt: number): Cluster => {
+    const cluster = Object.assign(new Cluster(3, { stopped: true }), { time: source.time });
+    for (const node of cluster.nodes) restore(node, io, false, madeAt);
+    for (const node of cluster.nodes) node.start();
+    newClient(cluster);
+    work(cluster, 2);
+    return cluster;
+  };
+  const [cluster, drill] = [restored(1000), restored(9000)];
+  const originals = cluster.nodes.slice(1);
+  for (const { index } of originals)
+    connect(cluster, strayOf(drill, cluster, index, "keeps running"));
+  wait(cluster, 1);
+  for (const original of originals) connect(cluster, original);
+  expectWhole(cluster, originals[0]!);
+});
+
+test("a replacement with an early time is rebuilt from a peer that nobody else can vet", () => {
+  const [cluster, peer, lost] = served(2);
+  rebuild(cluster, lost.index);
+  for (const node of cluster.nodes) node.stop();
+  connect(cluster, peer);
+  const replacement = connect(cluster, recovered(cluster, lost, 400));
+  expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
 });

@@ -94,7 +94,10 @@ inline judgeRefusal(f, by) {
   END
 }
 
-/* File f has the other's ping and its answer. A pause changes nothing that this model has. */
+/*
+ * File f has the other's ping and its answer. A pause changes nothing that this model has. Neither do the reports of
+ * objectors: they only spare a file that this model refuses, or pause one.
+ */
 inline hear(f, other, admits, approves, isVetted) {
   IF(approves && (admits || BROKEN(stranger_vets)))
     IF(STRAY(f) && !F[f].vetted && !STRAY(other) && !mixed && F[f].heard[REPLICA(other)].id == 1 &&

@@ -197,7 +197,7 @@ export function replicaRuleModel(b: Uint8Array): boolean {
       if (u64(b, 200) >= safe || (u64(b, 192) === 0n && u64(b, 200) !== 0n)) return false;
       if (u32(b, 208) === 0 && !zero(b, 212, 228)) return false;
       if (u32(b, 216) > u32(b, 220) || u32(b, 224) > 1) return false;
-      return alone && u64(b, 144) < safe && zero(b, 187, 192) && zero(b, 228, 256);
+      return alone && u64(b, 144) < safe && zero(b, 187, 192) && zero(b, 228 + 4 * b[184]!, 256);
     case 2:
       if (b[144] !== 3 && !zero(b, 152, 168)) return false;
       return alone && b[144]! <= 5 && zero(b, 145, 152) && zero(b, 168, 256);

@@ -106,6 +106,11 @@ export class OwnStart {
     this.contestedAt[from] = this.ticks;
   }
 
+  /** That replica's objection does not count, so this start waits for it only as for an absent one. */
+  onOverruled(from: number): void {
+    this.contestedAt[from] = -Infinity;
+  }
+
   onAnswered(from: number): void {
     this.answered |= 1 << from;
     this.answeredAt = Math.min(this.answeredAt, this.ticks);

@@ -196,7 +196,7 @@ export class PeerFiles {
   /** Why this replica must stop, or null. @param lasting - A bit for each rejected replica that counts. */
   verdict(lasting: number): string | null {
     assert(this.strange >>> this.replicaCount === 0, "only voting replicas can stop this one");
-    if (this.isLeftOver) {
+    if (this.isLeftOver && 2 * bitCount(lasting) > this.replicaCount) {
       return (
         "the other replicas were restored again, and this data file is from an earlier attempt: " +
         "stop all replicas, and create all their files with one run of 'pacioli restore'."

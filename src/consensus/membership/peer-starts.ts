@@ -108,17 +108,11 @@ export class PeerStarts {
     return notes[at + count] !== 0 && !isSameStart(ping, pingHeader.word.start, notes, at);
   }
 
-  /** Returns true if the file's mark has risen within one start. */
-  remember(replica: number, ping: Uint32Array, ticks: number): boolean {
+  remember(replica: number, ping: Uint32Array, ticks: number): void {
     assert(replica < this.heardTicks.length, "only the starts of voting replicas are remembered");
-    const { notes } = this.superblock;
-    const at = this.startAt(replica);
-    const from = pingHeader.word.start;
-    const hasRisen = isSameStart(ping, from, notes, at) && ping[from + mark]! > notes[at + mark]!;
-    u128Copy(notes, at, ping, from);
+    u128Copy(this.superblock.notes, this.startAt(replica), ping, pingHeader.word.start);
     this.heardTicks[replica] = ticks;
     this.heardMs[replica] = this.time.monotonicMs();
-    return hasRisen;
   }
 }
 

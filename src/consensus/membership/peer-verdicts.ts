@@ -2,31 +2,30 @@
  * Decides whose word on this file counts. A pong says what its sender remembers of this replica. But a stray process, such
  * as a clone from a drill, remembers another file of this replica, and then takes the correct one for the copy.
  *
- * The objection of a peer that this file rejects is ignored. If that peer is vetted, it delays a start of this file.
- * What the objection of an admitted peer does depends on both sides:
+ * An objection is ignored if this file rejects its sender, or if that sender objects to a whole majority which runs with
+ * this file (objectors.ts). Such a process stops by itself (strangers.ts). Any other objection does this:
  *
- *   This file     A majority approves of it   An unvetted peer   A vetted peer
- *   starts        no                          refuses it         refuses it
- *   starts        yes                         delays it          refuses it
- *   takes part    no                          pauses it          refuses it
- *   takes part    yes                         is ignored         pauses it
+ *   This file                         An unvetted peer          A vetted peer
+ *   starts                            refuses it after 1.5 s    refuses it after 1.5 s
+ *   takes part, without a majority    pauses it                 refuses it
+ *   takes part, with a majority       is ignored                pauses it
  *
  * A plain old copy remembers less than its peers know, so it admits its judges. But so does a correct file admit a stray
- * that has got further than its original. That stray rejects the majority, so no real peer vets it, and it stops
- * (strangers.ts). A paused file is refused once the others have shown that they go on without it.
+ * that has got further than its original. No real peer vets that stray, and it cannot raise its mark for long.
  *
  * Invariants:
  * - A verdict counts only together with the last ping on the same connection. It waits for the first one.
- * - No verdict of a rejected process refuses this file, and none is enough to vet it.
- * - Once this file and a process have rejected each other, every objection from that place counts as a rejected one, until a
- *   peer there approves. A stray's next start has a higher count, and might otherwise pass.
+ * - No verdict of a rejected process refuses, pauses or vets this file.
+ * - A start remembers an objection even if its sender has gone, so a copy cannot wait one out.
  * - A paused file behaves like an unvetted one: it trusts no peer, and neither votes nor reports a log.
  */
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import type { LogProblem } from "../../core/log.ts";
 import { Refusal } from "../../wal/refusal.ts";
+import { pingHeader, startLayout } from "../../wire/replica-headers.ts";
 import type { ReplicaState } from "../replica-state.ts";
 import { firstAnswerTicks, holdTicks, thereTicks } from "../timeouts.ts";
+import { Objectors, tagOf } from "./objectors.ts";
 import type { OwnStart } from "./own-start.ts";
 
 /** Without a quorum, a peer's mark rises once for each op of a pipeline, for a last commit and for a last view. */
@@ -47,7 +46,9 @@ interface PeerVerdictsOptions {
 class Hearing {
   /** This replica's judgement of the last ping. */
   standing: Standing | null = null;
-  /** That ping came from a start which peers have vetted. */
+  /** That ping's sender, its mark, and whether peers have vetted it. */
+  tag = 0;
+  mark = 0;
   isVetted = false;
   /** What the last pong said of this file. */
   verdict: "none" | "approves" | "objects" = "none";
@@ -63,20 +64,26 @@ class Hearing {
   }
 }
 
+/** The objection of an admitted process, which outlasts its connection. */
+interface Objection {
+  readonly tag: number;
+  readonly firstTicks: number;
+  readonly firstMark: number;
+  readonly cause: Refusal;
+  readonly lastTicks: number;
+  readonly lastMark: number;
+  readonly isVetted: boolean;
+}
+
 export class PeerVerdicts {
+  readonly objectors: Objectors;
+  isPaused = false;
   private readonly hearings: Hearing[];
+  private readonly objections: (Objection | null)[];
   /** By replica: the tick at which an admitted peer last approved of this file. For a start, that peer must be vetted. */
   private readonly backedTicks: Float64Array;
-  /** By replica: how often its mark has risen during this pause. */
-  private readonly marks: Uint8Array;
-  /** Bit r: this file and a process in the place of replica r have rejected each other. */
-  private suspects = 0;
-  /** Why this file pauses, on whose word, and until which tick unless that peer repeats it. */
-  private pauseCause: Refusal = Refusal.none;
-  private pausedBy = 0;
-  private pauseEndTicks = 0;
-  /** When an admitted peer first objected to this start. */
-  private objectedTicks = Infinity;
+  /** The tick at which two peers that approve of this file were last seen to object to each other. */
+  private bridgedTicks = -Infinity;
   private ticks = 0;
 
   constructor(
@@ -84,26 +91,22 @@ export class PeerVerdicts {
     private readonly start: OwnStart,
   ) {
     const { replicaCount } = options.state;
+    this.objectors = new Objectors(replicaCount);
     this.hearings = Array.from({ length: replicaCount }, () => new Hearing());
+    this.objections = this.hearings.map(() => null);
     this.backedTicks = new Float64Array(replicaCount).fill(-Infinity);
-    this.marks = new Uint8Array(replicaCount);
   }
 
-  get isPaused(): boolean {
-    return this.pauseCause !== Refusal.none;
+  standingOf(from: number): Standing | null {
+    return this.hearings[from]!.standing;
   }
 
   isRejected(from: number): boolean {
     return this.hearings[from]!.isRejected;
   }
 
-  isAdmittedOnly(from: number): boolean {
-    return this.hearings[from]!.standing === "admitted";
-  }
-
-  /** Whether that peer's denial of this file's id counts, although the peer does not take part. */
-  mayDeny(from: number): boolean {
-    return this.mayJudge(from) && this.hearings[from]!.isVetted && !this.isBacked;
+  isVetted(from: number): boolean {
+    return this.hearings[from]!.isVetted;
   }
 
   approves(from: number): boolean {
@@ -118,19 +121,28 @@ export class PeerVerdicts {
     this.hearings[from] = new Hearing();
   }
 
-  onPing(from: number, standing: Standing, isVetted: boolean): void {
+  onPing(from: number, standing: Standing, ping: Uint32Array): void {
     const hearing = this.hearings[from]!;
-    if (hearing.standing === standing && hearing.isVetted === isVetted) return;
+    const isCounted = ping[pingHeader.word.start + startLayout.word.count] !== 0;
+    const isVetted = isCounted && ping[pingHeader.word.unvetted] === 0;
+    const hasChanged = hearing.standing !== standing || hearing.isVetted !== isVetted;
     hearing.standing = standing;
     hearing.isVetted = isVetted;
-    this.weigh(from);
+    hearing.tag = tagOf(ping);
+    hearing.mark = ping[pingHeader.word.start + startLayout.word.mark]!;
+    this.objectors.onPing(from, ping);
+    this.findBridge(from);
+    if (hasChanged) this.weigh(from);
+    this.decide();
   }
 
   onApproval(from: number): void {
     const hearing = this.hearings[from]!;
     hearing.verdict = "approves";
     hearing.cause = Refusal.none;
+    this.findBridge(from);
     this.weigh(from);
+    this.decide();
   }
 
   /** @param cause - `none` if this objection alone refuses no file. */
@@ -139,93 +151,128 @@ export class PeerVerdicts {
     hearing.verdict = "objects";
     if (cause !== Refusal.none) hearing.cause = cause;
     this.weigh(from);
-  }
-
-  /** A peer that takes part has raised its mark. */
-  onProgress(from: number): void {
-    if (!this.isPaused) return;
-    this.marks[from] = this.marks[from]! + 1;
-    if (this.marks[from]! > marksWithoutQuorumMax) this.options.refuse(this.pauseCause);
+    this.decide();
   }
 
   /** Every 10 ms. */
   tick(): void {
     this.ticks += 1;
-    if (this.isPaused && this.ticks > this.pauseEndTicks) this.resume();
+    this.objectors.tick();
+    this.decide();
   }
 
+  /** Takes note of a verdict, together with its sender's standing. */
   private weigh(from: number): void {
-    const { standing, isAdmitted, isRejected, isVetted, verdict, cause } = this.hearings[from]!;
-    if (verdict === "objects" && standing === "otherFile") this.suspects |= 1 << from;
-    if (verdict === "approves") {
-      if (isRejected) this.start.onStrangerApproved(from);
-      if (!isAdmitted) return;
-      this.suspects &= ~(1 << from);
+    const { start, objections, ticks } = this;
+    const { standing, isAdmitted, isVetted, verdict, cause, tag, mark } = this.hearings[from]!;
+    if (standing === null) {
+      if (cause !== Refusal.none) start.onContested(from);
+    } else if (verdict === "approves") {
+      this.objectors.onApproval(from, tag);
+      if (!isAdmitted) {
+        start.onStrangerApproved(from);
+        return;
+      }
+      if (isVetted || objections[from]?.tag === tag) objections[from] = null;
       // Two copies that start together must not back each other.
-      if (isVetted || this.start.isVetted) this.backedTicks[from] = this.ticks;
-      if (this.isPaused && this.pausedBy === from) this.resume();
-      this.start.onAccepted(from);
-    } else if (cause === Refusal.none) {
-      return;
-    } else if (this.mayJudge(from)) {
+      if (isVetted || start.isVetted) this.backedTicks[from] = ticks;
+      if (objections[from] === null) start.onAccepted(from);
+    } else if (verdict === "objects") {
+      this.objectors.onObjection(from, tag);
+      if (!isAdmitted && objections[from] === null) start.onOverruled(from);
+      if (!isAdmitted || cause === Refusal.none) return;
       this.backedTicks[from] = -Infinity;
-      this.heed(from, cause, isVetted);
-    } else if (standing === null || isVetted) {
-      // Either of the two may be the stray. One that has been vetted runs with other replicas.
-      this.start.onContested(from);
+      // A restart of the objector must not cut a pause short.
+      if (objections[from]?.isVetted && !isVetted) return;
+      const earlier = objections[from]?.tag === tag ? objections[from] : null;
+      objections[from] = {
+        tag,
+        firstTicks: earlier?.firstTicks ?? ticks,
+        firstMark: earlier?.firstMark ?? mark,
+        cause,
+        lastTicks: ticks,
+        lastMark: mark,
+        isVetted,
+      };
     }
   }
 
-  private heed(from: number, cause: Refusal, isVetted: boolean): void {
-    this.objectedTicks = Math.min(this.objectedTicks, this.ticks);
+  /** Either of two such peers could form a quorum with this file, and one of them has another history. */
+  private findBridge(from: number): void {
+    const { hearings, objectors } = this;
+    const one = hearings[from]!;
+    if (!one.isAdmitted || one.verdict !== "approves") return;
+    for (let replica = 0; replica < hearings.length; replica += 1) {
+      const other = hearings[replica]!;
+      if (!other.isAdmitted || other.verdict !== "approves") continue;
+      if (!objectors.names(from, replica, other.tag) || !objectors.names(replica, from, one.tag))
+        continue;
+      if (this.ticks - this.bridgedTicks > holdTicks) {
+        this.options.alarm(
+          `replicas ${from} and ${replica} reject each other's data files, and this replica cannot tell which ` +
+            "is right: not voting; stop whichever of the two runs on a copy, as from a drill",
+          "peer_wrong_file",
+        );
+      }
+      this.bridgedTicks = this.ticks;
+    }
+  }
+
+  private decide(): void {
+    let pauses = this.ticks - this.bridgedTicks <= holdTicks;
+    for (let from = 0; from < this.objections.length; from += 1) {
+      const objection = this.objections[from]!;
+      if (objection === null) continue;
+      const effect = this.effectOf(from, objection);
+      if (effect === "refuses") {
+        this.objections[from] = null;
+        this.options.refuse(objection.cause);
+        return;
+      }
+      if (effect === "ends") {
+        this.objections[from] = null;
+        this.start.onOverruled(from);
+      } else if (effect === "delays") {
+        this.start.onContested(from);
+      } else if (effect === "pauses") {
+        if (!this.isPaused && !pauses) this.options.alarm(pauseText(from), "peer_wrong_file");
+        pauses = true;
+      }
+    }
+    const resumes = this.isPaused && !pauses && this.start.isVetted;
+    this.isPaused = pauses;
+    if (resumes) this.options.onVetted();
+  }
+
+  private effectOf(from: number, objection: Objection): "ends" | "delays" | "pauses" | "refuses" {
+    const { tag, isVetted, firstTicks, lastTicks, firstMark, lastMark } = objection;
+    if (this.hasMajority(from, tag)) return "ends";
     // The majority may not have had the time to answer a start.
-    const mayBeBacked = this.hasMajority || this.ticks - this.objectedTicks < firstAnswerTicks;
-    if (this.isBacked) {
-      if (isVetted) this.pause(from, cause);
-    } else if (!isVetted && this.takesPart) {
-      this.pause(from, cause);
-    } else if (!isVetted && !this.start.isVetted && mayBeBacked) {
-      this.start.onContested(from);
-    } else {
-      this.options.refuse(cause);
-    }
+    if (!this.start.isVetted)
+      return this.ticks - firstTicks >= firstAnswerTicks ? "refuses" : "delays";
+    // A file that counts no starts was never vetted by anyone.
+    if (!this.options.state.superblock.process.isCounted) return "refuses";
+    if (this.ticks - lastTicks > holdTicks) return "ends";
+    if (!isVetted) return this.hasMajority() ? "ends" : "pauses";
+    // The mark shows whether that peer goes on with a quorum.
+    const goesOn = lastMark - firstMark > marksWithoutQuorumMax;
+    return this.hasMajority() && !goesOn ? "pauses" : "refuses";
   }
 
-  private mayJudge(from: number): boolean {
-    return this.hearings[from]!.isAdmitted && (this.suspects & (1 << from)) === 0;
-  }
-
-  /** A file that counts no starts was never vetted by anyone. */
-  private get takesPart(): boolean {
-    return this.options.state.superblock.process.isCounted && this.start.isVetted;
-  }
-
-  private get isBacked(): boolean {
-    return this.takesPart && this.hasMajority;
-  }
-
-  private get hasMajority(): boolean {
+  /** Whether this file is a majority with the peers that back it. Given a process, only those count to which it objects. */
+  private hasMajority(objector = -1, tag = 0): boolean {
     let count = 1;
-    for (const ticks of this.backedTicks) if (this.ticks - ticks <= thereTicks) count += 1;
+    for (let replica = 0; replica < this.backedTicks.length; replica += 1) {
+      if (this.ticks - this.backedTicks[replica]! > thereTicks) continue;
+      if (objector === -1 || this.objectors.names(replica, objector, tag)) count += 1;
+    }
     return 2 * count > this.options.state.replicaCount;
   }
+}
 
-  private pause(from: number, cause: Refusal): void {
-    if (!this.isPaused) {
-      this.marks.fill(0);
-      this.options.alarm(
-        `replica ${from} has run with another data file of this replica: not voting while it objects; ` +
-          "stop whichever of the two replicas runs on a copy, as from a drill",
-        "peer_wrong_file",
-      );
-    }
-    this.pauseCause = cause;
-    this.pausedBy = from;
-    this.pauseEndTicks = this.ticks + holdTicks;
-  }
-
-  private resume(): void {
-    this.pauseCause = Refusal.none;
-    this.options.onVetted();
-  }
+function pauseText(objector: number): string {
+  return (
+    `replica ${objector} has run with another data file of this replica: not voting while it objects; ` +
+    "stop whichever of the two replicas runs on a copy, as from a drill"
+  );
 }

@@ -47,6 +47,8 @@ const others = [
   ...refusalLimits.map((limit) => `refusals excused: ${limit}` as const),
   "pings excused: a copy had earned marks of its own",
   "replicas outvoted by wrong files",
+  "quarrels after a wrong file had passed",
+  "quorums lost to such a quarrel",
   "replicas stopped for a committed op",
   "assertions after an excused loss",
   "quorums lost to excused refusals",

@@ -2,6 +2,7 @@
  * What one process and its peers have told each other of their files, as the judge sees it on the network. It shows
  * whose word must count, and whether the process had any ground to stop.
  */
+import { pipelinePrepareMax } from "../../../src/core/limits.ts";
 import { Verdict } from "../../../src/wire/replica-headers.ts";
 import { second } from "../backup/loop.ts";
 import type { FileRecord } from "./file-record.ts";
@@ -16,8 +17,9 @@ export class Speaker {
   /** This process has not objected to its last ping, and it has not objected in its last pong. Null: none has come. */
   passes: boolean | null = null;
   approves: boolean | null = null;
-  /** This process has said that its file is a wrong one, and not merely told it to wait. */
-  isWrong = false;
+  mark = 0;
+  /** Its mark when it first objected while it passed. */
+  objectedAtMark: number | null = null;
 
   constructor(readonly file: FileRecord) {}
 }
@@ -32,18 +34,12 @@ export const isApproval = (verdict: number): boolean =>
 export class Hearsay {
   /** This process has pinged as a counted start that peers have vetted. */
   isVetted = false;
-  /** It has pinged as one that they have yet to vet. */
-  isStarting = false;
-  /** It has admitted a stray whose objection it could not wait out, by the table in `peer-verdicts.ts`. */
-  believesStray = false;
   private readonly speakers = new Map<Process, Speaker>();
-  /** The replicas in whose place it has met a process that it rejects and that rejects it, and no right one since. */
-  private readonly suspects = new Set<number>();
+  /** The replicas to a process of which this one has objected. */
+  private readonly objectedTo = new Set<number>();
   /** By replica: when a correct file last pinged, and when a peer last backed this file. */
   private readonly correctUs: number[];
   private readonly approvedUs: number[];
-  /** When a speaker whose word counts first objected. */
-  private objectedUs = Infinity;
 
   constructor(
     private readonly replica: number,
@@ -59,35 +55,33 @@ export class Hearsay {
     return this.speakers.get(process)!;
   }
 
-  mayIgnore({ file, passes }: Speaker): boolean {
-    return passes === false || this.suspects.has(file.replica);
-  }
-
-  /** Whether that speaker's objection counts now. It waits for the speaker's first ping. */
-  mustHeed(speaker: Speaker): boolean {
-    return speaker.passes !== null && !this.mayIgnore(speaker);
+  /** Whether this process has objected to a majority, which may then go on without it. */
+  get isOutnumbered(): boolean {
+    return 2 * this.objectedTo.size > this.replicaCount;
   }
 
   /** An objection follows a ping at once, but an approval may be withheld. */
-  onPing(sender: Process, isVetted: boolean, isCorrect: boolean, nowUs: number): void {
-    Object.assign(this.of(sender), { isVetted, passes: true, isWrong: false });
+  onPing(
+    sender: Process,
+    ping: Pick<Speaker, "isVetted" | "mark">,
+    isCorrect: boolean,
+    nowUs: number,
+  ): void {
+    Object.assign(this.of(sender), ping, { passes: true });
     if (isCorrect) this.correctUs[sender.file.replica] = nowUs;
   }
 
-  onAnswer(speaker: Speaker, verdict: number, nowUs: number): void {
+  onAnswer(speaker: Speaker, verdict: number): void {
     speaker.passes = isApproval(verdict);
-    speaker.isWrong = !speaker.passes && verdict !== Verdict.inUse;
-    this.weigh(speaker, nowUs);
+    if (!speaker.passes) this.objectedTo.add(speaker.file.replica);
+    this.weigh(speaker);
   }
 
   onPong(speaker: Speaker, verdict: number, nowUs: number): void {
-    const { replica } = speaker.file;
     speaker.approves = isApproval(verdict);
-    if (speaker.approves && speaker.passes === true) {
-      this.suspects.delete(replica);
-      if (speaker.isVetted || this.isVetted) this.approvedUs[replica] = nowUs;
-    }
-    this.weigh(speaker, nowUs);
+    if (speaker.approves && speaker.passes === true && (speaker.isVetted || this.isVetted))
+      this.approvedUs[speaker.file.replica] = nowUs;
+    this.weigh(speaker);
   }
 
   /** Whether no correct file has lately pinged from a majority of the places. */
@@ -98,19 +92,20 @@ export class Hearsay {
     return 2 * silent.length > this.replicaCount;
   }
 
-  private weigh(speaker: Speaker, nowUs: number): void {
-    const { file, isVetted, isWrong, approves } = speaker;
-    if (approves !== false) return;
-    if (isWrong) this.suspects.add(file.replica);
-    if (!this.mustHeed(speaker)) return;
-    this.approvedUs[file.replica] = -Infinity;
+  /** Whether it has admitted a stray whose objection may refuse it now, by the table in `peer-verdicts.ts`. */
+  believesStray(nowUs: number): boolean {
     const backers = this.approvedUs.filter((atUs) => nowUs - atUs <= backedUs).length;
     const hasMajority = 2 * (1 + backers) > this.replicaCount;
-    this.objectedUs = Math.min(this.objectedUs, nowUs);
-    const waits = this.isStarting && !isVetted && (hasMajority || nowUs - this.objectedUs < second);
-    const isBacked = waits || (this.isVetted && (hasMajority || !isVetted));
-    // The others can go on without a paused replica only if they are a quorum.
-    const isSpare = isVetted && this.replicaCount > 3;
-    if (file.isStray && (!isBacked || isSpare)) this.believesStray = true;
+    return [...this.speakers.values()].some(({ file, isVetted, mark, objectedAtMark }) => {
+      if (!file.isStray || objectedAtMark === null) return false;
+      const goesOn = mark - objectedAtMark > pipelinePrepareMax;
+      return !this.isVetted || (isVetted && (!hasMajority || goesOn));
+    });
+  }
+
+  private weigh(speaker: Speaker): void {
+    if (speaker.approves !== false || speaker.passes !== true) return;
+    this.approvedUs[speaker.file.replica] = -Infinity;
+    speaker.objectedAtMark ??= speaker.mark;
   }
 }

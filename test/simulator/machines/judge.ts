@@ -71,10 +71,8 @@ class Run {
   fileId = 0;
   /** The peers that knew better when it began, and that it dials. */
   informed: Run[] = [];
-  /** What the answer of such a peer has told it. */
-  warning: string | null = null;
-  /** The same from a peer whose word only makes it wait. */
-  pause: { readonly text: string; readonly by: number; readonly untilUs: number } | null = null;
+  /** By replica: what the answer of such a peer has told it, and until when it must not vote for that. */
+  readonly warnings = new Map<number, { text: string; by: Run; untilUs: number }>();
   readonly hearsay: Hearsay;
 
   constructor(
@@ -148,6 +146,25 @@ export class Judge {
   admits(peer: Machine, machine: Machine): boolean {
     const run = this.runs.get(machine)!;
     return run.accepted && this.runs.get(peer)!.admitted.get(machine.index) === run;
+  }
+
+  /**
+   * For members that do not come together. One may have taken a wrong file for the other, and may lack the standing to
+   * refuse it. Returns the member that needs a new file, or null if the fault model explains no such quarrel.
+   */
+  misledMember(): Machine | null {
+    const { members } = this.site;
+    for (const peer of members) {
+      const { hearsay, machine } = this.runs.get(peer)!;
+      if (machine.state !== PlaceState.up) continue;
+      for (const other of members) {
+        if (other === peer || hearsay.of(this.runs.get(other)!).passes !== false) continue;
+        const { file } = other;
+        if (file.isMistake) return other;
+        if (this.hasAcceptedRival(file) || this.isDisplaced(file)) return peer;
+      }
+    }
+    return null;
   }
 
   /** Every member has executed a new op of the one history, so no earlier vote can excuse a later loss. */
@@ -235,7 +252,7 @@ export class Judge {
     } else if (cause === Refusal.none && hearsay.isAlone(this.site.queue.nowUs)) {
       file.wasOutvoted = true;
       this.counts.add("replicas outvoted by wrong files");
-    } else if (cause !== Refusal.none && hearsay.believesStray) {
+    } else if (cause !== Refusal.none && hearsay.believesStray(this.site.queue.nowUs)) {
       file.believedStray = true;
       this.excuseRefusal(name, "a stray had got further than its original");
     } else if (this.hasAcceptedRival(file)) {
@@ -265,6 +282,7 @@ export class Judge {
     if (!lost.some(isExcused))
       fail(`no quorum is left without ${lost.map(({ name }) => name).join(" and ")}`);
     this.counts.add("quorums lost to excused refusals");
+    this.site.world.note("seed", "excused", `no quorum without ${lost.map(({ name }) => name)}`);
   }
 
   // ── Ops ──────────────────────────────────────────────────────────────────────────────────────
@@ -342,7 +360,6 @@ export class Judge {
       const step = run.work.at(-storePolls) ?? null;
       run.fileId = words[pingHeader.word.fileId]!;
       run.hearsay.isVetted = showsVetted(words);
-      run.hearsay.isStarting = words[pingHeader.word.unvetted] === 1;
       if (!this.pings.has(stamp))
         this.pings.set(stamp, {
           sender: run,
@@ -355,14 +372,15 @@ export class Judge {
       const ping = this.pings.get(stampOf(words, pongHeader.word.monotonic))!;
       this.onAnswer(run, ping, words[pongHeader.word.verdict]!);
     } else if (votes.has(command)) {
-      if (run.warning !== null) fail(`${name} votes, although ${run.warning}`);
-      const { pause, hearsay } = run;
-      // The heartbeats of a paused primary end a little later, and commit nothing.
-      if (pause !== null && this.site.queue.nowUs < pause.untilUs && command !== Command.commit)
-        fail(`${name} does not pause, although ${pause.text}`);
-      const peer = run.informed.find(
-        (each) => this.wasInReach(run, each) && !hearsay.mayIgnore(hearsay.of(each)),
-      );
+      for (const { text, by, untilUs } of run.warnings.values()) {
+        // The heartbeats of a paused primary end a little later, and commit nothing.
+        const isDue = command !== Command.commit || untilUs === Infinity;
+        if (isDue && this.site.queue.nowUs < untilUs && !by.hearsay.isOutnumbered)
+          fail(`${name} votes, although ${text}`);
+      }
+      const counts = (peer: Run): boolean =>
+        run.hearsay.of(peer).passes !== false && !peer.hearsay.isOutnumbered;
+      const peer = run.informed.find((each) => this.wasInReach(run, each) && counts(each));
       if (peer !== undefined)
         fail(`${name} votes before it has heard ${peer.machine.name}, which knows better`);
       run.informed = [];
@@ -399,7 +417,7 @@ export class Judge {
     }
     answers.set(peer.file.replica, { peer, objection: warning });
     const speaker = peer.hearsay.of(sender);
-    peer.hearsay.onAnswer(speaker, verdict, this.site.queue.nowUs);
+    peer.hearsay.onAnswer(speaker, verdict);
     if (passes && sender.file.isStray && !peer.file.isStray)
       this.onStrayPassed(peer, sender, verdict);
     if (verdict !== Verdict.accepted) {
@@ -445,12 +463,13 @@ export class Judge {
     const answer = answers.get(from)!;
     const speaker = hearsay.of(answer.peer);
     hearsay.onPong(speaker, words[pongHeader.word.verdict]!, nowUs);
+    // A verdict waits for its sender's first ping.
+    if (speaker.passes !== true) return;
     if (speaker.approves) {
-      if (run.pause?.by === from) run.pause = null;
-    } else if (answer.objection !== null && hearsay.mustHeed(speaker)) {
-      const waits = hearsay.isVetted ? speaker.isVetted : hearsay.isStarting && !speaker.isVetted;
-      if (waits) run.pause = { text: answer.objection, by: from, untilUs: nowUs + pauseUs };
-      else if (!hearsay.isVetted) run.warning ??= answer.objection;
+      if (speaker.isVetted) run.warnings.delete(from);
+    } else if (answer.objection !== null && (speaker.isVetted || !hearsay.isVetted)) {
+      const untilUs = hearsay.isVetted ? nowUs + pauseUs : Infinity;
+      run.warnings.set(from, { text: answer.objection, by: answer.peer, untilUs });
     }
   }
 
@@ -462,7 +481,14 @@ export class Judge {
       sender.file.heardAt = Math.max(sender.file.heardAt, madeAt);
       run.admitted.set(from, sender);
       const isCorrect = this.isCorrect(sender.file);
-      run.hearsay.onPing(sender, showsVetted(words), isCorrect, this.site.queue.nowUs);
+      if (showsVetted(words) && run.hearsay.of(sender).approves) run.warnings.delete(from);
+      const mark = words[pingHeader.word.start + startLayout.word.mark]!;
+      run.hearsay.onPing(
+        sender,
+        { isVetted: showsVetted(words), mark },
+        isCorrect,
+        this.site.queue.nowUs,
+      );
     } else if (command === Command.pong) {
       this.onPong(run, from, words);
     } else if (votes.has(command)) {

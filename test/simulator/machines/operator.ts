@@ -269,6 +269,8 @@ export class Operator {
       if (queue.nowUs < sinceUs + stormUs) continue;
       weather.isCalm = true;
       this.switchOffStrays();
+      if (queue.nowUs > sinceUs + stormUs + patienceUs / 2 && (await this.settleQuarrel()))
+        [sinceUs, head] = [queue.nowUs, judge.history.head];
       if (queue.nowUs > sinceUs + stormUs + patienceUs) fail(`${late.name} does not serve again`);
     }
     weather.isCalm = wasCalm;
@@ -298,8 +300,8 @@ export class Operator {
     if (machine === undefined) return false;
     if (!machine.lastWords!.includes("pacioli recover"))
       fail(`${machine.name} has stopped, and does not say what to do: ${machine.lastWords}`);
-    const lost = site.members.filter((each) => refused.includes(each) || each.file.isRebuilding);
-    if (lost.length > Math.max(1, site.replicaTotal - quorumsFor(site.replicaTotal).viewChange)) {
+    const lost = this.lostWithout(refused);
+    if (lost !== null) {
       site.judge.onQuorumLost(lost);
       this.isOver = true;
       return false;
@@ -307,6 +309,30 @@ export class Operator {
     if (machine.lastWords!.includes("stop the other process")) {
       for (const other of site.running) if (other.index === machine.index) site.stop(other, false);
     }
+    await this.recover(machine.index, false);
+    return true;
+  }
+
+  /** The members without a vote, if too few others are left for `recover`. */
+  private lostWithout(machines: readonly Machine[]): Machine[] | null {
+    const { members, replicaTotal } = this.site;
+    const lost = members.filter((each) => machines.includes(each) || each.file.isRebuilding);
+    const spare = Math.max(1, replicaTotal - quorumsFor(replicaTotal).viewChange);
+    return lost.length > spare ? lost : null;
+  }
+
+  /** Answers a lasting `peer_wrong_file` about a member. @returns Whether there was one. */
+  private async settleQuarrel(): Promise<boolean> {
+    const { site } = this;
+    const machine = site.judge.misledMember();
+    if (machine === null) return false;
+    site.judge.counts.add("quarrels after a wrong file had passed");
+    if (this.lostWithout([machine]) !== null) {
+      site.judge.counts.add("quorums lost to such a quarrel");
+      this.isOver = true;
+      return true;
+    }
+    site.stop(machine, false);
     await this.recover(machine.index, false);
     return true;
   }
