@@ -178,14 +178,15 @@ test("two strays do not outvote a replica that its real peers still reach", () =
   expectWhole(cluster, originals[0]!);
 });
 
-test("a rebuilt file of a second cluster replaces no real one", () => {
-  const [cluster, , original] = served();
+test.each([2, 3])("a rebuilt file of a second cluster replaces none of %i real ones", (count) => {
+  const [cluster, , original] = served(count);
   const second = secondOf(cluster);
   for (const { index } of second.nodes) rebuild(second, index);
   original.stop();
   wait(cluster, 4);
   const stray = connect(cluster, strayOf(second, cluster, original.index));
-  expect(cluster.until(() => stray.ended !== null)).toBe(true);
+  // One of two is no majority, so nothing outvotes that stray.
+  expect(cluster.until(() => stray.ended !== null, 10)).toBe(count === 3);
   stray.stop();
   expectWhole(cluster, original);
 });
@@ -226,7 +227,7 @@ test("a primary takes no request that a stray forwards", () => {
   expect([opAfter(other), opAfter(follower)]).toEqual([op, op + 1]);
 });
 
-test("a copy that already runs with a majority stops voting when a peer knows better, and is refused later", () => {
+test("a copy that already runs with a majority does not vote while a peer knows better", () => {
   const [cluster, informed, copied, ignorant] = served();
   const snapshot = machineWith(cluster, copied, copyOf(copied.io));
   ignorant.stop();
@@ -243,12 +244,14 @@ test("a copy that already runs with a majority stops voting when a peer knows be
   connect(cluster, informed);
   wait(cluster, 0.1);
   const votes = votesOf(cluster, snapshot);
-  for (let round = 0; round < 20 && snapshot.ended === null; round += 1) {
+  for (let round = 0; round < 5; round += 1) {
     cluster.ask();
     wait(cluster, 2.2);
   }
   expect(votes).toEqual([]);
   expect(snapshot.problems.map(({ code }) => code)).toContain("peer_wrong_file");
+  // Without the peer that backs it, it is refused.
+  ignorant.stop();
   expectRefused(cluster, snapshot, Refusal.oldCopy);
 });
 
@@ -361,4 +364,37 @@ test("a replacement with an early time is rebuilt from a peer that nobody else c
   connect(cluster, peer);
   const replacement = connect(cluster, recovered(cluster, lost, 400));
   expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
+});
+
+test("a machine that resumes from memory cannot wait out a peer that is starting", () => {
+  const [cluster, informed, frozen, ignorant] = served();
+  ignorant.stop();
+  // The frozen machine gets no ticks while its file goes on elsewhere.
+  const original = connect(cluster, machineWith(cluster, frozen, copyOf(frozen.io)));
+  wait(cluster, 8);
+  for (let round = 0; round < 3; round += 1) work(cluster, 3);
+  for (const node of [original, informed]) node.stop();
+  for (const node of [informed, frozen]) connect(cluster, node);
+  wait(cluster, 10);
+  informed.stop();
+  const votes = votesOf(cluster, frozen);
+  connect(cluster, ignorant);
+  wait(cluster, 15);
+  expect(votes).toEqual([]);
+});
+
+test("a file that hears a stray a moment before its majority is not refused", () => {
+  const [cluster, , original, late] = served(5);
+  const drill = drillOf(cluster);
+  original.stop();
+  for (const node of cluster.nodes)
+    if (node !== late && node !== original) cluster.cutBetween(late.index, node.index);
+  wait(cluster, 4);
+  const stray = connect(cluster, strayOf(drill, cluster, original.index, "keeps running"));
+  wait(cluster, 0.5);
+  cluster.cut.clear();
+  connect(cluster, late);
+  expect(cluster.until(() => stray.ended !== null)).toBe(true);
+  stray.stop();
+  expectWhole(cluster, original);
 });

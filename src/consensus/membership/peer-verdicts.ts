@@ -5,21 +5,20 @@
  * An objection is ignored if this file rejects its sender, or if that sender objects to a whole majority which runs with
  * this file (objectors.ts). Such a process stops by itself (strangers.ts). Any other objection does this:
  *
- *   This file                         An unvetted peer          A vetted peer
- *   starts                            refuses it after 1.5 s    refuses it after 1.5 s
- *   takes part, without a majority    pauses it                 refuses it
- *   takes part, with a majority       is ignored                pauses it
+ *   This file                         An unvetted peer               A vetted peer
+ *   starts                            refuses it                     refuses it
+ *   takes part, without a majority    pauses it until an approval    refuses it
+ *   takes part, with a majority       is ignored                     pauses it while it objects
  *
  * A plain old copy remembers less than its peers know, so it admits its judges. But so does a correct file admit a stray
- * that has got further than its original. No real peer vets that stray, and it cannot raise its mark for long.
+ * that has got further than its original. No real peer vets that stray.
  *
  * Invariants:
  * - A verdict counts only together with the last ping on the same connection. It waits for the first one.
  * - No verdict of a rejected process refuses, pauses or vets this file.
- * - A start remembers an objection even if its sender has gone, so a copy cannot wait one out.
+ * - A refusal waits 1.5 s for the majority's word. It then happens even if the objector has gone.
  * - A paused file behaves like an unvetted one: it trusts no peer, and neither votes nor reports a log.
  */
-import { pipelinePrepareMax } from "../../core/limits.ts";
 import type { LogProblem } from "../../core/log.ts";
 import { Refusal } from "../../wal/refusal.ts";
 import { pingHeader, startLayout } from "../../wire/replica-headers.ts";
@@ -27,9 +26,6 @@ import type { ReplicaState } from "../replica-state.ts";
 import { firstAnswerTicks, holdTicks, thereTicks } from "../timeouts.ts";
 import { Objectors, tagOf } from "./objectors.ts";
 import type { OwnStart } from "./own-start.ts";
-
-/** Without a quorum, a peer's mark rises once for each op of a pipeline, for a last commit and for a last view. */
-const marksWithoutQuorumMax = pipelinePrepareMax + 2;
 
 /** What a ping shows of its sender. One that is `admitted` may judge this file, but does not take part yet. */
 export type Standing = "belongs" | "admitted" | "held" | "otherFile" | "otherCluster";
@@ -46,14 +42,15 @@ interface PeerVerdictsOptions {
 class Hearing {
   /** This replica's judgement of the last ping. */
   standing: Standing | null = null;
-  /** That ping's sender, its mark, and whether peers have vetted it. */
+  /** That ping's sender, and whether peers have vetted it. */
   tag = 0;
-  mark = 0;
   isVetted = false;
   /** What the last pong said of this file. */
   verdict: "none" | "approves" | "objects" = "none";
   /** What that objection is worth if it counts. */
   cause: Refusal = Refusal.none;
+
+  constructor(readonly sinceTicks: number) {}
 
   get isAdmitted(): boolean {
     return this.standing === "belongs" || this.standing === "admitted";
@@ -68,11 +65,11 @@ class Hearing {
 interface Objection {
   readonly tag: number;
   readonly firstTicks: number;
-  readonly firstMark: number;
   readonly cause: Refusal;
   readonly lastTicks: number;
-  readonly lastMark: number;
   readonly isVetted: boolean;
+  /** It has found this file without a majority, so it does not expire. */
+  isLasting: boolean;
 }
 
 export class PeerVerdicts {
@@ -92,7 +89,7 @@ export class PeerVerdicts {
   ) {
     const { replicaCount } = options.state;
     this.objectors = new Objectors(replicaCount);
-    this.hearings = Array.from({ length: replicaCount }, () => new Hearing());
+    this.hearings = Array.from({ length: replicaCount }, () => new Hearing(0));
     this.objections = this.hearings.map(() => null);
     this.backedTicks = new Float64Array(replicaCount).fill(-Infinity);
   }
@@ -117,8 +114,13 @@ export class PeerVerdicts {
     return this.hearings[from]!.verdict === "objects";
   }
 
+  /** Whether that peer's connection is so new that an objection may still be on its way. */
+  mayYetObject(from: number): boolean {
+    return this.ticks - this.hearings[from]!.sinceTicks < firstAnswerTicks;
+  }
+
   onConnected(from: number): void {
-    this.hearings[from] = new Hearing();
+    this.hearings[from] = new Hearing(this.ticks);
   }
 
   onPing(from: number, standing: Standing, ping: Uint32Array): void {
@@ -129,7 +131,6 @@ export class PeerVerdicts {
     hearing.standing = standing;
     hearing.isVetted = isVetted;
     hearing.tag = tagOf(ping);
-    hearing.mark = ping[pingHeader.word.start + startLayout.word.mark]!;
     this.objectors.onPing(from, ping);
     this.findBridge(from);
     if (hasChanged) this.weigh(from);
@@ -164,7 +165,7 @@ export class PeerVerdicts {
   /** Takes note of a verdict, together with its sender's standing. */
   private weigh(from: number): void {
     const { start, objections, ticks } = this;
-    const { standing, isAdmitted, isVetted, verdict, cause, tag, mark } = this.hearings[from]!;
+    const { standing, isAdmitted, isVetted, verdict, cause, tag } = this.hearings[from]!;
     if (standing === null) {
       if (cause !== Refusal.none) start.onContested(from);
     } else if (verdict === "approves") {
@@ -183,16 +184,15 @@ export class PeerVerdicts {
       if (!isAdmitted || cause === Refusal.none) return;
       this.backedTicks[from] = -Infinity;
       // A restart of the objector must not cut a pause short.
-      if (objections[from]?.isVetted && !isVetted) return;
+      if (start.isVetted && objections[from]?.isVetted && !isVetted) return;
       const earlier = objections[from]?.tag === tag ? objections[from] : null;
       objections[from] = {
         tag,
         firstTicks: earlier?.firstTicks ?? ticks,
-        firstMark: earlier?.firstMark ?? mark,
         cause,
         lastTicks: ticks,
-        lastMark: mark,
         isVetted,
+        isLasting: objections[from]?.isLasting ?? false,
       };
     }
   }
@@ -245,18 +245,18 @@ export class PeerVerdicts {
   }
 
   private effectOf(from: number, objection: Objection): "ends" | "delays" | "pauses" | "refuses" {
-    const { tag, isVetted, firstTicks, lastTicks, firstMark, lastMark } = objection;
+    const { tag, isVetted, firstTicks, lastTicks } = objection;
     if (this.hasMajority(from, tag)) return "ends";
-    // The majority may not have had the time to answer a start.
-    if (!this.start.isVetted)
-      return this.ticks - firstTicks >= firstAnswerTicks ? "refuses" : "delays";
+    const hasWaited = this.ticks - firstTicks >= firstAnswerTicks;
+    if (!this.start.isVetted) return hasWaited ? "refuses" : "delays";
     // A file that counts no starts was never vetted by anyone.
     if (!this.options.state.superblock.process.isCounted) return "refuses";
-    if (this.ticks - lastTicks > holdTicks) return "ends";
-    if (!isVetted) return this.hasMajority() ? "ends" : "pauses";
-    // The mark shows whether that peer goes on with a quorum.
-    const goesOn = lastMark - firstMark > marksWithoutQuorumMax;
-    return this.hasMajority() && !goesOn ? "pauses" : "refuses";
+    const isFresh = this.ticks - lastTicks <= holdTicks;
+    if (isFresh && !this.hasMajority()) {
+      objection.isLasting ||= hasWaited;
+      return isVetted && hasWaited ? "refuses" : "pauses";
+    }
+    return objection.isLasting || (isFresh && isVetted) ? "pauses" : "ends";
   }
 
   /** Whether this file is a majority with the peers that back it. Given a process, only those count to which it objects. */
@@ -272,7 +272,7 @@ export class PeerVerdicts {
 
 function pauseText(objector: number): string {
   return (
-    `replica ${objector} has run with another data file of this replica: not voting while it objects; ` +
-    "stop whichever of the two replicas runs on a copy, as from a drill"
+    `replica ${objector} has run with another data file of this replica: not voting for now; stop whichever of ` +
+    "the two runs on a copy, as from a drill, and restart this replica if it does not then become ready"
   );
 }

@@ -51,6 +51,7 @@ const others = [
   "quorums lost to such a quarrel",
   "replicas stopped for a committed op",
   "assertions after an excused loss",
+  "stalls after an excused loss",
   "quorums lost to excused refusals",
   ...limits.map((limit) => `losses excused: ${limit}` as const),
 ] as const;

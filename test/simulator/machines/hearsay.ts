@@ -2,7 +2,6 @@
  * What one process and its peers have told each other of their files, as the judge sees it on the network. It shows
  * whose word must count, and whether the process had any ground to stop.
  */
-import { pipelinePrepareMax } from "../../../src/core/limits.ts";
 import { Verdict } from "../../../src/wire/replica-headers.ts";
 import { second } from "../backup/loop.ts";
 import type { FileRecord } from "./file-record.ts";
@@ -17,9 +16,8 @@ export class Speaker {
   /** This process has not objected to its last ping, and it has not objected in its last pong. Null: none has come. */
   passes: boolean | null = null;
   approves: boolean | null = null;
-  mark = 0;
-  /** Its mark when it first objected while it passed. */
-  objectedAtMark: number | null = null;
+  /** It has objected while it passed. */
+  hasObjected = false;
 
   constructor(readonly file: FileRecord) {}
 }
@@ -61,13 +59,8 @@ export class Hearsay {
   }
 
   /** An objection follows a ping at once, but an approval may be withheld. */
-  onPing(
-    sender: Process,
-    ping: Pick<Speaker, "isVetted" | "mark">,
-    isCorrect: boolean,
-    nowUs: number,
-  ): void {
-    Object.assign(this.of(sender), ping, { passes: true });
+  onPing(sender: Process, isVetted: boolean, isCorrect: boolean, nowUs: number): void {
+    Object.assign(this.of(sender), { isVetted, passes: true });
     if (isCorrect) this.correctUs[sender.file.replica] = nowUs;
   }
 
@@ -92,20 +85,26 @@ export class Hearsay {
     return 2 * silent.length > this.replicaCount;
   }
 
+  /** Whether some process in that replica's place has approved of this file. */
+  isApprovedFrom(replica: number): boolean {
+    return [...this.speakers.values()].some(
+      ({ file, approves }) => file.replica === replica && approves,
+    );
+  }
+
   /** Whether it has admitted a stray whose objection may refuse it now, by the table in `peer-verdicts.ts`. */
   believesStray(nowUs: number): boolean {
     const backers = this.approvedUs.filter((atUs) => nowUs - atUs <= backedUs).length;
     const hasMajority = 2 * (1 + backers) > this.replicaCount;
-    return [...this.speakers.values()].some(({ file, isVetted, mark, objectedAtMark }) => {
-      if (!file.isStray || objectedAtMark === null) return false;
-      const goesOn = mark - objectedAtMark > pipelinePrepareMax;
-      return !this.isVetted || (isVetted && (!hasMajority || goesOn));
-    });
+    return [...this.speakers.values()].some(
+      ({ file, isVetted, hasObjected }) =>
+        file.isStray && hasObjected && (!this.isVetted || (isVetted && !hasMajority)),
+    );
   }
 
   private weigh(speaker: Speaker): void {
     if (speaker.approves !== false || speaker.passes !== true) return;
     this.approvedUs[speaker.file.replica] = -Infinity;
-    speaker.objectedAtMark ??= speaker.mark;
+    speaker.hasObjected = true;
   }
 }

@@ -105,6 +105,8 @@ export class Judge {
   /** A real file has taken a stray for a member, as the fault model allows. Any file may be refused after that. */
   private isMixed = false;
   private readonly runs = new Map<Machine, Run>();
+  /** The low words of the ids that real files have pinged with. */
+  private readonly realFileIds = new Set<number>();
   /** By stamp. */
   private readonly pings = new Map<string, Ping>();
 
@@ -177,10 +179,6 @@ export class Judge {
   private filesOf(replica: number): FileRecord[] {
     const files = this.site.machines.map(({ file }) => file);
     return files.filter((file) => file.replica === replica && !file.isStray);
-  }
-
-  private fileIdOf(replica: number): number {
-    return this.runs.get(this.site.members[replica]!)!.fileId;
   }
 
   private rivalsOf(file: FileRecord): FileRecord[] {
@@ -276,6 +274,14 @@ export class Judge {
     return true;
   }
 
+  /** A member on an undetected copy may lack an op for which every election then waits. */
+  excusesStall(text: string): boolean {
+    if (this.excuse === null || !this.site.members.some(({ file }) => file.isMistake)) return false;
+    this.onLoss(text);
+    this.counts.add("stalls after an excused loss");
+    return true;
+  }
+
   onQuorumLost(lost: readonly Machine[]): void {
     const isExcused = ({ file }: Machine): boolean =>
       this.hasAcceptedRival(file) || this.isDisplaced(file) || file.believedStray;
@@ -359,6 +365,7 @@ export class Judge {
       const stamp = stampOf(words, pingHeader.word.monotonic);
       const step = run.work.at(-storePolls) ?? null;
       run.fileId = words[pingHeader.word.fileId]!;
+      if (!file.isStray) this.realFileIds.add(run.fileId);
       run.hearsay.isVetted = showsVetted(words);
       if (!this.pings.has(stamp))
         this.pings.set(stamp, {
@@ -393,6 +400,9 @@ export class Judge {
     if (this.runs.get(machine) !== peer || run.machine.hosts[machine.index]!.machine !== machine)
       return false;
     if (machine.isDown || machine.paused || network.isCut(run.machine.end, machine.end))
+      return false;
+    // Another process holds that connection.
+    if (run.hearsay.of(peer).approves === null && run.hearsay.isApprovedFrom(machine.index))
       return false;
     return Math.max(linksChangedUs, peer.absentUs) < run.startUs && run.machine.pausedUntilUs === 0;
   }
@@ -439,15 +449,14 @@ export class Judge {
     const known = peer.file.knows.get(file.replica);
     const { peerFileIds } = peer.machine.parts!.superblock;
     // A file id is remembered before its start is accepted.
-    const hasOtherId = file.realm === "second" || stray.fileId !== this.fileIdOf(file.replica);
+    const hasOtherId = !this.realFileIds.has(stray.fileId);
     if (
       verdict !== Verdict.accepted &&
       !(hasOtherId && peerFileIds[2 * file.replica] === stray.fileId)
     )
       return;
     const knowsOriginal = Boolean(known?.step) || peer.vettedPeers.has(file.replica);
-    const mayRemember =
-      peer.hearsay.of(stray).approves === true || !knowsOriginal || this.site.replicaTotal === 2;
+    const mayRemember = peer.hearsay.of(stray).approves === true || !knowsOriginal;
     const text = `${peer.machine.name} takes a stray for replica ${file.replica}`;
     if (!mayRemember && !this.isMixed) fail(`${text}, although that objects to its file`);
     this.isMixed = true;
@@ -482,13 +491,7 @@ export class Judge {
       run.admitted.set(from, sender);
       const isCorrect = this.isCorrect(sender.file);
       if (showsVetted(words) && run.hearsay.of(sender).approves) run.warnings.delete(from);
-      const mark = words[pingHeader.word.start + startLayout.word.mark]!;
-      run.hearsay.onPing(
-        sender,
-        { isVetted: showsVetted(words), mark },
-        isCorrect,
-        this.site.queue.nowUs,
-      );
+      run.hearsay.onPing(sender, showsVetted(words), isCorrect, this.site.queue.nowUs);
     } else if (command === Command.pong) {
       this.onPong(run, from, words);
     } else if (votes.has(command)) {

@@ -271,7 +271,8 @@ export class Operator {
       this.switchOffStrays();
       if (queue.nowUs > sinceUs + stormUs + patienceUs / 2 && (await this.settleQuarrel()))
         [sinceUs, head] = [queue.nowUs, judge.history.head];
-      if (queue.nowUs > sinceUs + stormUs + patienceUs) fail(`${late.name} does not serve again`);
+      const text = `${late.name} does not serve again`;
+      if (queue.nowUs > sinceUs + stormUs + patienceUs && !judge.excusesStall(text)) fail(text);
     }
     weather.isCalm = wasCalm;
     if (!this.isOver) judge.onSettled();
