@@ -101,6 +101,16 @@ test("a replica does not start with another's certificate", () => {
   });
 });
 
+test("status without TLS options always learns that the server requires them", async () => {
+  const server = await ServerProcess.start(freshDataFile(), { args: tls });
+  // The server's reset once raced with the second of three writes.
+  for (let run = 0; run < 20; run += 1) {
+    const { stdout } = await pacioliHere(["status", `--addresses=${server.port}`]);
+    expect(stdout).toContain("requires TLS; give --tls-ca");
+  }
+  await server.kill();
+});
+
 test("a server warns of a certificate that expires soon", async () => {
   const server = await ServerProcess.start(freshDataFile(), {
     args: pair(await dated("soon", "notAfter", 3)),

@@ -117,7 +117,8 @@ export function askCluster(
     const owner: LinkOwner = {
       opened(link) {
         askedAtMs[link.index] = performance.now();
-        for (const { bytes } of [ping, question, ping]) link.send(bytes);
+        // One write: a server that wants TLS closes after the first, and a failed second would discard its alert.
+        link.send(Buffer.concat([ping.bytes, question.bytes, ping.bytes]));
       },
       arrived({ index }, memory: Memory) {
         const { bytes, words } = memory;
