@@ -349,7 +349,7 @@ export class Recorder {
     const why = this.replicas.troubles || "those that answer are not those of this folder";
     const advice = links.every(({ isUnreachable }) => isUnreachable)
       ? "start the replicas, correct --addresses, or check the network and its name servers"
-      : 'check --addresses and --cluster, that its identity has "admin": "all", and that the replicas run a release with backups';
+      : 'check --addresses, --cluster and the --tls options, that its identity has "admin": "all", and that the replicas run a release with backups';
     const text = `no replica answers the backup (${why}); ${advice}.`;
     if (!follow) throw new BackupError(text);
     log("error", text, "backup_no_replica");

@@ -94,7 +94,7 @@ function advice(values: ServerTlsValues, alone: boolean): string {
   const tls = "--tls-cert, --tls-key and --tls-ca ('pacioli certificates' makes the files)";
   if (alone) return `add ${tls}, or, ${insecureAdvice}`;
   return (
-    `to join a cluster that runs without TLS, as in a rolling upgrade, add --insecure or set ${insecureVariable}=1 ` +
-    `on each replica, and to close the cluster, stop all replicas and start them with ${tls}`
+    `for a new cluster, or one with TLS, add ${tls}; to join a cluster that runs without TLS, as in a rolling ` +
+    `upgrade, add --insecure or set ${insecureVariable}=1 on each replica, because turning TLS on takes a stop of all`
   );
 }

@@ -251,7 +251,8 @@ function wrongName({ replicas }: ServerCredentials, replica: number): string | n
   if ((certificateReplicas(certificatesOf(replicas.cert!)![0]!) >>> replica) & 1) return null;
   return (
     `this is replica ${replica}, but its certificate lacks the DNS name ${replicaName(replica)}; ` +
-    "give it a certificate with that subject alternative name."
+    `give it its own, such as replica-${replica}.pem and its key from 'pacioli certificates --replica-count=N', ` +
+    "or another with that subject alternative name."
   );
 }
 
