@@ -53,6 +53,7 @@ const others = [
   "assertions after an excused loss",
   "stalls after an excused loss",
   "quorums lost to excused refusals",
+  "of those, to strays",
   ...limits.map((limit) => `losses excused: ${limit}` as const),
 ] as const;
 

@@ -288,6 +288,7 @@ export class Judge {
     if (!lost.some(isExcused))
       fail(`no quorum is left without ${lost.map(({ name }) => name).join(" and ")}`);
     this.counts.add("quorums lost to excused refusals");
+    if (lost.some(({ file }) => file.believedStray)) this.counts.add("of those, to strays");
     this.site.world.note("seed", "excused", `no quorum without ${lost.map(({ name }) => name)}`);
   }
 
