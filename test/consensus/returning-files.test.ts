@@ -78,6 +78,15 @@ describe.each([
     expect(paused.replica.superblock.lostView).toBe(0);
   });
 
+  test("refuses the file that it has replaced for good, if that boots and reaches both peers", () => {
+    const [cluster, , old] = served(3, options);
+    old.stop();
+    const replacement = connect(cluster, recovered(cluster, old, 100));
+    expect(cluster.until(() => isRebuilt(replacement))).toBe(true);
+    old.mayEnd = true;
+    expectRefused(cluster, connect(cluster, old), Refusal.replaced);
+  });
+
   test("stops the file that it has replaced, even if that reaches only one peer", () => {
     const [cluster, , old, other] = served(3, options);
     const replacement = connect(cluster, recovered(cluster, old, 100));

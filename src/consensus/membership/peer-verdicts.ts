@@ -114,6 +114,11 @@ export class PeerVerdicts {
     return this.hearings[from]!.verdict === "objects";
   }
 
+  /** Whether an objection from that place delays or pauses this file, and may yet refuse it. */
+  isWeighing(from: number): boolean {
+    return Boolean(this.objections[from]);
+  }
+
   /** Whether that peer's connection is so new that an objection may still be on its way. */
   mayYetObject(from: number): boolean {
     return this.ticks - this.hearings[from]!.sinceTicks < firstAnswerTicks;
