@@ -129,6 +129,7 @@ test("standbys that were formatted otherwise stop nobody, however many they are"
   expect([watched.ping(0, 0, null), watched.ping(2, 0, null)]).toEqual([true, true]);
   const keepPinging = (...members: number[]): void => {
     for (let tick = 0; tick <= strangerTicks && watched.fatal.length === 0; tick += 1) {
+      watched["fields"].monotonic[0]! += 1;
       for (const member of members)
         expect(watched.ping(member, 4, other, false, other)).toBe(false);
       watched.watch.tick();

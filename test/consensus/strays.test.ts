@@ -398,3 +398,25 @@ test("a file that hears a stray a moment before its majority is not refused", ()
   stray.stop();
   expectWhole(cluster, original);
 });
+
+test("old pings that the network repeats do not outvote a replica", () => {
+  const [cluster, primary] = served();
+  const pings = new Map<number, Uint8Array>();
+  cluster.loses = (from, to, bytes) => {
+    if (to === primary.index && bytes[frame.at.command] === Command.ping && !pings.has(from))
+      pings.set(from, bytes.slice());
+    return false;
+  };
+  for (let round = 0; round < 3; round += 1) work(cluster, 1);
+  cluster.loses = () => true;
+  for (let round = 0; round < 20; round += 1) {
+    for (const [from, ping] of pings) primary.receive(ping, fromMember(from));
+    wait(cluster, 0.5);
+  }
+  expect([...pings.keys()].map((from) => primary.replica.watch.isStranger(from))).toEqual([
+    true,
+    true,
+  ]);
+  cluster.loses = () => false;
+  cluster.askTimes(2);
+});

@@ -5,15 +5,19 @@
  *
  * Invariants:
  * - Strays stop no replica that a majority of correct files reaches.
+ * - A ping that the network repeats counts once.
  * - Such a stop changes nothing in the file. The next start is judged anew.
  */
 import { bitCount } from "../../core/bits.ts";
+import { pingHeader } from "../../wire/replica-headers.ts";
 import { strangerTicks, thereTicks } from "../timeouts.ts";
 
 export class Strangers {
   /** By replica: the ticks of the first and the last rejected ping in a row. */
   private readonly firstTicks: Float64Array;
   private readonly lastTicks: Float64Array;
+  /** By replica: the stamp of that last ping. */
+  private readonly stamps: Float64Array;
   /** Bit r: that process has another file or start than the remembered one, but the same format and history. */
   private otherFiles = 0;
   /** Bit r: it is no plain old copy, because it rejects this file too, or other replicas have vetted it. */
@@ -22,14 +26,25 @@ export class Strangers {
   constructor(private readonly replicaCount: number) {
     this.firstTicks = new Float64Array(replicaCount);
     this.lastTicks = new Float64Array(replicaCount).fill(-Infinity);
+    this.stamps = new Float64Array(replicaCount);
   }
 
-  onRejected(replica: number, isOtherFile: boolean, isRival: boolean, ticks: number): void {
+  onRejected(
+    replica: number,
+    ping: Uint32Array,
+    isOtherFile: boolean,
+    isRival: boolean,
+    ticks: number,
+  ): void {
     const bit = 1 << replica;
+    const stamp = ping[pingHeader.word.monotonic + 1]! * 2 ** 32 + ping[pingHeader.word.monotonic]!;
     if (ticks - this.lastTicks[replica]! > thereTicks) {
       this.firstTicks[replica] = ticks;
       this.rivals &= ~bit;
+    } else if (stamp <= this.stamps[replica]!) {
+      return;
     }
+    this.stamps[replica] = stamp;
     this.lastTicks[replica] = ticks;
     this.otherFiles = isOtherFile ? this.otherFiles | bit : this.otherFiles & ~bit;
     if (isRival) this.rivals |= bit;
