@@ -105,7 +105,7 @@ function search(check) {
   const { output, seconds } = run(
     `rm -f *.trail && spin ${flags} -a ${model} && ` +
       `cc -w -O${check.large ? 1 : 0} -DSAFETY -DNOREDUCE -DNOFAIR -DMEMLIM=4000 -o pan pan.c && ` +
-      `./pan -n -E -m2000 -w${check.large ? 23 : 20}`,
+      `./pan -n -E -m20000 -w${check.large ? 23 : 20}`,
   );
   const states = Number(/(\S+) states, stored/.exec(output)[1]).toLocaleString("en-US");
   console.log(

@@ -204,7 +204,14 @@ export class Replay {
       // The peer answers only once it has stored the new file's id.
       node.replica.watch.pingSoon();
       wait(this.cluster, 0.02);
-      this.network.passing([{ command: Command.pong, from: peer }], () => wait(this.cluster, 0.12));
+      this.network.passing([{ command: Command.pong, from: peer }], () => {
+        wait(this.cluster, 0.12);
+        // A peer that has restarted counts only from its first ping after an approval.
+        for (const { replica } of [this.node(peer), node]) {
+          replica.watch.pingSoon();
+          wait(this.cluster, 0.02);
+        }
+      });
       if (this.network.told.size === 2) this.cluster.until(() => this.summons(node).length > 0, 1);
     },
     "hear-old": (node, from) => {
