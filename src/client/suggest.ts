@@ -1,4 +1,5 @@
 /** Suggests the intended name: `timeout` for `timeOut`, `flags` for `flag`, `debit_account_id` for `debitAccountID`. */
+import { editDistance } from "../core/edit-distance.ts";
 
 /** A larger edit distance is not a typo. */
 const distanceMax = 2;
@@ -12,7 +13,7 @@ export function nearestName(written: string, names: Iterable<string>): string | 
   for (const name of names) {
     const candidate = plain(name);
     if (Math.abs(candidate.length - wanted.length) >= least) continue;
-    const distance = distanceOf(wanted, candidate);
+    const distance = editDistance(wanted, candidate);
     if (distance >= least) continue;
     least = distance;
     nearest = name;
@@ -26,27 +27,4 @@ function plain(name: string): string {
     .slice(0, 64)
     .toLowerCase()
     .replace(/[^a-z0-9]/g, "");
-}
-
-/** Edit distance: letters to insert, remove, replace, or swap with their neighbour. */
-function distanceOf(from: string, to: string): number {
-  let beforeLast: number[] = [];
-  let last = Array.from({ length: to.length + 1 }, (_, index) => index);
-  for (let row = 1; row <= from.length; row += 1) {
-    const next = [row];
-    for (let column = 1; column <= to.length; column += 1) {
-      const same = from[row - 1] === to[column - 1];
-      let least = Math.min(
-        last[column]! + 1,
-        next[column - 1]! + 1,
-        last[column - 1]! + (same ? 0 : 1),
-      );
-      const swapped = from[row - 1] === to[column - 2] && from[row - 2] === to[column - 1];
-      if (swapped) least = Math.min(least, beforeLast[column - 2]! + 1);
-      next.push(least);
-    }
-    beforeLast = last;
-    last = next;
-  }
-  return last[to.length]!;
 }

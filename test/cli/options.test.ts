@@ -12,7 +12,8 @@ import {
   text,
   u128,
 } from "../../src/cli/options.ts";
-import { editDistance, nearest } from "../../src/formats/terminal/nearest.ts";
+import { editDistance } from "../../src/core/edit-distance.ts";
+import { nearest } from "../../src/formats/terminal/nearest.ts";
 import { formatSize, parseSize } from "../../src/formats/terminal/values.ts";
 import { formatAddress, parseAddresses } from "../../src/wire/addresses.ts";
 

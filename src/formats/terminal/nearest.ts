@@ -1,4 +1,5 @@
 /** "Did you mean": the word of a list that is fewest edits away from what was typed. */
+import { editDistance } from "../../core/edit-distance.ts";
 
 /** The same for all ways to write a name: `debit_account_id`, `debitAccountId`, `Debit-Account-ID`. */
 function folded(name: string): string {
@@ -29,23 +30,4 @@ export function nearest(written: string, words: readonly string[]): string | und
   }
   const tolerance = Math.max(1, Math.floor(typed.length / 3));
   return bestDistance <= tolerance ? best : undefined;
-}
-
-/** Insertions, deletions, replacements and swaps of neighbours that turn `a` into `b`. */
-export function editDistance(a: string, b: string): number {
-  let beforeLast: number[] = [];
-  let last = Array.from({ length: b.length + 1 }, (_, at) => at);
-  for (let i = 1; i <= a.length; i += 1) {
-    const row = [i];
-    for (let j = 1; j <= b.length; j += 1) {
-      const same = a[i - 1] === b[j - 1];
-      let cost = Math.min(last[j]! + 1, row[j - 1]! + 1, last[j - 1]! + (same ? 0 : 1));
-      const swapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      if (swapped) cost = Math.min(cost, beforeLast[j - 2]! + 1);
-      row.push(cost);
-    }
-    beforeLast = last;
-    last = row;
-  }
-  return last[b.length]!;
 }
