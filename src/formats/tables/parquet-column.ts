@@ -2,6 +2,9 @@
  * Reads one flat column of one row group, page by page. hyparquet decodes the values, but only after their number and
  * size have passed the limits of parquet-limits.ts. Run lengths are decoded here, because the library writes as many
  * values as a run claims.
+ *
+ * The public reader of hyparquet 1.35 cannot replace this. With 512 MiB of memory, it crashed the process on five of the
+ * twelve damaged files in test/export/parquet-limits.test.ts. One of those five has 128 bytes.
  */
 
 import { brotliDecompressSync, gunzipSync } from "node:zlib";

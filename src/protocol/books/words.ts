@@ -51,7 +51,12 @@ export function textAt({ words, bytes }: Words, at: number): string {
   return decoder.decode(bytes.subarray(from, from + length));
 }
 
-/** Two byte strings that pass are the same text only if they are equal. */
+/**
+ * Two byte strings that pass are the same text only if they are equal.
+ *
+ * `isUtf8` of node:buffer cannot serve here, because the console loads this file in a browser. It also needs a new view
+ * for each text, and so takes 89 instead of 16 ns for a short memo.
+ */
 function isUtf8(bytes: Uint8Array, from: number, end: number): boolean {
   for (let at = from; at < end; at += 1) {
     const first = bytes[at]!;
