@@ -19,10 +19,6 @@ function fail(sentence) {
 
 const output = (program, args, cwd) =>
   execFileSync(program, args, { cwd, encoding: "utf8", maxBuffer: 2 ** 26 });
-const billOf = (...options) =>
-  JSON.parse(
-    output("npm", ["sbom", "--sbom-format=cyclonedx", "--package-lock-only", ...options], root),
-  );
 const refOf = (component) => component["bom-ref"];
 const sha256 = (path) => createHash("sha256").update(readFileSync(path)).digest("hex");
 
@@ -34,9 +30,16 @@ function bundledIn(folder) {
 
 if (!tarball?.endsWith(".tgz")) fail("name the file that 'npm pack' has written.");
 const { name, version } = JSON.parse(output("tar", ["-xzOf", tarball, "package/package.json"]));
-const bill = billOf("--include=dev");
+const bill = JSON.parse(
+  output("npm", ["sbom", "--sbom-format=cyclonedx", "--package-lock-only", "--include=dev"], root),
+);
 const locked = new Map(bill.components.map((component) => [refOf(component), component]));
-const installed = billOf("--omit=dev").components.map(refOf);
+// `npm sbom --omit=dev` would leave out a dependency that a development dependency names too.
+const installed = Object.entries(
+  JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages,
+)
+  .filter(([path, { dev }]) => path !== "" && !dev)
+  .map(([path, entry]) => `${path.split("node_modules/").at(-1)}@${entry.version}`);
 const bundled = ["command", "console"].flatMap(bundledIn);
 const shipped = [...new Set([...installed, ...bundled])].sort();
 const own = `${name}@${version}`;
