@@ -1,5 +1,6 @@
-/** Reads the small text files of TLS and access control, however an editor saved them, and names the one at fault. */
+/** Reads the small text files of TLS and access control, and names the one at fault. */
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { EncodingError, textDecoder } from "../formats/decode-text.ts";
 import { CertificateDates } from "../wire/certificate-dates.ts";
 import { type Credentials, credentialsFault, pemSizeMax } from "../wire/credentials.ts";
 import { CommandError } from "./command-error.ts";
@@ -24,7 +25,14 @@ export function readSmallText(option: string, path: string, sizeMax: number): st
   if (bytes.length > sizeMax) {
     throw new CommandError(`${subject} is larger than ${sizeMax} bytes; check the path.`);
   }
-  return decode(bytes).replace(/\r\n?/g, "\n");
+  try {
+    return textDecoder(subject, bytes, null)(bytes, true).replace(/\r\n?/g, "\n");
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new CommandError(
+      `${subject} is not text in UTF-8; save it as UTF-8, or convert it to PEM if it is a binary certificate or key.`,
+    );
+  }
 }
 
 /** Null for a folder, device or pipe. A pipe could block a server that reloads, and cannot be read twice. */
@@ -41,18 +49,6 @@ function readRegularFile(path: string, sizeMax: number): Buffer | null {
   } finally {
     closeSync(fd);
   }
-}
-
-/** These files begin with ASCII or a byte order mark, so two bytes show the encoding. */
-function decode(bytes: Buffer): string {
-  const [first, second] = bytes;
-  const even = bytes.subarray(0, bytes.length & ~1);
-  let text: string;
-  if ((first === 0xff && second === 0xfe) || second === 0) text = even.toString("utf16le");
-  else if ((first === 0xfe && second === 0xff) || first === 0) {
-    text = even.swap16().toString("utf16le");
-  } else text = bytes.toString("utf8");
-  return text.replace(/^\uFEFF/, "");
 }
 
 /**

@@ -19,6 +19,7 @@ interface ShellOptions {
   readonly cluster: bigint;
   /** Statements to execute instead of those of the input. */
   readonly command: string | undefined;
+  readonly encoding: string | undefined;
   readonly zone: Zone | undefined;
   readonly json: boolean;
   readonly keepGoing: boolean;
@@ -51,7 +52,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
   try {
     if (command !== undefined) await shell.execute(command);
     else if (typed && terminal.interactive) await readTerminal(shell, terminal, stdin, stdout);
-    else await readScript(shell, stdin, input!.isFile());
+    else await readScript(shell, stdin, input!.isFile(), options.encoding);
   } finally {
     options.credentials?.reloader.stop();
     client.destroy();

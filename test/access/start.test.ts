@@ -131,14 +131,17 @@ test("a replica warns of a foreign CA, and of more sessions than the cluster has
 });
 
 const text = '{"name": "Zoë"}\n';
-const utf16 = Buffer.from(text, "utf16le");
 const marked = Buffer.from(`\uFEFF${text}`, "utf16le");
 
 test.each([
   ["UTF-8 with a byte order mark and CRLF", `\uFEFF${text.replace("\n", "\r\n")}`],
   ["UTF-16", marked],
-  ["UTF-16 without a mark", utf16],
   ["big-endian UTF-16", Buffer.from(marked).swap16()],
 ])("a file in %s is read", (_, content) => {
   expect(readSmallText("--access", file("saved.json", content), 100)).toBe(text);
+});
+
+test.each(["utf16le", "latin1"] as const)("a file in %s without a mark is refused", (encoding) => {
+  const path = file("saved.json", Buffer.from(text, encoding));
+  expect(() => readSmallText("--access", path, 100)).toThrow("save it as UTF-8");
 });

@@ -24,7 +24,7 @@ afterAll(async () => {
   await cleanUp();
 });
 
-async function script(text: string, keepGoing = false, isFile = false) {
+async function script(text: string | Buffer[], keepGoing = false, isFile = false) {
   let out = "";
   let error = "";
   const terminal: Terminal = {
@@ -37,7 +37,11 @@ async function script(text: string, keepGoing = false, isFile = false) {
     interactive: false,
   };
   const shell = new Shell(ledger, terminal, true, { script: true, keepGoing });
-  await readScript(shell, Readable.from([Buffer.from(text)]), isFile);
+  await readScript(
+    shell,
+    Readable.from(typeof text === "string" ? [Buffer.from(text)] : text),
+    isFile,
+  );
   return { out, error, failures: shell.failures };
 }
 
@@ -45,6 +49,15 @@ async function script(text: string, keepGoing = false, isFile = false) {
 async function existing(...ids: bigint[]): Promise<bigint[]> {
   return (await ledger.lookupAccounts(ids)).map(({ id }) => id);
 }
+
+test("a script with bytes that are no UTF-8 stops, and says where to continue", async () => {
+  const { error, failures } = await script([
+    Buffer.from("create_accounts id=880 ledger=1 code=1;\ncreate_accounts id=881\n"),
+    Buffer.from("ledger=1 code=1; -- Gebühr\n", "latin1"),
+  ]);
+  expect(error).toMatch(/^the input is not valid UTF-8; .*--encoding=.*\n.*from line 2\.\n$/);
+  expect([failures, await existing(880n, 881n)]).toEqual([1, [880n]]);
+});
 
 test("a hold is not posted without its amount", async () => {
   await script("create_accounts id=90 ledger=1 code=1, id=91 ledger=1 code=1;");
@@ -178,6 +191,8 @@ test("the command stops at a failure, whatever the file was saved as", async () 
   expect(made.stdout).toMatch(
     /^id +status +timestamp\n 1 +created +\d{19}\n 2 +created +\d{19}\n$/,
   );
+  const japanese = Buffer.from("lookup_accounts id=1; -- \x93\xfa\x95\x74\n", "latin1");
+  expect([repl(japanese).status, repl(japanese, "--encoding=shift_jis").status]).toEqual([1, 0]);
 
   const paid = "debit_account_id=1 credit_account_id=2 amount=10 code=1";
   const refund =

@@ -26,8 +26,8 @@ function meaning(text: string): unknown {
 }
 
 /** Through pieces of every length, as pipes deliver them. */
-function linesOf(bytes: Buffer, piece: number): string[] {
-  const text = new InputText();
+function linesOf(bytes: Buffer, piece: number, encoding?: string): string[] {
+  const text = new InputText(encoding);
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += piece) {
     lines.push(...text.push(bytes.subarray(at, at + piece)));
@@ -40,25 +40,41 @@ const bom = "\ufeff";
 const note = "-- Überweisung für Łódź; 1 €\n";
 
 describe("a file", () => {
-  test.each<[string, Buffer]>([
+  test.each<[string, Buffer, string?]>([
     ["UTF-8", Buffer.from(sample)],
     ["UTF-8 with a mark", Buffer.from(bom + sample)],
     ["UTF-16", Buffer.from(bom + note + sample, "utf16le")],
     ["UTF-16, big end first", utf16be(bom + note + sample)],
-    ["UTF-16 without a mark", Buffer.from(sample, "utf16le")],
-    ["UTF-16 without a mark, big end first", utf16be(sample)],
-    ["a code page of Windows", Buffer.from(`-- Geb\u00fchr \u0080;\n${sample}`, "latin1")],
-    ["a code page with no-break spaces", Buffer.from(sample.replaceAll(" ", "\u00a0"), "latin1")],
-    ["two encodings", Buffer.concat([Buffer.from([0x23, 0xfc, 10]), Buffer.from(note + sample)])],
+    ["UTF-16 without a mark", Buffer.from(sample, "utf16le"), "utf-16le"],
+    ["UTF-16 without a mark, big end first", utf16be(sample), "utf-16be"],
+    [
+      "a code page of Windows",
+      Buffer.from(`-- Geb\u00fchr \u0080;\n${sample}`, "latin1"),
+      "windows-1252",
+    ],
+    [
+      "a code page with no-break spaces",
+      Buffer.from(sample.replaceAll(" ", "\u00a0"), "latin1"),
+      "windows-1252",
+    ],
     ["line ends of Windows", Buffer.from(sample.replaceAll("\n", "\r\n"))],
     ["line ends of old Macs", Buffer.from(sample.replaceAll("\n", "\r"))],
     ["several line ends", Buffer.from(sample.replace("\n", "\r\n").replace(/\n$/, "\r"))],
     ["no last line end", Buffer.from(sample.trimEnd())],
     ["no last semicolon", Buffer.from(sample.trimEnd().slice(0, -1))],
-  ])("in %s", (_, bytes) => {
+  ])("in %s", (_, bytes, encoding) => {
     for (const piece of [1, 2, 3, 7, bytes.length]) {
-      expect(meaning(linesOf(bytes, piece).join("\n"))).toEqual(meaning(sample));
+      expect(meaning(linesOf(bytes, piece, encoding).join("\n"))).toEqual(meaning(sample));
     }
+  });
+
+  test.each<[string, Buffer]>([
+    ["UTF-16 without a mark", Buffer.from(sample, "utf16le")],
+    ["UTF-32", Buffer.from([0xff, 0xfe, 0, 0, 0x6c, 0, 0, 0])],
+    ["a code page of Windows", Buffer.from(`${sample}-- Gebühr`, "latin1")],
+  ])("in %s is refused with advice", (_, bytes) => {
+    for (const piece of [1, bytes.length])
+      expect(() => linesOf(bytes, piece)).toThrow(/save it as UTF-8, .*--encoding=/);
   });
 
   test("keeps the numbers of its lines", () => {
@@ -87,7 +103,6 @@ describe("a file", () => {
     ["a document in Rich Text Format", Buffer.from("{\\rtf1\\ansi lookup_accounts id=1;}")],
     ["a document, a spreadsheet or an archive", Buffer.from("PK\u0003\u0004rest")],
     ["compressed", Buffer.from([0x1f, 0x8b, 8, 0, 0])],
-    ["in UTF-32", Buffer.from([0xff, 0xfe, 0, 0, 0x6c, 0, 0, 0])],
   ])("that is no text is refused: %s", (what, bytes) => {
     expect(() => linesOf(bytes, bytes.length)).toThrow(`the input is ${what}`);
   });

@@ -76,6 +76,14 @@ test.each<[string, () => Content]>([
   expect(await check(accounts, content())).toBe(all);
 });
 
+test("a file in a code page is refused until its encoding is named", async () => {
+  const transfers = Buffer.from(`Überweisungen\n${csv}`, "latin1");
+  expect(await check(accounts, transfers)).toMatch(/^'T' is not valid UTF-8; .*--encoding=/);
+  const files = { accounts: saved(accounts), transfers: saved(transfers), edited: false };
+  const checked = await checkFiles({ ...files, encoding: "windows-1252" });
+  expect(checked.transfers.contents.rows).toBe(23);
+});
+
 test("no prefix of a file passes as complete", async () => {
   const cuts = (text: string): string[] =>
     [...text.matchAll(/\n/g)]

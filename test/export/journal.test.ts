@@ -127,6 +127,7 @@ test("what is unclear is named, and nothing is booked", async () => {
     [date("2024-02-01T23:30Z"), "another day in Europe/Berlin"],
     [spelt("13/02/2024", "02/29/2024", "1", "1"), "write all dates alike"],
     [Buffer.from(sample, "latin1"), "--encoding"],
+    [sample.replace("€", "\ufffd"), "a lost character"],
     [sample.replace("memo", "tax"), "--skip-unknown-columns"],
     [sample.replace("amount", "sum"), "column amount: the column is missing"],
     [`${sample}Total,,,1241.01,`, "not the total"],

@@ -17,17 +17,17 @@ export async function readJson(
   advice: string,
 ): Promise<unknown> {
   let text = "";
-  for await (const chunk of openText(path, undefined, encoding).chunks()) {
+  for await (const chunk of openText(path, encoding).chunks()) {
     text += chunk.text;
     if (text.length > fileSizeMax)
       throw new CommandError(`'${path}' is larger than ${what} can be; check the path.`);
   }
-  // A name can never be corrected, so none is stored with the mark of an unreadable byte.
+  // A name can never be corrected, so none is stored with the mark of a character that another program has lost.
   const unreadable = text.indexOf("\ufffd");
   if (unreadable !== -1) {
     const line = text.slice(0, unreadable).split("\n").length;
     throw new CommandError(
-      `'${path}', line ${line}, has an unreadable character; save the file as UTF-8, or name its encoding, such as --encoding=windows-1252.`,
+      `'${path}', line ${line}, has the mark of a lost character (U+FFFD); correct it.`,
     );
   }
   try {

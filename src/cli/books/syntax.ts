@@ -1,7 +1,9 @@
 /** The actions and options of `pacioli books`. An option that an action would ignore is refused. */
+
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { CommandError } from "../command-error.ts";
+import { encodingOption } from "../encoding-option.ts";
 import { choice, flag, integer, type OptionValues, text, texts } from "../options.ts";
 import { fileOption, refuseWithFile } from "../with-file.ts";
 import { changeOptions } from "./change-options.ts";
@@ -43,11 +45,7 @@ export const booksOptions = {
   titles: flag("Look up titles even for more than 10,000 rows"),
   held: flag("Only open holds"),
   "dry-run": flag("Only show what would be changed or refused"),
-  encoding: text({
-    help: "Of the chart or the imported file, such as windows-1252",
-    valueName: "NAME",
-    defaultText: "UTF-8 or UTF-16",
-  }),
+  encoding: encodingOption,
   ...readingOptions,
   ...importOptions,
   days: integer({

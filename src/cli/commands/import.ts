@@ -3,6 +3,7 @@
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
+import { encodingOption } from "../encoding-option.ts";
 import { choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
@@ -30,6 +31,7 @@ export const importCommand = defineCommand({
       "Accept files that were changed or come from elsewhere. Missing rows may then go unnoticed",
     ),
     "skip-unknown-columns": flag("Leave out columns that are no fields, such as names"),
+    encoding: encodingOption,
     zone: zoneOption,
     "date-order": choice(["dmy", "mdy"], { help: "How to read dates such as 01/02/2026" }),
     "default-ledger": integer({ help: "For a file without this column", min: 1, max: 2 ** 32 - 1 }),

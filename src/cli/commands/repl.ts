@@ -6,6 +6,7 @@ import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
+import { encodingOption } from "../encoding-option.ts";
 import { flag, text } from "../options.ts";
 import { zoneOption } from "../time-options.ts";
 
@@ -22,6 +23,7 @@ export const replCommand = defineCommand({
   options: {
     ...clusterOptions(),
     command: text({ help: "Execute these statements and exit", valueName: "STATEMENTS" }),
+    encoding: { ...encodingOption, help: "Of a file or pipe without a byte order mark" },
     zone: zoneOption,
     json: flag("One JSON object for every row instead of tables"),
     "keep-going": flag("Continue after a statement fails"),

@@ -12,6 +12,7 @@ import type { FormatChange } from "../backup/resize-format.ts";
 import type { Without } from "../backup/restore-run.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
+import { encodingOption } from "../encoding-option.ts";
 import { checkNewFile } from "../new-data-file.ts";
 import {
   choice,
@@ -74,6 +75,7 @@ const options = {
     valueName: "NAME",
     defaultText: "the one that has the key",
   }),
+  encoding: { ...encodingOption, help: "With --without: of a file without a byte order mark" },
   accept: text({
     help: "With --without: accept the list of other changes that has this code, or 'all'",
     valueName: "CODE",
@@ -115,6 +117,7 @@ export const undoCommand = defineCommand({
     from: { ...options.from, help: "A folder of 'pacioli backup'; may be repeated" },
     without: { ...options.without, help: "The transfers and entries to leave out", required: true },
     book: { ...options.book, help: "The book of the keys for which the file names none" },
+    encoding: encodingOption,
     accept: {
       ...options.accept,
       help: "Accept the list of other changes with this code, or 'all'",
@@ -238,7 +241,12 @@ async function run(
 }
 
 async function withoutOf(
-  { without: file, accept, book }: Record<"without" | "accept" | "book", string | undefined>,
+  {
+    without: file,
+    accept,
+    book,
+    encoding,
+  }: Record<"without" | "accept" | "book" | "encoding", string | undefined>,
   terminal: Terminal,
 ): Promise<Without | null> {
   if (book !== undefined && (file === undefined || !bookNamePattern.test(book)))
@@ -248,10 +256,12 @@ async function withoutOf(
       "--accept needs --without, and takes the code that it printed, or 'all'.",
     );
   }
+  if (encoding !== undefined && file === undefined)
+    throw new CommandError("--encoding needs --without; leave it out.");
   if (file === undefined) return null;
   const { readIds } = await import("../../tools/restore/undo/ids-file.ts");
   const warn = (text: string): void => terminal.error(`warning: ${visible(text)}\n`);
-  return { ids: await readIds(userPath(file), { book, warn }), accept };
+  return { ids: await readIds(userPath(file), { book, encoding, warn }), accept };
 }
 
 async function checkSources(from: readonly string[], given: ReadonlySet<string>): Promise<void> {

@@ -3,6 +3,7 @@
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
+import { encodingOption } from "../encoding-option.ts";
 import { flag } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
@@ -18,6 +19,7 @@ export const resubmitCommand = defineCommand({
   options: {
     ...clusterOptions(),
     "skip-unknown-columns": flag("Leave out columns that are no fields, such as notes"),
+    encoding: { ...encodingOption, help: "Of a file of transfers without a byte order mark" },
     ...clientTlsOptions,
   },
   positionals: ["FILE"],
@@ -34,7 +36,7 @@ export const resubmitCommand = defineCommand({
     const { isBooksFile } = await import("../../tools/copy/import/books-file.ts");
     const path = userPath(file!);
     const consequence = "It is safe to repeat the command.";
-    if (isBooksFile(path)) {
+    if (isBooksFile(path, values.encoding)) {
       const { senderOf } = await import("../../client/raw-requests.ts");
       const { checkBooks } = await import("../../tools/copy/import/book-steps.ts");
       const { resubmitBooks } = await import("../../tools/copy/resubmit/resubmit-books.ts");
@@ -45,7 +47,7 @@ export const resubmitCommand = defineCommand({
       terminal.out(`${books.entries} entries and all other records are in the books\n`);
       return 0;
     }
-    const count = await openList(path, values["skip-unknown-columns"], progress)
+    const count = await openList(path, values["skip-unknown-columns"], progress, values.encoding)
       .then((list) =>
         withCluster(values.addresses, values, consequence, (client) =>
           resubmit(client, list, report),

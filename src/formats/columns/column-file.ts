@@ -23,8 +23,6 @@ export interface FileKind<Role extends string> {
   readonly repeatable?: Role;
   /** Roles that cannot change money, so that the first of two columns with one name may take them. */
   readonly texts?: readonly Role[];
-  /** Tried for a file that is not UTF-8. Only for a kind whose texts are not stored, since the choice may be wrong. */
-  readonly encodings?: readonly string[];
   /** The first line that passes is the header. */
   isHeader(roles: ReadonlySet<Role>): boolean;
   /** Whether a column's first values suit the role of its name. `Valuta` is a currency or a date, by country. */
@@ -34,7 +32,7 @@ export interface FileKind<Role extends string> {
 }
 
 export interface FileRules extends DateRules {
-  /** For a file that is neither UTF-8 nor UTF-16. */
+  /** It applies to a file without a byte order mark. */
   readonly encoding?: string | undefined;
   /** Each is `ROLE=NAME`, or several with commas between. `#3` is the third column. The role `skip` leaves one out. */
   readonly columns?: readonly string[] | undefined;
@@ -124,11 +122,12 @@ export class ColumnFile<Role extends string> {
     if (column === undefined) return "";
     const cell = (row.cells[column.at] ?? "") as string;
     if (cell === "" || !needsCleaning.test(cell)) return cell;
-    if (cell.includes("\ufffd") && this.kind.encodings === undefined) {
+    // Another program has lost a character here. That matters in a journal, whose texts are stored for ever.
+    if (cell.includes("\ufffd") && this.kind.noun === "journal") {
       throw this.errorAt(
         row.line,
         column.role ?? shown(column.name),
-        `${shown(cell)} has an unreadable character; save the file as UTF-8, or name its encoding, such as --encoding=windows-1252.`,
+        `${shown(cell)} has the mark of a lost character (U+FFFD); correct it, or export the file again.`,
       );
     }
     // A memo may begin with a real apostrophe.

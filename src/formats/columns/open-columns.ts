@@ -6,7 +6,8 @@
  */
 import { statSync } from "node:fs";
 import { UserError } from "../../core/user-error.ts";
-import { openText } from "../tables/open-table.ts";
+import { EncodingError } from "../decode-text.ts";
+import { openText, readHead } from "../tables/open-table.ts";
 import { shown } from "../tables/table.ts";
 import { csvTable, lineEnd, type TextFile } from "../tables/text-tables.ts";
 import { isCurrencyLike, isFigureLike, nameKey } from "./cell-kinds.ts";
@@ -174,30 +175,22 @@ function changeGuard(path: string): () => void {
   };
 }
 
-/** Of the encodings that the kind allows, the first one that shows the most known names. */
-function decoded<Role extends string>(
-  path: string,
-  { encodings }: FileKind<Role>,
-  { encoding }: FileRules,
-  read: NameReader<Role>,
-): TextFile {
-  const text = openText(path, undefined, encoding);
-  const count = (pattern: RegExp): number => text.head.slice(0, -1).match(pattern)?.length ?? 0;
-  if (encoding !== undefined || !encodings || 2 * count(/\ufffd/g) <= count(/[^\0-~]/g))
-    return text;
-  const texts = encodings.map((each) => openText(path, undefined, each));
-  const scores = texts.map(({ head }) => {
-    const cells = head.split(lineEnd, 30).flatMap((line) => line.split(/[,;\t|]/, 100));
-    return read(cells.map((cell) => cell.trim())).filter(({ known }) => known).length;
-  });
-  return texts[scores.indexOf(Math.max(...scores))]!;
+/** A workbook or a PDF is no valid text either, but no `--encoding` helps there. */
+function openCsvText(path: string, { noun }: FileKind<string>, { encoding }: FileRules): TextFile {
+  const start = readHead(path);
+  try {
+    return openText(path, encoding, start);
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    const otherFormat = otherFormatText(start.head.toString("latin1").split(lineEnd, 1)[0]!, noun);
+    throw otherFormat === undefined ? error : new UserError(`'${path}' ${otherFormat}.`);
+  }
 }
 
-function noTableError({ path, head }: TextFile, { example }: FileKind<string>): UserError {
-  const advice = head.split("\n", 10).some((line) => line.includes("\ufffd"))
-    ? "name its encoding, such as --encoding=windows-1252"
-    : `give a file with a header such as '${example}', or name the language of its dates with --date-language=CODE`;
-  return new UserError(`'${path}' has no CSV header, and no row with a date; ${advice}.`);
+function noTableError({ path }: TextFile, { example }: FileKind<string>): UserError {
+  return new UserError(
+    `'${path}' has no CSV header, and no row with a date; give a file with a header such as '${example}', or name the language of its dates with --date-language=CODE.`,
+  );
 }
 
 /** @throws {UserError} */
@@ -212,7 +205,7 @@ export function openColumns<Role extends string>(
   if (rules.year !== undefined) checkYear(rules.year);
   const read = nameReader(kind, choices, words);
   const guard = changeGuard(path);
-  const text = decoded(path, kind, rules, read);
+  const text = openCsvText(path, kind, rules);
   const judge: Judge = (names) => {
     const roles = rolesIn(read(names), choices);
     return kind.isHeader(roles) ? "whole" : roles.size > 1 ? "partial" : undefined;

@@ -1,6 +1,6 @@
 /** Recognizes files that users take for CSV, and says how to get one. */
 
-/** The first bytes of zip (xlsx, ods), gzip and xls, as far as they survive decoding. */
+/** Zip (xlsx, ods), gzip and xls files begin with these control characters. */
 const isArchive = (head: string): boolean =>
   head.startsWith("PK\x03\x04") || head.startsWith("\x1f") || head[2] === "\x11";
 

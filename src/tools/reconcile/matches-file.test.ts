@@ -116,7 +116,7 @@ test("a damaged file is refused with the cause", async () => {
     [withCell(0, ""), "is no id"],
     [withCell(0, `entry-2024-02-31-${"0".repeat(16)}`), "is no id"],
     [withCell(1, "x".repeat(41)), "too long"],
-    [Buffer.from(withCell(1, "ä"), "latin1"), "unreadable"],
+    [Buffer.from(withCell(1, "ä"), "latin1"), "is not valid UTF-8; save it as UTF-8."],
   ] as const)
     await expect(read(content), words).rejects.toThrow(words);
 });

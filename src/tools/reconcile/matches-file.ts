@@ -12,7 +12,7 @@ import { writeOutput } from "../../formats/output-file.ts";
 import { currencyOf, figureOf, type Sheet } from "../../formats/sheets/sheets.ts";
 import { csvText, inChunks } from "../../formats/sheets/text-forms.ts";
 import { textOf } from "../../formats/tables/cells.ts";
-import { openText } from "../../formats/tables/open-table.ts";
+import { binaryFormatOf, openText, readHead } from "../../formats/tables/open-table.ts";
 import { errorAt, shown } from "../../formats/tables/table.ts";
 import { csvTable, delimiters, lineEnd, type TextFile } from "../../formats/tables/text-tables.ts";
 import type { Money } from "../../protocol/books/values.ts";
@@ -147,7 +147,13 @@ export class MatchesFile {
   /** @throws {UserError} also if the file was written for another statement. */
   static async read(path: string, ids: RowIds, money: MoneyOf): Promise<MatchesFile> {
     const file = new MatchesFile(path, ids, money);
-    const text = openText(path);
+    const start = readHead(path);
+    if (binaryFormatOf(start.head) !== undefined)
+      throw new UserError(
+        `'${path}' is a workbook or another binary file; save it as CSV in UTF-8.`,
+      );
+    // `--encoding` names the encoding of the bank, and says nothing about the user's spreadsheet.
+    const text = openText(path, null, start);
     const header = findHeader(text);
     const known = new Set(ids.values());
     const usage = new Usage(`'${path}'`, "delete the lines without a match");
@@ -175,11 +181,10 @@ export class MatchesFile {
         line,
         `${shown(id)} is no id that --write-matches wrote; restore or delete the line.`,
       );
-    // In an unknown encoding, two names could become one.
-    if (label.length > labelMax || label.includes("\ufffd")) {
+    if (label.length > labelMax) {
       throw this.fault(
         line,
-        `the match ${shown(label)} is too long or unreadable; use up to ${labelMax} digits and letters from A to Z.`,
+        `the match ${shown(label)} is too long; use up to ${labelMax} characters.`,
       );
     }
     const earlier = this.paired.get(id);

@@ -49,7 +49,7 @@ test.each([
   expect(await read(`Date;Amount / ${a};${b} / ${c};${d}`)).toMatchObject({ payments });
 });
 
-test.each<[string, string | Buffer, bigint?]>([
+test.each<[string, string, bigint?]>([
   ["no header", '"03/27/2025","-20.50","*","","Grocer" / "03/14/2025","900.00","*","","Deposit"'],
   [
     "no header, and a balance",
@@ -79,13 +79,6 @@ test.each<[string, string | Buffer, bigint?]>([
   ],
   ["unknown names", "Holder;Ada / Wann;Wieviel / 14.03.2025;900,00 / 27.03.2025;-20,50"],
   ["a title with known names", `Name,Currency,Balance / Ada,EUR,5.00 / ${usual}`],
-  [
-    "an old encoding",
-    Buffer.from(
-      "\xc4\xe0\xf2\xe0;\xcf\xf0\xe8\xf5\xee\xe4;\xd0\xe0\xf1\xf5\xee\xe4\n14.03.2025;900;\n27.03.2025;;20,50",
-      "latin1",
-    ),
-  ],
   [
     "a number after the balance",
     "Date,Amount,Balance,Check # / 2025-03-27,-20.50,879.50,204, / 2025-03-14,900.00,900.00,,",
@@ -118,6 +111,24 @@ test.each<[string, string | Buffer, bigint?]>([
   ],
 ])("a file with %s is read unchanged", async (_, text, opening) => {
   expect(await read(text)).toMatchObject({ payments, opening });
+});
+
+test("a statement in a code page is refused until its encoding is named", async () => {
+  const cyrillic = Buffer.from(
+    "\xc4\xe0\xf2\xe0;\xcf\xf0\xe8\xf5\xee\xe4;\xd0\xe0\xf1\xf5\xee\xe4\n14.03.2025;900;\n27.03.2025;;20,50",
+    "latin1",
+  );
+  await expect(read(cyrillic)).rejects.toThrow(/is not valid UTF-8; .*--encoding=/);
+  expect(await read(cyrillic, { encoding: "windows-1251" })).toMatchObject({ payments });
+});
+
+test.each([
+  ["PK\x03\x04\x14\0\xe9", "is a workbook"],
+  ["\xd0\xcf\x11\xe0\xa1\xb1", "is a workbook"],
+  ["%PDF-1.7\n%\xe2\xe3\xcf\xd3\n", "is PDF"],
+  ["OFXHEADER:100\n<NAME>Caf\xe9\n", "is an OFX file"],
+])("the refusal of %j names its format, and not its encoding", async (bytes, message) => {
+  await expect(read(Buffer.from(bytes, "latin1"))).rejects.toThrow(message);
 });
 
 const withStatus = (rows: string) =>

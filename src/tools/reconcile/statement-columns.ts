@@ -50,7 +50,6 @@ export const statementKind: FileKind<Role> = {
   figures,
   repeatable: "status",
   texts: ["reference", "id", "memo"],
-  encodings: ["windows-1252", "windows-1250", "windows-1251", "shift_jis", "gb18030"],
   isHeader: (roles) =>
     roles.has("date") && (["amount", "debit", "credit"] as const).some((role) => roles.has(role)),
   fits,

@@ -6,6 +6,7 @@ import { createInterface, type Interface } from "node:readline";
 import { Readable, type Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { UserError } from "../../core/user-error.ts";
+import { EncodingError } from "../../formats/decode-text.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import { complete } from "./complete.ts";
 import { historyMax, readHistory, writeHistory } from "./history.ts";
@@ -22,8 +23,13 @@ const leaveAfterMs = 3000;
  * @param isFile - A file ends where its author saved it. A pipe can also end because its writer was killed.
  * @throws {UserError} when the input is not text.
  */
-export async function readScript(shell: Shell, input: Readable, isFile = false): Promise<void> {
-  const text = new InputText();
+export async function readScript(
+  shell: Shell,
+  input: Readable,
+  isFile = false,
+  encoding?: string,
+): Promise<void> {
+  const text = new InputText(encoding);
   const execute = async (lines: readonly string[]): Promise<void> => {
     for (const line of lines) {
       if (shell.stopped) return;
@@ -35,12 +41,13 @@ export async function readScript(shell: Shell, input: Readable, isFile = false):
       await execute(text.push(bytes as Buffer));
       if (shell.stopped) return;
     }
+    await execute(text.end());
   } catch (error) {
+    if (error instanceof EncodingError) return shell.breakOff(error.message);
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (syscall !== "read") throw error;
     throw new UserError(`the input cannot be read (${code}); give a file or a pipe.`);
   }
-  await execute(text.end());
   if (!shell.stopped) await shell.finish(text.cut && !isFile);
 }
 

@@ -143,6 +143,14 @@ export class Shell {
     if (text.trim() !== "") await this.execute(text, this.restPlace, cut);
   }
 
+  /** Ends a script whose next lines cannot be read. If it ran again from its start, it could book twice. */
+  breakOff(reason: string): void {
+    const next = { line: this.lineCount + 1, shared: false };
+    const place = this.rest.length === 0 ? next : this.restPlace;
+    this.fail(`${reason}\n`);
+    if (this.lineCount > 0) this.terminal.error(progressText(place, this.done, [], []));
+  }
+
   /** Stops waiting for the request in flight. It fails, and the shell ends. */
   abandon(): void {
     this.client.destroy();

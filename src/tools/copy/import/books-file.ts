@@ -23,7 +23,7 @@ const brokenList =
 
 async function* linesOf(path: string): AsyncGenerator<string> {
   let rest = "";
-  for await (const { text } of openText(path).chunks()) {
+  for await (const { text } of openText(path, null).chunks()) {
     const lines = text.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
@@ -55,10 +55,10 @@ function isRecord(value: Record<string, unknown>): boolean {
 }
 
 /** Whether the file has the name that a restore gives, or begins like an export of books. */
-export function isBooksFile(path: string): boolean {
+export function isBooksFile(path: string, encoding?: string): boolean {
   return (
     path.endsWith(".books.jsonl") ||
-    (path.endsWith(".jsonl") && /^\s*\{\s*"book"\s*:/.test(openText(path).head))
+    (path.endsWith(".jsonl") && /^\s*\{\s*"book"\s*:/.test(openText(path, encoding).head))
   );
 }
 

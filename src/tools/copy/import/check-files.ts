@@ -25,6 +25,8 @@ import { idOf } from "./row-transfer.ts";
 export interface Files extends ReadRules {
   readonly accounts: string;
   readonly transfers: string;
+  /** It applies to those two files, unless they have a byte order mark. */
+  readonly encoding?: string | undefined;
   /** Needed if the other files have rows of books. Null leaves those out. */
   readonly books?: string | null | undefined;
 }
@@ -52,7 +54,8 @@ const clockSlackMs = 60_000;
 /** @throws {UserError} */
 export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Checked> {
   const replay = new Replay();
-  const open = (path: string) => openTable(path, files.edited && files.zone !== undefined);
+  const open = (path: string) =>
+    openTable(path, files.encoding, files.edited && files.zone !== undefined);
   const { timestamp, ledger, code } = files.defaults ?? {};
   const accountRules = { ...files, defaults: { timestamp, ledger, code } };
   const transferRules = { ...files, defaults: { ledger, code } };

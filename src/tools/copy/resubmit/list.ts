@@ -42,9 +42,10 @@ export async function openList(
   path: string,
   skipUnknownColumns: boolean,
   bar?: ProgressBar,
+  encoding?: string,
 ): Promise<List> {
   const rules = { edited: true, withoutTimes: true, wholeRows: true, skipUnknownColumns };
-  const file = new RecordFile(await openTable(path), transferKind, rules);
+  const file = new RecordFile(await openTable(path, encoding), transferKind, rules);
   const ids = new RepeatedIds();
   const openChain = "a linked chain does not end; keep or delete a chain as a whole.";
   let [links, lastLine] = [0, 0];

@@ -8,10 +8,10 @@ import { readIds } from "./ids-file.ts";
 
 afterAll(cleanUp);
 
-async function idsIn(content: string | Buffer): Promise<bigint[]> {
+async function idsIn(content: string | Buffer, encoding?: string): Promise<bigint[]> {
   const path = join(temporaryFolder(), "ids");
   writeFileSync(path, content);
-  return Array.from((await readIds(path)).pages(1), (words) => readU128(words, 0));
+  return Array.from((await readIds(path, { encoding })).pages(1), (words) => readU128(words, 0));
 }
 
 const big = 2n ** 127n + 1n;
@@ -33,6 +33,12 @@ test.each([
   ["JSON Lines", `{"id":"7"}\n{"amount":5,"id":${big}}\n`],
 ])("reads %s", async (_, content) => {
   expect(await idsIn(content)).toEqual([7n, big]);
+});
+
+test("a list in a code page is refused until its encoding is named", async () => {
+  const list = Buffer.from("7 # Gebühr\n", "latin1");
+  await expect(idsIn(list)).rejects.toThrow("--encoding");
+  expect(await idsIn(list, "windows-1252")).toEqual([7n]);
 });
 
 test("ids before a header are not taken for a title", async () => {

@@ -32,6 +32,8 @@ const otherKinds = /^(?:chart|lock|settings|account|locked_period|now_open|now_c
 export interface ListOptions {
   /** Of the keys whose row names none. */
   readonly book?: string | undefined;
+  /** It applies to a file without a byte order mark. */
+  readonly encoding?: string | undefined;
   readonly warn?: (text: string) => void;
 }
 
@@ -40,7 +42,7 @@ const decoration = /^(?:-[-+]+$|\(\d+ rows?\)$|#(?!\d))/;
 
 /** @throws {UserError} */
 export async function readIds(path: string, options: ListOptions = {}): Promise<IdSet> {
-  const table = await openList(path);
+  const table = await openList(path, options.encoding);
   const ids = new IdSet();
   let others = 0;
   let names: readonly string[] | null = null;

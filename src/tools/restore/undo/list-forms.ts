@@ -4,7 +4,12 @@
  */
 
 import { entrySheet, statementSheet } from "../../../formats/sheets/sheets.ts";
-import { openTable, openText } from "../../../formats/tables/open-table.ts";
+import {
+  binaryFormatOf,
+  openTable,
+  openText,
+  readHead,
+} from "../../../formats/tables/open-table.ts";
 import { columnKey, errorAt, type RawRow, type Table } from "../../../formats/tables/table.ts";
 import {
   type CsvLayout,
@@ -71,8 +76,12 @@ const keyInTable: KeyIn = (line) => {
 };
 
 /** @throws {UserError} */
-export async function openList(path: string): Promise<List> {
-  const file = { ...openText(path), lineSizeMax };
+export async function openList(path: string, encoding?: string): Promise<List> {
+  // Times are not read, so their zone does not matter.
+  const table = () => openTable(path, encoding, true, layoutOf, lineSizeMax);
+  const start = readHead(path);
+  if (binaryFormatOf(start.head) !== undefined) return { ...(await table()), keepsTexts: true };
+  const file = { ...openText(path, encoding, start), lineSizeMax };
   const first = file.head.trimStart();
   if (first.startsWith("decimal-mark") || journalHead.test(first))
     return { ...tableOfKeys(file, keyInJournal), keepsTexts: true };
@@ -80,9 +89,7 @@ export async function openList(path: string): Promise<List> {
     return { ...tableOfKeys(file, keyInTable), keepsTexts: true };
   if (/^(?:\[\s*)?\{/.test(first))
     return { ...jsonlTable({ ...file, chunks: () => oneObjectPerLine(file) }), keepsTexts: true };
-  // Times are not read, so their zone does not matter.
-  const table = await openTable(path, true, layoutOf, undefined, lineSizeMax);
-  return { ...table, keepsTexts: table.unit === "row" };
+  return { ...(await table()), keepsTexts: false };
 }
 
 /**
