@@ -82,9 +82,12 @@ export class Operator {
   private async rebuild(replica: number): Promise<void> {
     const { site, random } = this;
     for (let again = anyOf(random, [0, 1, 1, 2]); ; again -= 1) {
-      this.abandon(site.members[replica]!);
+      const comeBack = this.abandon(site.members[replica]!);
       const machine = await this.recover(replica, random.chance(0.4));
-      if (again === 0) return;
+      if (again === 0) {
+        if (random.chance(0.4)) await this.meanwhile(machine, comeBack);
+        return;
+      }
       // A small ledger is rebuilt in milliseconds, so a random moment would seldom lie within that.
       const stage = anyOf(random, ["lostView", "view", "view", "view", null] as const);
       if (stage === null) await this.sleep(logarithmicRange(random, 5000, 2 * second));
@@ -184,23 +187,34 @@ export class Operator {
     return [...zone];
   }
 
-  private abandon(machine: Machine): void {
+  /** Stops a rebuilt machine for a while. Only its peers' memory then protects it from the one before. */
+  private async meanwhile(machine: Machine, action: () => void): Promise<void> {
+    const { site, random } = this;
+    await this.until(() => this.isReady(machine), 5 * second);
+    if (!this.isReady(machine)) return;
+    site.stop(machine, false);
+    action();
+    await this.sleep(random.range(3 * second, 6 * second));
+    site.boot(machine);
+  }
+
+  /** @returns A function that brings the machine back early. */
+  private abandon(machine: Machine): () => void {
     const { site, random } = this;
     const fate = anyOf(random, ["off", "cut off", "suspended"]);
     if (fate === "off" || machine.isDown) {
       site.stop(machine, true);
-      this.returnLater(machine, () => site.boot(machine));
-      return;
+      return this.returnLater(machine, () => site.boot(machine));
     }
     const reconnect = site.cutOff([machine]);
     if (fate === "suspended") machine.pause(never);
-    this.returnLater(machine, () => {
+    return this.returnLater(machine, () => {
       reconnect();
       if (machine.paused) machine.resume();
     });
   }
 
-  private returnLater(machine: Machine, action: () => void): void {
+  private returnLater(machine: Machine, action: () => void): () => void {
     const { site } = this;
     const comeBack = (): void => {
       if (!this.returns.delete(comeBack)) return;
@@ -210,6 +224,7 @@ export class Operator {
     };
     this.returns.add(comeBack);
     site.callbacks.after(logarithmicRange(this.random, second, 40 * second), comeBack);
+    return comeBack;
   }
 
   private async recover(replica: number, hasNewAddress: boolean): Promise<Machine> {
