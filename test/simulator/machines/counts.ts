@@ -49,6 +49,7 @@ const others = [
   "replicas outvoted by wrong files",
   "quarrels after a wrong file had passed",
   "quorums lost to such a quarrel",
+  "pauses ended by a restart",
   "replicas stopped for a committed op",
   "assertions after an excused loss",
   "stalls after an excused loss",

@@ -341,7 +341,10 @@ export class Operator {
   private async settleQuarrel(): Promise<boolean> {
     const { site } = this;
     const machine = site.judge.misledMember();
-    if (machine === null) return false;
+    if (machine === null) {
+      await this.endPause();
+      return false;
+    }
     site.judge.counts.add("quarrels after a wrong file had passed");
     if (this.lostWithout([machine]) !== null) {
       site.judge.counts.add("quorums lost to such a quarrel");
@@ -351,6 +354,21 @@ export class Operator {
     site.stop(machine, false);
     await this.recover(machine.index, false);
     return true;
+  }
+
+  /** A replica whose objector has gone for good stays paused. Its message says to stop the copy, and to restart it. */
+  private async endPause(): Promise<void> {
+    const { site } = this;
+    const machine = site.members.find(
+      ({ state, parts }) =>
+        state === PlaceState.up &&
+        parts!.superblock.process.isVetted &&
+        !parts!.replica.watch.isVetted,
+    );
+    if (machine === undefined) return;
+    site.judge.counts.add("pauses ended by a restart");
+    for (const other of site.running) if (!site.members.includes(other)) site.stop(other, true);
+    await this.restart(machine);
   }
 
   /** A member that works with an old machine or an undetected copy may never reach the right one. */
