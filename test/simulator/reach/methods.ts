@@ -12,6 +12,7 @@ import { ClientRequests } from "../../../src/consensus/clients/client-requests.t
 import { Verdict } from "../../../src/consensus/clients/request-checks.ts";
 import { Follower } from "../../../src/consensus/follower.ts";
 import { HeaderChain } from "../../../src/consensus/log/header-chain.ts";
+import { PeerFormats } from "../../../src/consensus/membership/peer-formats.ts";
 import { PeerWatch } from "../../../src/consensus/membership/peer-watch.ts";
 import { BlockRepair } from "../../../src/consensus/repair/block-repair.ts";
 import { BlockServing } from "../../../src/consensus/repair/block-serving.ts";
@@ -41,6 +42,7 @@ const watched = [
   LogEnds,
   LogRepair,
   NewLog,
+  PeerFormats,
   PeerWatch,
   ReplyRepair,
   StateSync,
