@@ -3,7 +3,7 @@
  * patterns, and taken as the value of the tags that the latest entries have. Scans then look for it in memos, amounts,
  * names and titles. With an amount or an account beside the text, only entries are searched.
  */
-import { wordMatcher } from "../../src/books/matchers.ts";
+import { wordMatcher } from "../../src/books/reads/matchers.ts";
 import { typedAmount } from "../amounts.ts";
 import { type Entry, type Get, type NamedAccount, type Page, Problem, type Query } from "../api.ts";
 import type { Book } from "../book.ts";

@@ -11,7 +11,7 @@ import { isObject, type Rule, type Settings, type SharedRule } from "../protocol
 import { bookLimits } from "../protocol/books/format.ts";
 import type { Refused } from "../protocol/books/refused.ts";
 import type { Expectation, NewEntry, NewLine } from "../protocol/books/values.ts";
-import { wordsOf } from "./matchers.ts";
+import { wordsOf } from "./reads/matchers.ts";
 import type { Books, ChartPart, PageOptions, SharedInForce } from "./types.ts";
 import { type Notice, Strictness } from "./warnings.ts";
 

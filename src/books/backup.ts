@@ -1,6 +1,6 @@
 /** `books.backup()`: the backup of the embedded ledger below the book, with its result as plain data. */
 import { momentText } from "../protocol/books/texts.ts";
-import type { CallLimits } from "./call-limits.ts";
+import type { CallLimits } from "./transport/call-limits.ts";
 import type { Books } from "./types.ts";
 
 type Arguments = Parameters<Books["backup"]>;

@@ -10,7 +10,7 @@ import { ledgerOptionNames } from "../embedded/option-names.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { type Decisions, ofOpening, requireExplicit } from "./ambiguous.ts";
 import { bookOf, openBook } from "./book.ts";
-import type { ChartNames } from "./chart-names.ts";
+import type { ChartNames } from "./charts/chart-names.ts";
 import { checkFields, copyOf, flagOf } from "./input.ts";
 import type { Books, BooksOptions, Nullable, NullableChart } from "./types.ts";
 import { Strictness } from "./warnings.ts";
@@ -29,7 +29,7 @@ export type {
 export { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 export * from "../protocol/books/values.ts";
 export * from "./arithmetic.ts";
-export type { ChartNames, NamesAtDepth, NamesOf } from "./chart-names.ts";
+export type { ChartNames, NamesAtDepth, NamesOf } from "./charts/chart-names.ts";
 export * from "./types.ts";
 
 /** The options of `openLedger` apply where `openBooks` opens the ledger itself. */

@@ -1,8 +1,8 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
-import { Channel } from "../../src/books/channel.ts";
 import { type NewEntry, openBooks } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { post } from "../../src/books/writes/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";

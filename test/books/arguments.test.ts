@@ -1,7 +1,7 @@
 /** What a caller gives is what is stored: arguments are read at the call, data is JSON, and names can be seen. */
 import { expect, test } from "vitest";
-import { Channel } from "../../src/books/channel.ts";
 import { type AccountType, type NewEntry, openBooks, type Posted } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { sendChange } from "../../src/books/writes/change.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";

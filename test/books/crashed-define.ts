@@ -1,8 +1,9 @@
 /** A `define` whose program dies during the count. */
-import { Channel } from "../../src/books/channel.ts";
+
+import { define } from "../../src/books/charts/define.ts";
 import type { ChartPart } from "../../src/books/index.ts";
-import { contentOf } from "../../src/books/lane.ts";
-import { define } from "../../src/books/writes/define.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
+import { contentOf } from "../../src/books/transport/lane.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { writeCount } from "../../src/protocol/books/items.ts";

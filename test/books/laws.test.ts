@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import { type Books, type NewEntry, openBooks, type Side } from "../../src/books/index.ts";
-import { readSums } from "../../src/books/shared-sums.ts";
+import { readSums } from "../../src/books/reads/shared-sums.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { accountTypes, sideOf } from "../../src/protocol/books/account-types.ts";
 import { isNightly } from "../support/sweeps.ts";

@@ -7,7 +7,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
 import { momentOf } from "../../src/books/calendar.ts";
 import { openBooks } from "../../src/books/index.ts";
-import { listBooks } from "../../src/books/list-books.ts";
+import { listBooks } from "../../src/books/reads/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";

@@ -3,7 +3,6 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { parse } from "csv-parse/sync";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
-import { Channel } from "../../src/books/channel.ts";
 import {
   type Books,
   type Chart,
@@ -11,6 +10,7 @@ import {
   type NewEntry,
   openBooks,
 } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { post } from "../../src/books/writes/post.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks } from "../../src/books/index.ts";
-import { listBooks } from "../../src/books/list-books.ts";
+import { listBooks } from "../../src/books/reads/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { exportAny } from "../../src/tools/copy/export/export-any.ts";

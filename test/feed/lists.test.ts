@@ -1,8 +1,8 @@
 /** Readers of the feed, and reads at a past moment, see atomic lists whole. */
 import { expect, test } from "vitest";
 import { channelOf } from "../../src/books/book.ts";
-import { withBalances } from "../../src/books/event-balances.ts";
 import { type Books, HistoryChanged, type KeyedEntry } from "../../src/books/index.ts";
+import { withBalances } from "../../src/books/reads/event-balances.ts";
 import type { ReadEvents } from "../../src/client/feed/events.ts";
 import type { FeedQuery } from "../../src/client/feed/page.ts";
 import type { FeedEvent, FeedOptions } from "../../src/client/feed/types.ts";

@@ -1,7 +1,7 @@
 /** Books with overlapping patterns and entries in every state, and what the SQL views must say about them. */
 import { expect } from "vitest";
-import { Channel } from "../../src/books/channel.ts";
 import { type Books, type NewEntry, Refused } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { undoneLines } from "../../src/books/writes/encode-entry.ts";
 import { post } from "../../src/books/writes/post.ts";
 import type { ExtendedClient } from "../../src/client/index.ts";

@@ -1,6 +1,6 @@
 /** The cluster judges each caller's token. The gateway's certificate is an administrator's here, and must not count. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { listBooks } from "../../src/books/list-books.ts";
+import { listBooks } from "../../src/books/reads/list-books.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import type { TlsOptions } from "../../src/client/tls-options.ts";
 import { limits } from "../../src/edges/gateway/limits.ts";

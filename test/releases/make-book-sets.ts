@@ -57,8 +57,8 @@ interface Served {
 
 /** The library has no call that stops amid a count, so this uses the hook with which the command shows its progress. */
 async function defineHalfway(client: object, book: string, part: ChartPart): Promise<void> {
-  type Parts = typeof import("../../src/books/channel.ts") &
-    typeof import("../../src/books/writes/define.ts") &
+  type Parts = typeof import("../../src/books/transport/channel.ts") &
+    typeof import("../../src/books/charts/define.ts") &
     typeof import("../../src/client/raw-requests.ts");
   const module = (path: string): Parts => releasedModule(lastRelease, path);
   const sender = module("client/raw-requests.js").senderOf(client)!;

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { logOf, rebuild } from "../../src/backup/rebuild.ts";
-import { Channel } from "../../src/books/channel.ts";
 import { openBooks } from "../../src/books/index.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { post as postCopy } from "../../src/books/writes/post.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";

@@ -4,10 +4,10 @@
  */
 
 import { momentOf } from "../../src/books/calendar.ts";
-import { CallLimits } from "../../src/books/call-limits.ts";
-import { Channel } from "../../src/books/channel.ts";
 import { type Chart, openBooks } from "../../src/books/index.ts";
-import { listBooks } from "../../src/books/list-books.ts";
+import { listBooks } from "../../src/books/reads/list-books.ts";
+import { CallLimits } from "../../src/books/transport/call-limits.ts";
+import { Channel } from "../../src/books/transport/channel.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { dayText, momentText } from "../../src/protocol/books/texts.ts";

@@ -1,10 +1,10 @@
 /** The general ledger: the list of entries, with only what they posted, and with the type and title of each account. */
 import type { Entry } from "../../protocol/books/values.ts";
-import type { ReadChannel } from "../channel.ts";
-import { correctStates } from "../entries.ts";
 import { checkFields } from "../input.ts";
-import { entrySource, type Source } from "../lists.ts";
-import { periodFields } from "../totals.ts";
+import { correctStates } from "../reads/entries.ts";
+import { entrySource, type Source } from "../reads/lists.ts";
+import { periodFields } from "../reads/totals.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 import type { GeneralLedgerEntry, GeneralLedgerFilter } from "../types.ts";
 import { postingsOf } from "./postings.ts";
 import { addTitles } from "./titles.ts";

@@ -5,7 +5,7 @@ import { statementRow } from "../../protocol/books/items.ts";
 import type { Entry, Money } from "../../protocol/books/values.ts";
 import { textAt, type WordReader } from "../../protocol/books/words.ts";
 import { isUnder } from "../input.ts";
-import { netAt } from "../totals.ts";
+import { netAt } from "../reads/totals.ts";
 import type { Posting } from "../types.ts";
 
 export type Side = Omit<Posting, "type" | "title">;

@@ -2,9 +2,9 @@
 import { isObject } from "../../protocol/books/chart.ts";
 import type { AccountType } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import { checkOf, listChanged } from "../cursor.ts";
 import { checkFields, flagOf, integerOf, malformed, nameOf, tagTexts, tooLarge } from "../input.ts";
-import { periodFields, periodOf } from "../totals.ts";
+import { checkOf, listChanged } from "../reads/cursor.ts";
+import { periodFields, periodOf } from "../reads/totals.ts";
 import type { ReportKind, ReportOptions } from "../types.ts";
 import { monthsIn } from "./fiscal-year.ts";
 

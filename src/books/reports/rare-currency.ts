@@ -11,9 +11,9 @@ import { wideAt } from "../../protocol/books/integers.ts";
 import type { Position, Query } from "../../protocol/books/items.ts";
 import { listBits } from "../../protocol/books/marks.ts";
 import type { Entry } from "../../protocol/books/values.ts";
-import type { ReadChannel } from "../channel.ts";
-import { backwards, type Stretch } from "../lists.ts";
-import { forEachAccount } from "../totals.ts";
+import { backwards, type Stretch } from "../reads/lists.ts";
+import { forEachAccount } from "../reads/totals.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 import { postingsOf, readPosting } from "./postings.ts";
 
 /** Each page asks every account. */

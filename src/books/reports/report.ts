@@ -8,11 +8,11 @@
  */
 import { setImmediate } from "node:timers/promises";
 import { momentText } from "../../protocol/books/texts.ts";
-import type { ReadChannel } from "../channel.ts";
-import { listChanged } from "../cursor.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
 import { isUnder } from "../input.ts";
-import type { KnownChart } from "../known-chart.ts";
-import { checkBranch } from "../totals.ts";
+import { listChanged } from "../reads/cursor.ts";
+import { checkBranch } from "../reads/totals.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 import type { Report, ReportRest, ReportStream, Row } from "../types.ts";
 import { type Layout, lastDayOf, layoutOf } from "./layout.ts";
 import {

@@ -6,9 +6,9 @@ import { ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import type { Query } from "../../protocol/books/items.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import type { Day } from "../../protocol/books/values.ts";
-import type { Page, ReadChannel } from "../channel.ts";
-import type { KnownChart } from "../known-chart.ts";
-import { momentOfFirst } from "../totals.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
+import { momentOfFirst } from "../reads/totals.ts";
+import type { Page, ReadChannel } from "../transport/channel.ts";
 
 export class Snapshot {
   /** The moment to tell callers, and a chart that has every rule up to it. */

@@ -18,11 +18,10 @@ import {
 } from "../../protocol/books/items.ts";
 import { type Currency, dayText, momentText, moneyText } from "../../protocol/books/texts.ts";
 import type { Entry } from "../../protocol/books/values.ts";
-import type { ReadChannel } from "../channel.ts";
-import { belongsTo, type Cursor, otherList } from "../cursor.ts";
-import { findEntry } from "../entries.ts";
 import { checkFields, flagOf, isUnder, nameOf } from "../input.ts";
-import { backwards, isNewestFirst, readPage, type Source } from "../lists.ts";
+import { belongsTo, type Cursor, otherList } from "../reads/cursor.ts";
+import { findEntry } from "../reads/entries.ts";
+import { backwards, isNewestFirst, readPage, type Source } from "../reads/lists.ts";
 import {
   addSum,
   checkBranch,
@@ -37,7 +36,8 @@ import {
   statedSide,
   sumAt,
   zeroSum,
-} from "../totals.ts";
+} from "../reads/totals.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 import type {
   PageOptions,
   StatementOptions,

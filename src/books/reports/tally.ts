@@ -18,9 +18,8 @@ import {
 import { sumsTag } from "../../protocol/books/items.ts";
 import { type Currency, dayMs, moneyText, pairOf } from "../../protocol/books/texts.ts";
 import type { Day, Entry, Money } from "../../protocol/books/values.ts";
-import { type Branch, branchesOf } from "../branches.ts";
-import type { Page } from "../channel.ts";
-import type { KnownChart } from "../known-chart.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
+import { type Branch, branchesOf } from "../reads/branches.ts";
 import {
   addSum,
   forEachIn,
@@ -30,7 +29,8 @@ import {
   type Visit,
   visitPage,
   zeroSum,
-} from "../totals.ts";
+} from "../reads/totals.ts";
+import type { Page } from "../transport/channel.ts";
 import type { Earnings, ReportSummary, Row, Total } from "../types.ts";
 import { yearStartOf } from "./fiscal-year.ts";
 import { type Layout, lastDayOf } from "./layout.ts";

@@ -1,5 +1,5 @@
 /** Looks up the present titles of names. Lookups of the same turn share a request. */
-import { type ReadChannel, readSettings } from "../channel.ts";
+import { type ReadChannel, readSettings } from "../transport/channel.ts";
 
 /** Names that wait for their settings together. */
 const lookupsMax = 256;

@@ -7,9 +7,9 @@
  * - The client takes them for reads of another book, so no write of a book waits for their replies.
  * - They end after a second, so an outage keeps neither `close` nor the process waiting for longer.
  */
-import { CallLimits } from "../call-limits.ts";
-import { Channel, type ReadChannel } from "../channel.ts";
-import { StoppableChannel } from "../stoppable-channel.ts";
+import { CallLimits } from "../transport/call-limits.ts";
+import { Channel, type ReadChannel } from "../transport/channel.ts";
+import { StoppableChannel } from "../transport/stoppable-channel.ts";
 
 const timeoutMs = 1000;
 /** Beyond it, each further read fails. */

@@ -2,7 +2,7 @@
  * A *trap* is a valid call that probably does less than its caller means. A *doubt* is a reason to look for one: the call
  * alone does not show the trap, so watch.ts reads the book afterwards.
  */
-import type { ReadChannel } from "../channel.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 
 export type TrapCode =
   | "PACIOLI_LIMIT_ON_PARENT"

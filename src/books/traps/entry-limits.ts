@@ -7,9 +7,9 @@ import { ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { unitsAt } from "../../protocol/books/integers.ts";
 import { accountTotals } from "../../protocol/books/items.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
-import { type ReadChannel, readSettings } from "../channel.ts";
 import { isUnder } from "../input.ts";
-import { netAt, visitPage } from "../totals.ts";
+import { netAt, visitPage } from "../reads/totals.ts";
+import { type ReadChannel, readSettings } from "../transport/channel.ts";
 import type { Doubt } from "./doubts.ts";
 
 const accountsReadMax = 64;

@@ -9,11 +9,11 @@ import { limitIn, type Rule, type Settings } from "../../protocol/books/chart.ts
 import { bookLimits, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { limitFields } from "../../protocol/books/inheritance.ts";
 import { fixedPrefixOf, overlap, type Rules } from "../../protocol/books/rules.ts";
-import { type ReadChannel, readSettings } from "../channel.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
 import { none } from "../input.ts";
-import type { KnownChart } from "../known-chart.ts";
-import { namesSource } from "../lists.ts";
-import { sharedInForce } from "../named-account.ts";
+import { namesSource } from "../reads/lists.ts";
+import { sharedInForce } from "../reads/named-account.ts";
+import { type ReadChannel, readSettings } from "../transport/channel.ts";
 import type { Doubt } from "./doubts.ts";
 
 type Limits = Pick<Settings, "min" | "max">;

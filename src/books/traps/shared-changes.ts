@@ -8,8 +8,8 @@ import { isObject } from "../../protocol/books/chart.ts";
 import { laterCurrencies, limitFields } from "../../protocol/books/inheritance.ts";
 import { overlap, type Rules } from "../../protocol/books/rules.ts";
 import type { SharedPattern } from "../../protocol/books/shared.ts";
+import type { Warning } from "../charts/dropped-limits.ts";
 import type { Defined } from "../types.ts";
-import type { Warning } from "../writes/dropped-limits.ts";
 
 /** The names that are tried for one pattern. */
 const namesMax = 64;

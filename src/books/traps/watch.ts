@@ -9,8 +9,8 @@
  * - An open book warns once of each code, and then stops looking for it.
  */
 import type { SendRequest } from "../../client/raw-requests.ts";
-import type { Channel } from "../channel.ts";
 import { none } from "../input.ts";
+import type { Channel } from "../transport/channel.ts";
 import { warn } from "../warnings.ts";
 import type { EncodedEntry } from "../writes/encode-entry.ts";
 import { readAside } from "./aside.ts";

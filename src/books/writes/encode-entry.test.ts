@@ -2,7 +2,7 @@
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
 import type { NewEntry } from "../../protocol/books/values.ts";
-import { KnownChart } from "../known-chart.ts";
+import { KnownChart } from "../charts/known-chart.ts";
 import { encodeEntry } from "./encode-entry.ts";
 
 const chart = new KnownChart({

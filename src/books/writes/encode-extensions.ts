@@ -18,8 +18,8 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Currency } from "../../protocol/books/texts.ts";
 import type { Force, NewLine } from "../../protocol/books/values.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
 import { checkFields, elementsOf, isUnder, malformed, nameOf, none, textOf } from "../input.ts";
-import type { KnownChart } from "../known-chart.ts";
 import { amountOf, smallUnitsOf, writeUnits } from "../money.ts";
 import type { Nullable, NullableEntry } from "../nullable.ts";
 

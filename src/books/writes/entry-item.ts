@@ -14,8 +14,8 @@ import {
 import { bookLimits, cellWords, EntryFlag, ItemKind } from "../../protocol/books/format.ts";
 import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
 import { Operation } from "../../protocol/operations.ts";
-import type { KnownChart } from "../known-chart.ts";
-import type { Item } from "../lane.ts";
+import type { KnownChart } from "../charts/known-chart.ts";
+import type { Item } from "../transport/lane.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */

@@ -5,7 +5,7 @@
  * The rule needs Unicode tables, so the ledger cannot judge it. Names that it has stored already stay usable.
  */
 import { Refused } from "../../protocol/books/refused.ts";
-import { type ReadChannel, readSettings } from "../channel.ts";
+import { type ReadChannel, readSettings } from "../transport/channel.ts";
 
 const unseen =
   /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800\u303f\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]/u;

@@ -9,10 +9,10 @@ import { EntryView } from "../../protocol/books/entry.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { textAt, textWords } from "../../protocol/books/words.ts";
-import type { ReadChannel } from "../channel.ts";
-import { findEntry } from "../entries.ts";
 import { canonicalJson } from "../input.ts";
-import { contentOf } from "../lane.ts";
+import { findEntry } from "../reads/entries.ts";
+import type { ReadChannel } from "../transport/channel.ts";
+import { contentOf } from "../transport/lane.ts";
 
 function jsonOf(data: unknown, callsToJson: boolean): string | null {
   try {

@@ -2,8 +2,9 @@
  * The ledger knows a retry by its bytes. This finds the retries whose bytes differ from those that were booked, and which
  * the ledger has therefore answered with `key_reused`. It only reads.
  */
-import type { ReadChannel } from "../channel.ts";
-import { repeatsCopy, repeatsStored, repeatsUndone } from "../entries.ts";
+
+import { repeatsCopy, repeatsStored, repeatsUndone } from "../reads/entries.ts";
+import type { ReadChannel } from "../transport/channel.ts";
 import type { EntryItem } from "./entry-item.ts";
 import { spreadAsBooked } from "./guards.ts";
 import { withOlderData } from "./older-data.ts";

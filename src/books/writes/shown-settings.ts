@@ -16,7 +16,7 @@ import { Refused } from "../../protocol/books/refused.ts";
 import type { Rules } from "../../protocol/books/rules.ts";
 import { amountIn } from "../../protocol/books/shared.ts";
 import { nameOf } from "../input.ts";
-import { namedAccount, sharedInForce } from "../named-account.ts";
+import { namedAccount, sharedInForce } from "../reads/named-account.ts";
 import type { NamedAccount, SharedInForce } from "../types.ts";
 
 /** The limit without the parts that are only shown for the chart. */

@@ -3,11 +3,11 @@
  * does not name keeps its value, also within an account's tags and limits, and even if another caller has just set it.
  */
 import { channelOf } from "../../books/book.ts";
+import { mergedSharedLimit } from "../../books/charts/merge-limits.ts";
 import type { Limit, LimitPart, NamedAccount, Settings } from "../../books/index.ts";
-import { namedAccount } from "../../books/named-account.ts";
+import { namedAccount } from "../../books/reads/named-account.ts";
 import { hasLimit, limitOnParent } from "../../books/traps/parent-limits.ts";
 import { updateWith } from "../../books/writes/change.ts";
-import { mergedSharedLimit } from "../../books/writes/merge-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import { limitIn, limitPattern } from "../../protocol/books/chart.ts";
 import { CommandError } from "../command-error.ts";

@@ -1,9 +1,9 @@
 /** `pacioli books define`: reads a chart file, and says what it changes. */
 import { channelOf } from "../../books/book.ts";
+import { define } from "../../books/charts/define.ts";
+import type { Warning } from "../../books/charts/dropped-limits.ts";
 import type { Books, ChartChange, ChartPart } from "../../books/index.ts";
 import { limitOnParentIn } from "../../books/traps/parent-limits.ts";
-import { define } from "../../books/writes/define.ts";
-import type { Warning } from "../../books/writes/dropped-limits.ts";
 import { jsonLine, oneLine } from "../../formats/sheets/text-forms.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
 import type { Rules } from "../../protocol/books/rules.ts";

@@ -1,5 +1,5 @@
 /** Chooses the sink of `pacioli feed`. Its URL may hold a secret, so no message repeats it. */
-import { balancesPageEvents, readWithBalances } from "../../books/event-balances.ts";
+import { balancesPageEvents, readWithBalances } from "../../books/reads/event-balances.ts";
 import { CursorFile } from "../../edges/feeds/cursor-file.ts";
 import { eventIdPattern, parseTypes } from "../../edges/feeds/event-types.ts";
 import { type EventSink, eventSource } from "../../edges/feeds/events.ts";

@@ -6,12 +6,12 @@
  */
 import type { FastifyRequest } from "fastify";
 import { channelOf, shownChart } from "../../books/book.ts";
-import { namedAccount } from "../../books/named-account.ts";
+import { define } from "../../books/charts/define.ts";
+import { warnOfLimits } from "../../books/charts/dropped-limits.ts";
+import { namedAccount } from "../../books/reads/named-account.ts";
 import { hasLimit } from "../../books/traps/parent-limits.ts";
 import type { Books, ChartPart, Defined } from "../../books/types.ts";
 import { updateWith, withoutBalances } from "../../books/writes/change.ts";
-import { define } from "../../books/writes/define.ts";
-import { warnOfLimits } from "../../books/writes/dropped-limits.ts";
 import { isObject, type Settings } from "../../protocol/books/chart.ts";
 import { checkState } from "./conditions.ts";
 import { isMergePatch, mergePatchType } from "./json-body.ts";

@@ -8,8 +8,8 @@
  */
 import type { ServerResponse } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readWithBalances } from "../../books/event-balances.ts";
-import { bookEventOf } from "../../books/events.ts";
+import { readWithBalances } from "../../books/reads/event-balances.ts";
+import { bookEventOf } from "../../books/reads/events.ts";
 import { onAbort } from "../../client/abort.ts";
 import { parseCursor } from "../../client/feed/cursor.ts";
 import { followPages, type ReadEvents } from "../../client/feed/events.ts";

@@ -6,7 +6,7 @@
  */
 
 import { STATUS_CODES } from "node:http";
-import { restoredDetail } from "../../books/channel.ts";
+import { restoredDetail } from "../../books/transport/channel.ts";
 import {
   ErrorCodes,
   type HistoryChanged,

@@ -1,4 +1,4 @@
-/** The answers of report-routes.ts. They are the types of books/report-types.ts. */
+/** The answers of report-routes.ts. They are the types of books/reports/report-types.ts. */
 import * as Type from "typebox/type";
 import {
   currency,

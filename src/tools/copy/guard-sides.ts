@@ -2,11 +2,12 @@
  * The side on which a ledger judges a bound that states none. For a name without a type, that is the side of its first
  * account. Another ledger may have opened the accounts in another order, so a copy of the entry must bring this side along.
  *
- * Invariant: once a name has a side in a ledger, it keeps it there (books/totals.ts), until a shared pattern comes into
+ * Invariant: once a name has a side in a ledger, it keeps it there (books/reads/totals.ts), until a shared pattern comes into
  * force for it. From then on, the ledger judges on the pattern's side, and ignores one that a copy brings along.
  */
-import type { ReadChannel } from "../../books/channel.ts";
-import { forEachAccount } from "../../books/totals.ts";
+
+import { forEachAccount } from "../../books/reads/totals.ts";
+import type { ReadChannel } from "../../books/transport/channel.ts";
 import { sideOf } from "../../protocol/books/account-types.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import type { SharedRules } from "../../protocol/books/shared.ts";
@@ -78,7 +79,7 @@ export class GuardSides {
   /** Undefined if the branch cannot have another side elsewhere, or has no account. @param knownAt - Never goes back. */
   async of(name: string, currency: number, knownAt = 0n): Promise<Side | undefined> {
     const { rules } = this.channel.chart!;
-    // The name may have got its type only after the guard. That has changed no side (books/writes/turned-groups.ts).
+    // The name may have got its type only after the guard. That has changed no side (books/charts/turned-groups.ts).
     if (!rules.hasBothSides(name)) return undefined;
     const rule = rules.of(name);
     if (rule !== null) return sideOf(rule.type);

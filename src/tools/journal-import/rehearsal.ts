@@ -10,9 +10,9 @@
  */
 
 import { channelOf } from "../../books/book.ts";
-import { readSettings } from "../../books/channel.ts";
-import { readSums } from "../../books/shared-sums.ts";
-import { signOf, signOfSide } from "../../books/totals.ts";
+import { readSums } from "../../books/reads/shared-sums.ts";
+import { signOf, signOfSide } from "../../books/reads/totals.ts";
+import { readSettings } from "../../books/transport/channel.ts";
 import type { Books } from "../../books/types.ts";
 import { currencyOf, unitsOf } from "../../formats/sheets/sheets.ts";
 import { limitIn } from "../../protocol/books/chart.ts";

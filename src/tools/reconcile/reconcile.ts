@@ -3,7 +3,7 @@
  *
  * Invariant: the parts of the explanation add up to the difference, exactly.
  */
-import { signOfSide } from "../../books/totals.ts";
+import { signOfSide } from "../../books/reads/totals.ts";
 import type { Books, Period } from "../../books/types.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { BackupError } from "../../backup/backup-error.ts";
 import type { Catalog } from "../../backup/catalog.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
-import { listBooks } from "../../books/list-books.ts";
+import { listBooks } from "../../books/reads/list-books.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { formatLevel } from "../../core/format-level.ts";
 import { UserError } from "../../core/user-error.ts";

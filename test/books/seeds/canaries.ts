@@ -1,6 +1,6 @@
 /** Bugs that the client has had, or nearly. Each replaces a method until the returned function is called. */
-import { KnownChart } from "../../../src/books/known-chart.ts";
-import { Lane } from "../../../src/books/lane.ts";
+import { KnownChart } from "../../../src/books/charts/known-chart.ts";
+import { Lane } from "../../../src/books/transport/lane.ts";
 import { History } from "../../../src/client/history.ts";
 
 export interface Canary {

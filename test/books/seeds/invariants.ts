@@ -2,8 +2,8 @@
  * The invariants at the heads of the client's files, as far as they concern a state. They hold whenever no promise is
  * left to run. They are here, and not methods, so that no application loads them. checker.ts has those about order.
  */
-import type { Channel } from "../../../src/books/channel.ts";
-import type { Lane, Waiter } from "../../../src/books/lane.ts";
+import type { Channel } from "../../../src/books/transport/channel.ts";
+import type { Lane, Waiter } from "../../../src/books/transport/lane.ts";
 import type { BatchCall } from "../../../src/client/batch.ts";
 import { isAwaited, isWrite, unblocked } from "../../../src/client/order.ts";
 import type { Queue } from "../../../src/client/queue.ts";

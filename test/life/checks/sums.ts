@@ -1,8 +1,8 @@
 /** The ledger has the model's shared limits, and each of its sums equals the model's accounts of that branch. */
 import { isDeepStrictEqual } from "node:util";
 import { channelOf } from "../../../src/books/book.ts";
-import { readSettings } from "../../../src/books/channel.ts";
-import { readSums } from "../../../src/books/shared-sums.ts";
+import { readSums } from "../../../src/books/reads/shared-sums.ts";
+import { readSettings } from "../../../src/books/transport/channel.ts";
 import type { Life } from "../life.ts";
 import type { Book } from "../model/book.ts";
 import { decimals, sharedBranches, sharedRules } from "../model/calls.ts";

@@ -92,7 +92,7 @@ export const bookViews = {
 };
 
 /**
- * As books/items-left.ts: a reversal takes from the lines with its memo if they have so much, and otherwise from all
+ * As books/reads/items-left.ts: a reversal takes from the lines with its memo if they have so much, and otherwise from all
  * lines between the same two accounts, in their order.
  */
 const reversibleLines = (schema: string): string => {

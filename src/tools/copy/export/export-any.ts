@@ -4,7 +4,7 @@
  * Invariant: a snapshot of accounts or transfers ends no earlier than the newest record of any book, even if that has no
  * plain row. An import can thus tell that a file of books lacks a later freeze or lock.
  */
-import { listBooks } from "../../../books/list-books.ts";
+import { listBooks } from "../../../books/reads/list-books.ts";
 import { senderOf } from "../../../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../../../core/request-error.ts";
 import type { Source } from "../history/snapshot.ts";

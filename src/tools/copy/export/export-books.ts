@@ -8,9 +8,9 @@
  */
 import { createHash } from "node:crypto";
 import { momentOf } from "../../../books/calendar.ts";
-import { Channel } from "../../../books/channel.ts";
-import { listBooks } from "../../../books/list-books.ts";
-import { backwards, pagesOf, recordSource } from "../../../books/lists.ts";
+import { listBooks } from "../../../books/reads/list-books.ts";
+import { backwards, pagesOf, recordSource } from "../../../books/reads/lists.ts";
+import { Channel } from "../../../books/transport/channel.ts";
 import { type SendRequest, senderOf } from "../../../client/raw-requests.ts";
 import { writeOutput } from "../../../formats/output-file.ts";
 import { formatSummary } from "../../../formats/tables/summary.ts";

@@ -2,8 +2,9 @@
  * The balances that a file of books adds up to. They are compared with the file of accounts before an import, and with
  * the cluster after it. As replay.ts does, this keeps the accounts and the open holds in memory, and no other entries.
  */
-import type { Channel } from "../../../books/channel.ts";
-import { forEachAccount, signOf } from "../../../books/totals.ts";
+
+import { forEachAccount, signOf } from "../../../books/reads/totals.ts";
+import type { Channel } from "../../../books/transport/channel.ts";
 import type { Rule } from "../../../protocol/books/chart.ts";
 import { unitsAt } from "../../../protocol/books/integers.ts";
 import { accountTotals } from "../../../protocol/books/items.ts";

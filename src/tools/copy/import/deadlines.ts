@@ -6,9 +6,9 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { momentOf } from "../../../books/calendar.ts";
-import type { Channel } from "../../../books/channel.ts";
-import { postNothing } from "../../../books/empty-requests.ts";
-import { findEntry } from "../../../books/entries.ts";
+import { findEntry } from "../../../books/reads/entries.ts";
+import type { Channel } from "../../../books/transport/channel.ts";
+import { postNothing } from "../../../books/transport/empty-requests.ts";
 import type { Written } from "../export/export-books.ts";
 import type { Step } from "./book-steps.ts";
 

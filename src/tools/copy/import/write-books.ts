@@ -7,7 +7,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { momentOf } from "../../../books/calendar.ts";
-import { Channel } from "../../../books/channel.ts";
+import { Channel } from "../../../books/transport/channel.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import { UserError } from "../../../core/user-error.ts";
 import { oneLine } from "../../../formats/sheets/text-forms.ts";

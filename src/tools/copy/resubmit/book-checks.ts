@@ -1,7 +1,8 @@
 /** Finds the lines of a file of books that would book money twice, or that have left it held for ever. */
-import { Channel } from "../../../books/channel.ts";
-import { findEntry } from "../../../books/entries.ts";
+
 import { keyOf } from "../../../books/input.ts";
+import { findEntry } from "../../../books/reads/entries.ts";
+import { Channel } from "../../../books/transport/channel.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import type { Entry } from "../../../protocol/books/values.ts";
 import type { CheckedBooks } from "../import/book-steps.ts";

@@ -4,8 +4,8 @@
  * Invariant: the list is complete only if the rewrite has added nothing to its findings (findings.ts).
  */
 
-import { findEntry } from "../../../books/entries.ts";
-import { forEachAccount } from "../../../books/totals.ts";
+import { findEntry } from "../../../books/reads/entries.ts";
+import { forEachAccount } from "../../../books/reads/totals.ts";
 import { assert } from "../../../core/assert.ts";
 import { formatCount } from "../../../core/count-text.ts";
 import { ItemKind, QueryFlag } from "../../../protocol/books/format.ts";

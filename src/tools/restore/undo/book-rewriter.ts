@@ -17,7 +17,7 @@
 
 import { BackupError } from "../../../backup/backup-error.ts";
 import { readU64 } from "../../../backup/prepares.ts";
-import { readSettings } from "../../../books/channel.ts";
+import { readSettings } from "../../../books/transport/channel.ts";
 import { assert } from "../../../core/assert.ts";
 import { recordConstants } from "../../../ledger/record-constants.ts";
 import { type EntryView, entryDateWord, entryKeyWord } from "../../../protocol/books/entry.ts";

@@ -7,7 +7,7 @@
  * once it is booked, the rest of the rewrite proves nothing. So the judge looks ahead, and drops it before its op.
  */
 import { isDeepStrictEqual } from "node:util";
-import { findEntry } from "../../../books/entries.ts";
+import { findEntry } from "../../../books/reads/entries.ts";
 import { assert } from "../../../core/assert.ts";
 import { u128IsZero } from "../../../core/u128.ts";
 import type { Movements } from "../../../protocol/books/entry.ts";

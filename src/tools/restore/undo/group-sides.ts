@@ -1,6 +1,6 @@
 /**
  * Finds the groups whose sign an undo changes. A group without a type counts on the side of its first account
- * (books/totals.ts), and a removed entry opens no account. Programs may rely on the sign, so the undo tells the operator.
+ * (books/reads/totals.ts), and a removed entry opens no account. Programs may rely on the sign, so the undo tells the operator.
  */
 import { lineageOf, type Rules } from "../../../protocol/books/rules.ts";
 import type { Side } from "../../../protocol/books/values.ts";

@@ -12,7 +12,7 @@
  * - The holds and their releases take at most four nanoseconds for each line, and that entry's span has five. Each is an
  *   op of its own, so its longer span counts back over no other item.
  */
-import { forEachAccount } from "../../../books/totals.ts";
+import { forEachAccount } from "../../../books/reads/totals.ts";
 import { encodeEntry } from "../../../books/writes/encode-entry.ts";
 import { sideOf } from "../../../protocol/books/account-types.ts";
 import type { Content } from "../../../protocol/books/content.ts";

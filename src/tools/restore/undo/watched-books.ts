@@ -1,7 +1,7 @@
 /** What the last op of a replay did to books: the status of each item, and the entries and expiries that it recorded. */
 import { readU64 } from "../../../backup/prepares.ts";
-import { Channel, hasCode } from "../../../books/channel.ts";
-import { listBooks } from "../../../books/list-books.ts";
+import { listBooks } from "../../../books/reads/list-books.ts";
+import { Channel, hasCode } from "../../../books/transport/channel.ts";
 import type { SendRequest } from "../../../client/raw-requests.ts";
 import type { PrepareRequests } from "../../../consensus/log/prepare-requests.ts";
 import { assert } from "../../../core/assert.ts";

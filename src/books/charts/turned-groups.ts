@@ -1,0 +1,59 @@
+/**
+ * Refuses a chart that would change the sign of a group. A group counts on the side of its name's type, or else on that of
+ * its first account. So a rule that first gives the name a type must agree with that account.
+ *
+ * Accounts are read only if the chart allows some of the other side below a new rule, which is rare.
+ */
+import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";
+import { Refused } from "../../protocol/books/refused.ts";
+import { fixedPrefixOf, lineageOf, overlap, type Rules } from "../../protocol/books/rules.ts";
+import { isUnder } from "../input.ts";
+import { forEachAccount } from "../reads/totals.ts";
+import type { ReadChannel } from "../transport/channel.ts";
+
+export async function checkGroupSides(
+  channel: ReadChannel,
+  before: Rules,
+  after: Rules,
+): Promise<void> {
+  const old = before.chart.accounts;
+  const otherSide = { debit: before.onSide("credit"), credit: before.onSide("debit") };
+  for (const [pattern, { type }] of Object.entries(after.chart.accounts)) {
+    if (Object.hasOwn(old, pattern) || before.widerThan(pattern).length > 0) continue;
+    if (!hasRuleBelow(otherSide[sideOf(type)], pattern)) continue;
+    for (const currency of before.currencies.keys())
+      await checkGroupsOf(channel, pattern, currency, before, after);
+  }
+}
+
+function hasRuleBelow(rules: Rules, pattern: string): boolean {
+  if (!pattern.includes("*")) return rules.hasBranch(pattern);
+  const below = [...pattern.split(":"), "*"];
+  return Object.keys(rules.inForce).some((other) => overlap(other.split(":"), below));
+}
+
+async function checkGroupsOf(
+  channel: ReadChannel,
+  pattern: string,
+  currency: number,
+  before: Rules,
+  after: Rules,
+): Promise<void> {
+  const text = fixedPrefixOf(pattern);
+  const seen = new Set<string>();
+  const visit = (account: string, type: AccountType): void => {
+    for (const group of lineageOf(account)) {
+      if (!isUnder(group, text) || seen.has(group) || before.of(group) !== null) continue;
+      const rule = after.of(group);
+      if (rule === null) continue;
+      seen.add(group);
+      if (sideOf(rule.type) === sideOf(type)) continue;
+      throw new Refused(
+        "chart_conflict",
+        `${group} counts ${sideOf(type)}s as positive, and the type ${rule.type} would change that sign; put the new accounts below it`,
+        { account: group },
+      );
+    }
+  };
+  await forEachAccount(channel, { text, currency }, visit, () => seen.has(pattern));
+}

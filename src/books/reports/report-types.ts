@@ -1,0 +1,211 @@
+/** Reports, statements and the general ledger, as callers see them. docs/reports.md describes every field. */
+import type { AccountType } from "../../protocol/books/account-types.ts";
+import type {
+  AccountName,
+  CurrencyCode,
+  Day,
+  Entry,
+  GroupName,
+  Moment,
+  Money,
+  Names,
+  Side,
+} from "../../protocol/books/values.ts";
+
+export interface Period {
+  /** The first effective date to include. */
+  from?: Day | undefined;
+  /** The last effective date to include. */
+  through?: Day | undefined;
+  /** Ignores everything that was recorded later. */
+  knownAt?: Moment | undefined;
+}
+
+export interface OrderedPeriod extends Period {
+  /** Which end of the list comes first. Default `"oldest"`. */
+  order?: "oldest" | "newest" | undefined;
+}
+
+export type ReportKind = "trial-balance" | "balance-sheet" | "income";
+
+export interface ReportOptions<N extends Names = Names> extends Period {
+  /** Only this name and those below it. */
+  under?: GroupName<N> | undefined;
+  /** Sums all names with the same first so many parts. */
+  depth?: number | undefined;
+  /** Divides the period into up to 120 columns. Quarters and years are fiscal. Default period: the fiscal year so far. */
+  columns?: "month" | "quarter" | "year" | undefined;
+  /** Puts the same days of the year before beside each column, or beside the whole period. */
+  previousYear?: boolean | undefined;
+  /** Leaves out entries with any of these tags, and their reversals: `{ closing: ["2023", "2024"] }`. Up to 100 values. */
+  excludeTags?: Record<string, string | readonly string[]> | undefined;
+  /** Leaves out the rows whose amounts are all zero. A trial balance keeps those with debits or credits. */
+  hideZeros?: boolean | undefined;
+  /** Each title takes a lookup. Default: true for up to 10,000 rows. */
+  titles?: boolean | undefined;
+  /** False saves a read for each other currency of the chart. */
+  otherCurrencies?: boolean | undefined;
+  /** Stops the work. The call then rejects with the signal's reason. */
+  signal?: AbortSignal | undefined;
+  /** 1 to 10,000 rows. Default: all. Totals always cover all rows, so each page reads all accounts. */
+  limit?: number | undefined;
+  /** The `next` of the page before, with the same other arguments. */
+  after?: string | undefined;
+}
+
+/** `opening` is the balance before the period, and `closing` the one at its end. */
+export interface Total<N extends Names = Names> {
+  type: AccountType;
+  opening: Money<N>;
+  /** The sum of the period's debits. */
+  debits: Money<N>;
+  /** The sum of the period's credits. */
+  credits: Money<N>;
+  closing: Money<N>;
+  /** The figure to show. In an income statement it is the period's, `closing` less `opening`. Otherwise it is `closing`. */
+  amount: Money<N>;
+  /** The `amount` for each of the report's `columns`. */
+  amounts?: Money<N>[];
+}
+
+export interface Row<N extends Names = Names> extends Total<N> {
+  account: AccountName<N>;
+  /** The present one, whatever `knownAt` is. */
+  title?: string;
+}
+
+export interface Earnings<N extends Names = Names> {
+  /** Income less expenses: within the period, or for a balance sheet up to its end. */
+  netIncome: Money<N>;
+  /** Only in a balance sheet: the first day of the fiscal year in which it ends. */
+  yearFrom?: Day;
+  /** Only in a balance sheet: the part of `netIncome` before `yearFrom`. */
+  retainedEarnings?: Money<N>;
+  /** Only in a balance sheet: the rest of `netIncome`, which is this year's profit. */
+  currentEarnings?: Money<N>;
+}
+
+export interface ReportColumn<N extends Names = Names> extends Earnings<N> {
+  /** `"2026-11"`, `"2026-Q4"` or `"2026"` for these parts of the calendar, and otherwise `"FROM..THROUGH"`. */
+  label: string;
+  from: Day;
+  through: Day;
+  /** It is the year before the column to its left. */
+  previousYear?: boolean;
+}
+
+/** What a report says besides its rows. */
+export interface ReportSummary<N extends Names = Names> extends Earnings<N> {
+  kind: ReportKind;
+  currency: CurrencyCode<N>;
+  /** Absent where the period is open. */
+  from?: Day;
+  through?: Day;
+  /**
+   * Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. Unless you chose it, it is a
+   * whole microsecond. A `Date` is too coarse for it.
+   */
+  knownAt: Moment;
+  /** With `columns` or `previousYear`. */
+  columns?: ReportColumn<N>[];
+  /** One for each type that the report covers. */
+  totals: Total<N>[];
+  /** Those in which its accounts have postings too: within the period of an income statement, else up to its end. */
+  otherCurrencies?: CurrencyCode<N>[];
+  /** With `excludeTags`: the entries up to the period's end that were left out. */
+  excludedEntries?: number;
+}
+
+/** The number of rows beyond `limit`, and the `after` that continues with them. Both are absent if there are none. */
+export interface ReportRest {
+  omitted?: number;
+  next?: string;
+}
+
+export interface Report<N extends Names = Names> extends ReportSummary<N>, ReportRest {
+  /** By name. An account without a balance or a movement has no row. */
+  rows: Row<N>[];
+}
+
+export interface ReportStream<N extends Names = Names> extends ReportSummary<N> {
+  /** The rows by name, some at a time. It can be read once. No page is empty. */
+  pages: AsyncIterableIterator<Row<N>[]>;
+  /** Call it after the last page. */
+  rest(): ReportRest;
+}
+
+export interface StatementOptions extends OrderedPeriod {
+  /**
+   * True: only this account. False: the group of this name and all below it. Default: the group, as in `balance`,
+   * unless its only account in the currency is this one.
+   */
+  exact?: boolean | undefined;
+  /** The side that counts as positive. Default: that of the name's type, or else of its first account. */
+  side?: Side | undefined;
+  /** For a single account, they take a lookup for each row. Default: only for a group. */
+  counterAccounts?: boolean | undefined;
+}
+
+export interface StatementRow<N extends Names = Names> {
+  key: string;
+  date: Day;
+  memo?: string;
+  /** By how much the entry raised the balance. Negative if it lowered it. */
+  change: Money<N>;
+  /** The posted balance after this entry. */
+  balance: Money<N>;
+  /** Only for a group: its accounts that the entry posted to. */
+  accounts?: AccountName<N>[];
+  /** The other sides of the lines, without the group's own accounts. */
+  counterAccounts?: AccountName<N>[];
+}
+
+/** Of the statement's whole period. */
+export interface StatementSummary<N extends Names = Names> {
+  /** False for a group. */
+  exact: boolean;
+  /** The side that counts as positive, as in `balance`. Absent for a group without accounts, unless it was stated. */
+  side?: Side;
+  knownAt: Moment;
+  /** The balance before the period. */
+  opening: Money<N>;
+  debits: Money<N>;
+  credits: Money<N>;
+  /** The balance at the period's end. */
+  closing: Money<N>;
+}
+
+export interface StatementPage<N extends Names = Names> {
+  items: StatementRow<N>[];
+  /** Pass it as `after` to continue. Absent on the last page. */
+  next?: string;
+  /** Only on the first page. */
+  summary?: StatementSummary<N>;
+}
+
+export interface GeneralLedgerFilter<N extends Names = Names> extends Period {
+  /** Only postings to this name and those below it. */
+  account?: GroupName<N> | undefined;
+  currency?: CurrencyCode<N> | undefined;
+}
+
+/** One side of a line. */
+export interface Posting<N extends Names = Names> {
+  /** The position in the entry's lines, from 0. */
+  line: number;
+  account: AccountName<N>;
+  title?: string;
+  type: AccountType;
+  side: Side;
+  amount: Money<N>;
+  /** The account on the line's other side. */
+  counterAccount: AccountName<N>;
+  /** Of the line. */
+  memo?: string;
+}
+
+/** An entry that posted money, with postings in place of its lines. */
+export interface GeneralLedgerEntry<N extends Names = Names>
+  extends Omit<Entry<N>, "lines" | "hold" | "remaining" | "reversible"> {
+  postings: Posting<N>[];
+}

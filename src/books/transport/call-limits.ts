@@ -1,0 +1,154 @@
+/**
+ * The `signal` and `timeoutMs` of one call. They do not reject its promise. They fail whatever the call waits for, so the
+ * error takes the usual way, on which each kind of call works out its outcome.
+ *
+ * Invariants:
+ * - A timer and a listener exist only between `begin` and `end`. A report's stream has one such span for each later read.
+ * - Once it is stopped, the call sends nothing more. What it shares goes on while any other call is open.
+ */
+import { onStop } from "../../client/abort.ts";
+import { aborted, checkTimeout } from "../../client/call.ts";
+import { nodePlatform } from "../../client/platform.ts";
+import { isObject } from "../../protocol/books/chart.ts";
+import { malformed, unsetNulls, type WithoutNull } from "../input.ts";
+import type { CallOptions } from "../types.ts";
+import type { Channel } from "./channel.ts";
+import type { Waiter } from "./lane.ts";
+import { Calls } from "./open-calls.ts";
+import { isTimeout, Timeout, timedOut } from "./timeouts.ts";
+
+export const hasLimits = (options: unknown): options is CallOptions =>
+  typeof options === "object" &&
+  options !== null &&
+  ("signal" in options || "timeoutMs" in options);
+
+/**
+ * The options without these two, as they are now, and with `undefined` for `null`. Inherited ones stay inherited, because only own
+ * fields are refused as unknown.
+ */
+export function plainOptions<T>(options: T): WithoutNull<T> {
+  if (!isObject(options)) return options as WithoutNull<T>;
+  const { signal: _signal, timeoutMs: _timeoutMs, ...own }: Record<string, unknown> = options;
+  let from = Object.getPrototypeOf(options);
+  if (from !== Object.prototype) {
+    const inherited: Record<string, unknown> = {};
+    for (; from !== null && from !== Object.prototype; from = Object.getPrototypeOf(from))
+      for (const field of Object.getOwnPropertyNames(from)) inherited[field] = options[field];
+    unsetNulls(inherited);
+    Object.setPrototypeOf(own, inherited);
+  }
+  if (isObject(own["tags"])) own["tags"] = { ...own["tags"] };
+  unsetNulls(own);
+  return own as WithoutNull<T>;
+}
+
+export class CallLimits extends Calls {
+  /** Replaces the client's default. Infinity: none. */
+  timeoutMs: number | undefined;
+  private signals: AbortSignal[] = [];
+  private stoppedBy: { readonly error: unknown } | null = null;
+  private readonly waiters = new Set<Waiter>();
+  private readonly races = new Set<(error: unknown) => void>();
+  private open = 0;
+  private timeout: Timeout | null = null;
+  private listening: (() => void)[] = [];
+
+  /**
+   * @param given - Each signal counts, and the last `timeoutMs`.
+   * @param throwsReason - An abort throws the signal's reason itself.
+   */
+  constructor(
+    private readonly channel: Channel,
+    private readonly given: readonly CallOptions[],
+    private readonly throwsReason = false,
+  ) {
+    super();
+  }
+
+  private check(): void {
+    this.signals = [];
+    for (const { signal, timeoutMs } of this.given) {
+      if (signal != null && typeof signal.addEventListener !== "function")
+        throw malformed("signal", "an AbortSignal", signal);
+      if (signal != null) this.signals.push(signal);
+      if (timeoutMs == null) continue;
+      if (typeof timeoutMs !== "number" || !(timeoutMs >= 0))
+        throw malformed("timeoutMs", "a time in milliseconds, 0 or more", timeoutMs);
+      this.timeoutMs = checkTimeout(timeoutMs, "timeoutMs", 0);
+    }
+  }
+
+  begin(): void {
+    this.check();
+    this.throwIfAborted();
+    this.channel.calls.begin();
+    this.open += 1;
+    if (this.open > 1) return;
+    this.stoppedBy = null;
+    this.timeout = Timeout.add(this, this.timeoutMs);
+    this.listening = this.signals.map((signal) =>
+      onStop(signal, nodePlatform, () => this.stop(this.abortedBy(signal))),
+    );
+  }
+
+  end(): void {
+    this.open -= 1;
+    if (this.open === 0) {
+      this.timeout?.remove(this);
+      for (const stopListening of this.listening) stopListening();
+    }
+    this.channel.calls.end();
+    if (this.stoppedBy !== null) this.channel.withdrawShared();
+  }
+
+  override throwIfAborted(): void {
+    for (const { signal } of this.given) if (signal?.aborted) throw this.abortedBy(signal);
+  }
+
+  private abortedBy(signal: AbortSignal): unknown {
+    if (this.throwsReason) return signal.reason;
+    return aborted(signal, "none", this.channel.send.reason?.());
+  }
+
+  expire(): void {
+    this.stop(timedOut(this.channel.send));
+  }
+
+  private stop(error: unknown): void {
+    if (this.stoppedBy !== null) return;
+    this.stoppedBy = { error };
+    for (const waiter of [...this.waiters]) waiter.withdraw(error);
+    for (const reject of this.races) reject(error);
+  }
+
+  /** Before the waiter enters a lane. @throws if the call was stopped. */
+  add(waiter: Waiter): void {
+    if (this.stoppedBy !== null) throw this.stoppedBy.error;
+    waiter.limits = this;
+    this.waiters.add(waiter);
+  }
+
+  remove(waiter: Waiter): void {
+    this.waiters.delete(waiter);
+  }
+
+  /** Stops waiting for the promise when the call is stopped. The promise must not stand for a write of this call. */
+  race<T>(promise: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.stoppedBy !== null) reject(this.stoppedBy.error);
+      this.races.add(reject);
+      void promise.then(resolve, reject).then(() => this.races.delete(reject));
+    });
+  }
+
+  /** Races a step that other calls share. It has the client's default timeout, so it may have to begin again. */
+  share<T>(step: () => T | Promise<T>): T | Promise<T> {
+    if (this.stoppedBy !== null) return Promise.reject(this.stoppedBy.error);
+    const result = step();
+    if (!(result instanceof Promise)) return result;
+    return this.race(result).catch((error: unknown) => {
+      if (this.timeoutMs === undefined || !isTimeout(error)) throw error;
+      return this.share(step);
+    });
+  }
+}
