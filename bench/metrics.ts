@@ -11,7 +11,7 @@ import type { Message } from "../src/bus/message-pool.ts";
 import { createClient } from "../src/client/index.ts";
 import { headerSize } from "../src/core/limits.ts";
 import { formatTable } from "../src/formats/terminal/output.ts";
-import { systemTime } from "../src/native/clocks.ts";
+import { systemTime } from "../src/native/system/clocks.ts";
 import { Operation } from "../src/protocol/operations.ts";
 import { ReplicaMeter } from "../src/server/metrics/replica-meter.ts";
 import { frame, replyHeader, requestHeader } from "../src/wire/header.ts";

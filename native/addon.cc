@@ -83,7 +83,7 @@ void export_layout(Napi::Env env, Napi::Object exports) {
   exports.Set("layout", layout);
 }
 
-// For src/native/known-answers.ts, because JavaScript reaches SHA-256 only by booking entries.
+// For src/native/kernels/known-answers.ts, because JavaScript reaches SHA-256 only by booking entries.
 uint32_t sha_answer() {
   constexpr size_t count = 20;
   uint8_t text[7 * count];

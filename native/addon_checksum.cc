@@ -1,4 +1,4 @@
-// checksum and checksumPieces: see src/native/checksum.ts.
+// checksum and checksumPieces: see src/native/kernels/checksum.ts.
 #include <cstring>
 
 #include "addon.h"

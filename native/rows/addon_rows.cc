@@ -1,4 +1,4 @@
-// The kernels of src/native/row-kernels.ts. Every range is checked before a kernel runs.
+// The kernels of src/native/kernels/row-kernels.ts. Every range is checked before a kernel runs.
 #include <bit>
 
 #include "../addon.h"

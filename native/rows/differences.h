@@ -1,4 +1,4 @@
-// Groups of rows, stored by their differences: see src/native/row-differences.ts.
+// Groups of rows, stored by their differences: see src/native/kernels/row-differences.ts.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Rows without the words that are zero in all of them: see src/native/row-kernels.ts.
+// Rows without the words that are zero in all of them: see src/native/kernels/row-kernels.ts.
 #pragma once
 
 #include <cstddef>

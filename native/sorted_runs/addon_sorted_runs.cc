@@ -1,4 +1,4 @@
-// The kernels of sorted runs, for JavaScript: see src/native/sorted-runs/kernels.ts.
+// The kernels of sorted runs, for JavaScript: see src/native/kernels/sorted-runs/kernels.ts.
 //
 // JavaScript is trusted with the meaning of words, not with memory: every range is checked to lie in its array, and
 // what is written not to overlap what is read, before a kernel runs. Memory that other threads may change meanwhile (a

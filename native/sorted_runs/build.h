@@ -1,5 +1,5 @@
 // Building blocks of a run ahead of time: merges inputs that lie in several parts, block by block,
-// and makes the filter of each. See src/native/sorted-runs/build-task.ts, whose plan this is.
+// and makes the filter of each. See src/native/kernels/sorted-runs/build-task.ts, whose plan this is.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Entries from one field of consecutive records: see src/native/sorted-runs/run-kernels.ts.
+// Entries from one field of consecutive records: see src/native/kernels/sorted-runs/run-kernels.ts.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // A filter tells whether an id may be among the ids of one block of entries; "no" is certain. See
-// src/native/sorted-runs/filter.ts for the design. Both compute the same hashes and bits.
+// src/native/kernels/sorted-runs/filter.ts for the design. Both compute the same hashes and bits.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Merging sorted entries: see src/native/sorted-runs/kernels.ts.
+// Merging sorted entries: see src/native/kernels/sorted-runs/kernels.ts.
 #pragma once
 
 #include <cstddef>

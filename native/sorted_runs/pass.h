@@ -1,4 +1,4 @@
-// Passing rows that only one of two lists has: see src/native/sorted-runs/run-kernels.ts.
+// Passing rows that only one of two lists has: see src/native/kernels/sorted-runs/run-kernels.ts.
 #pragma once
 
 #include <cstddef>

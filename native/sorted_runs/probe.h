@@ -1,4 +1,4 @@
-// Probing runs for a batch of ids: see src/native/sorted-runs/kernels.ts.
+// Probing runs for a batch of ids: see src/native/kernels/sorted-runs/kernels.ts.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Searching sorted entries: see src/native/sorted-runs/kernels.ts.
+// Searching sorted entries: see src/native/kernels/sorted-runs/kernels.ts.
 #pragma once
 
 #include <cstddef>

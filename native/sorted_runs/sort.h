@@ -1,4 +1,4 @@
-// Sorting index entries: see src/native/sorted-runs/kernels.ts.
+// Sorting index entries: see src/native/kernels/sorted-runs/kernels.ts.
 #pragma once
 
 #include <cstddef>

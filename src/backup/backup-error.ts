@@ -1,6 +1,6 @@
 /** The failures of backups and restores that a user can act on. */
 import { mayBeBusy } from "../io/busy-files.ts";
-import { codeOf } from "../native/file-errors.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 
 /** Its message is one sentence that says what to do. */
 export class BackupError extends Error {

@@ -7,8 +7,8 @@
  * - At most one buffer waits for the disk, so no long flush delays a replica on the same disk.
  */
 
-import { codeOf } from "../native/file-errors.ts";
-import { allocatePages } from "../native/memory.ts";
+import { codeOf } from "../native/system/file-errors.ts";
+import { allocatePages } from "../native/system/memory.ts";
 import type { Files, OpenFile } from "./host.ts";
 
 export const bulkBytes = 4 * 2 ** 20;

@@ -9,8 +9,8 @@ import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "../native/addon.ts";
-import { codeOf } from "../native/file-errors.ts";
-import { allocatePages } from "../native/memory.ts";
+import { codeOf } from "../native/system/file-errors.ts";
+import { allocatePages } from "../native/system/memory.ts";
 import type { OpenFile } from "./host.ts";
 
 /** Opening a pipe would otherwise wait for a writer. */

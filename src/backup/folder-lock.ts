@@ -4,7 +4,7 @@
  */
 
 import { dirname, join, resolve } from "node:path";
-import { codeOf } from "../native/file-errors.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { isBackupFolder } from "./identity.ts";

@@ -8,8 +8,8 @@
 
 import { bitCount } from "../core/bits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
-import { groupRows, portableDifferenceKernels } from "../native/row-differences.ts";
-import { unpackRow } from "../native/row-kernels.ts";
+import { groupRows, portableDifferenceKernels } from "../native/kernels/row-differences.ts";
+import { unpackRow } from "../native/kernels/row-kernels.ts";
 import { recordLayout } from "../protocol/books/format.ts";
 import { transferRecord } from "../protocol/records.ts";
 import {

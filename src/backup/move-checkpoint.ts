@@ -14,7 +14,7 @@ import { assert } from "../core/assert.ts";
 import { blockSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { Completion, type IoBuffer } from "../io/io.ts";
-import { entryKeyAt, filterWords } from "../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt, filterWords } from "../native/kernels/sorted-runs/run-kernels.ts";
 import type { AppendPart, CheckpointState } from "../storage/checkpoint/checkpoint-state.ts";
 import { encodeManifest } from "../storage/checkpoint/manifest.ts";
 import {

@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { levelLatest } from "../core/format-level.ts";
-import { codeOf } from "../native/file-errors.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 import { lastRowsWords } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";

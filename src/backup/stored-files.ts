@@ -8,7 +8,7 @@
 
 import { createHash } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
-import { codeOf } from "../native/file-errors.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 import type { Memory } from "../wal/headers.ts";
 import { BackupError, damagedFile, explained, isUnsupported } from "./backup-error.ts";
 import { BulkWriter } from "./bulk-writer.ts";

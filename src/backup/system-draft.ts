@@ -9,9 +9,9 @@ import { closeDataFile, type DataFile } from "../io/files.ts";
 import { discard } from "../io/give-name.ts";
 import { Completion, type FileIo, type Io } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
-import { systemTime } from "../native/clocks.ts";
-import { codeOf, fileError } from "../native/file-errors.ts";
-import { commitPages, reserveLarge } from "../native/memory.ts";
+import { systemTime } from "../native/system/clocks.ts";
+import { codeOf, fileError } from "../native/system/file-errors.ts";
+import { commitPages, reserveLarge } from "../native/system/memory.ts";
 import { workThread } from "../native/work-thread.ts";
 import { memoryDefault, memoryDevelopment } from "../server/compose.ts";
 import {

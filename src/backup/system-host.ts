@@ -7,10 +7,10 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { whenFree } from "../io/busy-files.ts";
 import { lockDataFile, unlockDataFile } from "../io/locks/data-file-lock.ts";
-import { closeQuietly } from "../native/clean-up.ts";
-import { syncDirectory } from "../native/create-data-file.ts";
-import { withFlush } from "../native/flush.ts";
-import { platform } from "../native/platform.ts";
+import { closeQuietly } from "../native/system/clean-up.ts";
+import { syncDirectory } from "../native/system/create-data-file.ts";
+import { withFlush } from "../native/system/flush.ts";
+import { platform } from "../native/system/platform.ts";
 import { BackupError } from "./backup-error.ts";
 import { openForDiskReads, readFlags } from "./disk-reads.ts";
 import type { Files, Folder, Host } from "./host.ts";

@@ -1,7 +1,7 @@
 /** Keeps a command that serves a data file from acknowledging writes that the next reboot erases. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { memoryFileSystem } from "../native/page-cache.ts";
+import { memoryFileSystem } from "../native/system/page-cache.ts";
 import { CommandError } from "./command-error.ts";
 
 /** For a file that is about to be created, its folder counts. @throws {CommandError} */

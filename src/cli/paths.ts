@@ -1,7 +1,7 @@
 /** Where files that the user names, and the project's own files, are. */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { platform } from "../native/platform.ts";
+import { platform } from "../native/system/platform.ts";
 import { projectRoot } from "../service/project-root.ts";
 import { CommandError } from "./command-error.ts";
 

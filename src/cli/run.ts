@@ -13,7 +13,7 @@ import { nearest } from "../formats/terminal/nearest.ts";
 import type { Terminal } from "../formats/terminal/terminal.ts";
 import { visible } from "../formats/terminal/visible.ts";
 import { IoBackendError } from "../io/open-io.ts";
-import { fileError, isVolumeFailure } from "../native/file-errors.ts";
+import { fileError, isVolumeFailure } from "../native/system/file-errors.ts";
 import type { Command } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { amqpCommand } from "./commands/amqp.ts";

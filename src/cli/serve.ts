@@ -3,7 +3,7 @@
 import type { Log } from "../core/log.ts";
 import type { Terminal } from "../formats/terminal/terminal.ts";
 import type { LockPatience } from "../io/locks/lock-patience.ts";
-import { processLimit } from "../native/process-limits.ts";
+import { processLimit } from "../native/system/process-limits.ts";
 import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";

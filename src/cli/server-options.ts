@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 import type { LevelOptions } from "../consensus/levels/level-options.ts";
 import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
-import { platform } from "../native/platform.ts";
+import { platform } from "../native/system/platform.ts";
 import { spoolBytesMax, spoolBytesMin } from "../server/backup-source/spool.ts";
 import { logFormats, logLevels } from "../service/log-lines.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";

@@ -1,6 +1,6 @@
 /** Explains in one sentence that the system ran out of file descriptors or memory, and what the user can do. */
-import { MemoryError } from "../native/memory.ts";
-import { processLimit } from "../native/process-limits.ts";
+import { MemoryError } from "../native/system/memory.ts";
+import { processLimit } from "../native/system/process-limits.ts";
 
 /** Files that a server opens in addition to one per connection. */
 const filesBeside = 200;

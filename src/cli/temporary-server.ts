@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { discardTree } from "../native/clean-up.ts";
+import { discardTree } from "../native/system/clean-up.ts";
 import { askToStop, childServerOptions } from "../service/child-server.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";

@@ -14,7 +14,7 @@ import { performance } from "node:perf_hooks";
 import { shown } from "../client/fields.ts";
 import type { CallClock } from "../client/queue.ts";
 import type { Time } from "../io/io.ts";
-import { systemTime, writeProduct } from "../native/clocks.ts";
+import { systemTime, writeProduct } from "../native/system/clocks.ts";
 
 const nsPerMs = 1_000_000;
 /** Timestamps stay below 2^63 ns, which is in April of that year. */

@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { syncDirectory } from "../io/files.ts";
 import { giveName, removeFile } from "../io/give-name.ts";
 import { isTaken, writeError } from "../io/new-files.ts";
-import { discardTree } from "../native/clean-up.ts";
+import { discardTree } from "../native/system/clean-up.ts";
 import { endBy } from "../service/stop-signals.ts";
 import { Appender } from "./appender.ts";
 

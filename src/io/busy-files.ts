@@ -5,7 +5,7 @@
  * Invariant: only calls that change a name are repeated, never a write or a sync.
  */
 import { setTimeout } from "node:timers/promises";
-import { platform } from "../native/platform.ts";
+import { platform } from "../native/system/platform.ts";
 import { sleep } from "./locks/sleep.ts";
 
 const pauseFirstMs = 10;

@@ -37,7 +37,7 @@ async function load(withAddon: boolean): Promise<Files> {
   vi.resetModules();
   vi.stubEnv("PACIOLI_NO_ADDON", withAddon ? "0" : "1");
   const files = await import("./files.ts");
-  await import("../native/memory.ts");
+  await import("../native/system/memory.ts");
   const { addonAbsence } = await import("../native/addon.ts");
   expect(addonAbsence() === null).toBe(withAddon);
   vi.unstubAllEnvs();
@@ -125,7 +125,7 @@ describe.each([
     const path = join(folder, "file");
     const create = { sizeBytes: 2 * sizeBytes, zeroed: [] };
     const space = { availableBytes: sizeBytes, bytesMax: sizeBytes, isExact: true };
-    vi.spyOn(await import("../native/free-space.ts"), "freeSpaceOf").mockReturnValue(space);
+    vi.spyOn(await import("../native/system/free-space.ts"), "freeSpaceOf").mockReturnValue(space);
     expect(refusal(path, { directIo: false, create })).toBe("ERR_NO_SPACE");
     expect(readdirSync(folder)).toEqual([]);
   });

@@ -13,8 +13,12 @@ import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon } from "../native/addon.ts";
-import { closeQuietly } from "../native/clean-up.ts";
-import { createDataFile, type NewDataFile, trySyncDirectory } from "../native/create-data-file.ts";
+import { closeQuietly } from "../native/system/clean-up.ts";
+import {
+  createDataFile,
+  type NewDataFile,
+  trySyncDirectory,
+} from "../native/system/create-data-file.ts";
 import {
   codeOf,
   directIoAdvice,
@@ -23,17 +27,17 @@ import {
   noFolder,
   unsyncedWrites,
   wrongKind,
-} from "../native/file-errors.ts";
-import { flushWeakness } from "../native/flush.ts";
-import { allocatePages } from "../native/memory.ts";
-import { type CheckedFile, checkPageCache } from "../native/page-cache.ts";
-import { platform } from "../native/platform.ts";
+} from "../native/system/file-errors.ts";
+import { flushWeakness } from "../native/system/flush.ts";
+import { allocatePages } from "../native/system/memory.ts";
+import { type CheckedFile, checkPageCache } from "../native/system/page-cache.ts";
+import { platform } from "../native/system/platform.ts";
 import { discard } from "./give-name.ts";
 import { confirmDataFileLock, lockDataFile, unlockDataFile } from "./locks/data-file-lock.ts";
 import type { LockPatience } from "./locks/lock-patience.ts";
 
-export { syncDirectory } from "../native/create-data-file.ts";
-export { codeOf, fileError, fileInUse } from "../native/file-errors.ts";
+export { syncDirectory } from "../native/system/create-data-file.ts";
+export { codeOf, fileError, fileInUse } from "../native/system/file-errors.ts";
 
 export interface DataFile {
   readonly path: string;

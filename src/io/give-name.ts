@@ -1,7 +1,7 @@
 /** Gives a finished draft its name, and never replaces a file that has taken that name meanwhile. */
 
 import { closeSync, linkSync, openSync, renameSync, unlinkSync } from "node:fs";
-import { codeOf } from "../native/file-errors.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 import { whenFreeSync } from "./busy-files.ts";
 
 /** Succeeds if it is absent. Not `rmSync`, whose errors may lack a code from Node.js 23 on. */
@@ -13,7 +13,7 @@ export function removeFile(path: string): void {
   }
 }
 
-/** Removes a file that may as well stay, as after a crash. Never throws (native/clean-up.ts). */
+/** Removes a file that may as well stay, as after a crash. Never throws (native/system/clean-up.ts). */
 export function discard(path: string): void {
   try {
     removeFile(path);

@@ -18,7 +18,7 @@
  *   write. Its writes and syncs end with that error for as long as the backend lives.
  */
 
-import type { BuildTask } from "../native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../native/kernels/sorted-runs/build-task.ts";
 
 /** One operation in flight. Its owner creates it once and reuses it. */
 export class Completion {

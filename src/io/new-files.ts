@@ -6,8 +6,8 @@
 import { fsyncSync, lstatSync, mkdtempSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { UserError } from "../core/user-error.ts";
-import { closeQuietly, discardTree } from "../native/clean-up.ts";
-import { codeOf } from "../native/file-errors.ts";
+import { closeQuietly, discardTree } from "../native/system/clean-up.ts";
+import { codeOf } from "../native/system/file-errors.ts";
 import { whenFreeSync } from "./busy-files.ts";
 
 export interface NewFile {

@@ -2,7 +2,7 @@
  * Chooses the I/O backend when a process starts. `auto` picks io_uring if the addon and the kernel support it, and the
  * portable backend otherwise. One log line reports the choice and why the other backend was not used.
  */
-import { platform } from "../native/platform.ts";
+import { platform } from "../native/system/platform.ts";
 import type { FileHandle, Io } from "./io.ts";
 import { PortableIo } from "./portable/portable-io.ts";
 import { createUringIo } from "./uring/uring-io.ts";

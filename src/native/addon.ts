@@ -6,10 +6,10 @@
 import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom, whyNoPlace } from "./addon-places.ts";
-import { wrongKernel } from "./known-answers.ts";
+import { wrongKernel } from "./kernels/known-answers.ts";
+import type { RowKernels } from "./kernels/row-kernels.ts";
+import type { RunKernels } from "./kernels/sorted-runs/run-kernels.ts";
 import { layoutDifference } from "./layout.ts";
-import type { RowKernels } from "./row-kernels.ts";
-import type { RunKernels } from "./sorted-runs/run-kernels.ts";
 import type { TlsFunctions } from "./tls-functions.ts";
 
 export interface NativeRing {

@@ -5,7 +5,7 @@
 import { assert } from "../core/assert.ts";
 import { RingQueue } from "../core/ring-queue.ts";
 import { loadAddon, type NativeAddon } from "./addon.ts";
-import type { BuildTask } from "./sorted-runs/build-task.ts";
+import type { BuildTask } from "./kernels/sorted-runs/build-task.ts";
 
 /** Maximum tasks that are queued or not yet reported: far more than all indexes have together. */
 const tasksMax = 8192;

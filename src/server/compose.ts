@@ -38,7 +38,7 @@ import { Prng } from "../core/prng.ts";
 import type { ComputeIo, FileHandle, FileIo, Time } from "../io/io.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
 import { loadAddon } from "../native/addon.ts";
-import type { RowKernels } from "../native/row-kernels.ts";
+import type { RowKernels } from "../native/kernels/row-kernels.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import { isReadFailure } from "../storage/grid/verified-read.ts";

@@ -16,11 +16,11 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { has, needs } from "../../test/support/systems.ts";
-import { checkPageCache } from "../native/page-cache.ts";
-import { savedCopyText } from "../native/saved-copy.ts";
+import { checkPageCache } from "../native/system/page-cache.ts";
+import { savedCopyText } from "../native/system/saved-copy.ts";
 import { FileWatch } from "./file-watch.ts";
 
-vi.mock("../native/page-cache.ts", { spy: true });
+vi.mock("../native/system/page-cache.ts", { spy: true });
 
 /** Ticks between two looks, and for how long the same alarm is not repeated. */
 const look = 1000;

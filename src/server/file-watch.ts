@@ -23,10 +23,10 @@ import { setTimeout } from "node:timers/promises";
 import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
 import { discard } from "../io/give-name.ts";
-import { withFlush } from "../native/flush.ts";
-import { allocatePages } from "../native/memory.ts";
-import { platform } from "../native/platform.ts";
-import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
+import { withFlush } from "../native/system/flush.ts";
+import { allocatePages } from "../native/system/memory.ts";
+import { platform } from "../native/system/platform.ts";
+import { savedCopyName, savingFolder } from "../native/system/saved-copy.ts";
 import { ReadBack } from "./at-rest/read-back.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 

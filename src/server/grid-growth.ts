@@ -18,8 +18,8 @@ import { sectorSize } from "../core/limits.ts";
 import { Completion, Errno, type FileIo, type IoBuffer } from "../io/io.ts";
 import { isFull } from "../io/write-failure.ts";
 import { loadAddon } from "../native/addon.ts";
-import { lacksPreallocation } from "../native/create-data-file.ts";
-import { freeSpaceOf } from "../native/free-space.ts";
+import { lacksPreallocation } from "../native/system/create-data-file.ts";
+import { freeSpaceOf } from "../native/system/free-space.ts";
 
 /** Maximum growth beyond the requested size. Bytes. */
 const stepMax = 256 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { canDiscard } from "../native/memory.ts";
+import { canDiscard } from "../native/system/memory.ts";
 import { booksMisfit, memoryOf } from "./server-memory.ts";
 import type { ServerOptions } from "./server-options.ts";
 
-vi.mock(import("../native/memory.ts"), async (original) => ({
+vi.mock(import("../native/system/memory.ts"), async (original) => ({
   ...(await original()),
   canDiscard: vi.fn(() => true),
 }));

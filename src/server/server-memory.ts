@@ -1,8 +1,8 @@
 /** Derives a replica's memory settings from the server's options and the system's capabilities. */
 import { pageSize } from "../core/limits.ts";
 import type { LogProblem } from "../core/log.ts";
-import { canDiscard, discardPages, reserveSparse } from "../native/memory.ts";
-import { processLimit } from "../native/process-limits.ts";
+import { canDiscard, discardPages, reserveSparse } from "../native/system/memory.ts";
+import { processLimit } from "../native/system/process-limits.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import { filterCacheBytesDefault } from "../storage/runs/options.ts";
 import { isLoopback } from "../wire/address-ranges.ts";

@@ -14,7 +14,7 @@ import { u64ReadNumber } from "../core/u128.ts";
 import { systemNames } from "../dial/names.ts";
 import { PeerAddress } from "../dial/peer-address.ts";
 import { Completion, type Io, type SocketHandle } from "../io/io.ts";
-import { processLimit } from "../native/process-limits.ts";
+import { processLimit } from "../native/system/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { backupHeader, Topic } from "../wire/backup-message.ts";

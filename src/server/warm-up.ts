@@ -14,7 +14,7 @@ import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
 import { recordConstants } from "../ledger/record-constants.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
 import { loadAddon } from "../native/addon.ts";
-import { allocatePages } from "../native/memory.ts";
+import { allocatePages } from "../native/system/memory.ts";
 import { multiBatchFinish } from "../protocol/multi-batch.ts";
 import { eventMax, Operation, operationEventSize } from "../protocol/operations.ts";
 import {

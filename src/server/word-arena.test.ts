@@ -1,6 +1,6 @@
 // @module-tag quick
 import { expect, test } from "vitest";
-import { MemoryError, type PageMemory, type ReservedMemory } from "../native/memory.ts";
+import { MemoryError, type PageMemory, type ReservedMemory } from "../native/system/memory.ts";
 import { wordArena } from "./word-arena.ts";
 
 const mebibyte = 1024 * 1024;

@@ -14,8 +14,8 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { MemoryError, type PageMemory, type ReservedMemory } from "../native/memory.ts";
-import { platform } from "../native/platform.ts";
+import { MemoryError, type PageMemory, type ReservedMemory } from "../native/system/memory.ts";
+import { platform } from "../native/system/platform.ts";
 
 /** Bytes of a region. Without the addon, Windows charges all of it to the machine's commit limit at once. */
 const regionSize = (platform.overcommits ? 1024 : 128) * 1024 * 1024;

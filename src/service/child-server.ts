@@ -4,7 +4,7 @@
  * gone.
  */
 import type { ChildProcess, StdioOptions } from "node:child_process";
-import { type PlatformRules, platform } from "../native/platform.ts";
+import { type PlatformRules, platform } from "../native/system/platform.ts";
 
 /** Set for a child that is stopped through its IPC channel. */
 const stopsWithChannelVariable = "PACIOLI_STOPS_WITH_CHANNEL";

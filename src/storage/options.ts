@@ -3,7 +3,7 @@
  */
 import type { StorageCounters } from "../core/counters.ts";
 import type { ComputeIo, FileHandle, FileIo, IoBuffer } from "../io/io.ts";
-import type { RowKernels } from "../native/row-kernels.ts";
+import type { RowKernels } from "../native/kernels/row-kernels.ts";
 import type { RunOptions } from "./runs/options.ts";
 
 /** Why the engine gave up. Stable: operators' tools may match on it. */

@@ -14,7 +14,7 @@ import { formatLevels, levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { checkpointStateSize, headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
-import { checksum, checksumMatches } from "../native/checksum.ts";
+import { checksum, checksumMatches } from "../native/kernels/checksum.ts";
 import {
   type FormatOptions,
   formatVersion,

@@ -9,7 +9,7 @@
 import { assert } from "../core/assert.ts";
 import { headerSize, headerWords, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber, u128Copy, u128IsZero } from "../core/u128.ts";
-import { checksum, checksumOfEmpty } from "../native/checksum.ts";
+import { checksum, checksumOfEmpty } from "../native/kernels/checksum.ts";
 import {
   Command,
   evictionHeader,

@@ -6,7 +6,7 @@
 import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
-import { checksumMatches } from "../native/checksum.ts";
+import { checksumMatches } from "../native/kernels/checksum.ts";
 import {
   mayPostEntries,
   Operation,

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
-import { memoryFileSystem } from "../../src/native/page-cache.ts";
+import { memoryFileSystem } from "../../src/native/system/page-cache.ts";
 import { serveHttp } from "../gateway/command.ts";
 import { type Host, TestNetwork } from "../support/hosts.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";

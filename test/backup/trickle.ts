@@ -6,7 +6,7 @@ import { formatOf } from "../../src/backup/identity.ts";
 import { readSegment } from "../../src/backup/log-files.ts";
 import { type Moment, segmentName } from "../../src/backup/names.ts";
 import { sha256 } from "../../src/backup/stored-files.ts";
-import { writeProduct } from "../../src/native/clocks.ts";
+import { writeProduct } from "../../src/native/system/clocks.ts";
 import { SteadyClock } from "../../src/server/steady-clock.ts";
 
 export const hourMs = 3_600_000;

@@ -7,7 +7,7 @@
 
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import { checksum } from "../../src/native/checksum.ts";
+import { checksum } from "../../src/native/kernels/checksum.ts";
 import { resealHeader, sealHeader } from "../../src/wire/build.ts";
 import { reads } from "../simulator/checkers/replay.ts";
 import { type Frame, frameFrom, hex, readVector, vectors } from "../wire/bytes.ts";

@@ -9,7 +9,7 @@ import { afterAll, afterEach, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { Alert, alertRecord } from "../../src/io/tls/records.ts";
-import { allocatePages } from "../../src/native/memory.ts";
+import { allocatePages } from "../../src/native/system/memory.ts";
 import {
   AccessCommand,
   helloHeader,

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
-import { platformRules } from "../../src/native/platform.ts";
+import { platformRules } from "../../src/native/system/platform.ts";
 import { askToStop, childServerOptions } from "../../src/service/child-server.ts";
 import { cleanUp, freshDataFile, mainScript } from "../support/processes/server.ts";
 

@@ -5,7 +5,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { vi } from "vitest";
 import { headerSize } from "../../src/core/limits.ts";
-import { checksum, checksumMatches } from "../../src/native/checksum.ts";
+import { checksum, checksumMatches } from "../../src/native/kernels/checksum.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import { writePongClient } from "../../src/wire/build.ts";

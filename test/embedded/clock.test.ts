@@ -9,8 +9,8 @@ import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 const machine = vi.hoisted(() => ({ aheadNs: 0n }));
 
-vi.mock("../../src/native/clocks.ts", async (importOriginal) => {
-  const clocks = await importOriginal<typeof import("../../src/native/clocks.ts")>();
+vi.mock("../../src/native/system/clocks.ts", async (importOriginal) => {
+  const clocks = await importOriginal<typeof import("../../src/native/system/clocks.ts")>();
   return {
     ...clocks,
     systemTime: (portable?: boolean) => {

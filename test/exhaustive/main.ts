@@ -6,7 +6,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { useChecksumImplementation } from "../../src/native/checksum.ts";
+import { useChecksumImplementation } from "../../src/native/kernels/checksum.ts";
 import type { Canary } from "../simulator/canaries/canary.ts";
 import { promiseCanaries } from "../simulator/canaries/promises.ts";
 import { fullBounds as electionBounds, searchOfCanary } from "./elections/bounds.ts";

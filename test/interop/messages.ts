@@ -2,7 +2,7 @@
  * Messages of the client protocol built and read by hand, from the tables of docs/protocol/wire.md:
  * for tests that send what no well-behaved client would. Only the checksum comes from src/.
  */
-import { checksum } from "../../src/native/checksum.ts";
+import { checksum } from "../../src/native/kernels/checksum.ts";
 import { readInteger, writeInteger } from "../reference/codec.ts";
 
 export const headerSize = 256;

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { assert } from "../../src/core/assert.ts";
 import type { FileHandle, Io, IoBuffer, SocketHandle } from "../../src/io/io.ts";
 import { Completion } from "../../src/io/io.ts";
-import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../src/native/kernels/sorted-runs/build-task.ts";
 
 export interface MakeIo {
   (): Io;

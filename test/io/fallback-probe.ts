@@ -6,8 +6,8 @@
 import { closeSync, openSync } from "node:fs";
 import { Completion } from "../../src/io/io.ts";
 import { type IoOptions, openIo } from "../../src/io/open-io.ts";
-import { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
-import { runKernels } from "../../src/native/sorted-runs/kernels.ts";
+import { BuildTask } from "../../src/native/kernels/sorted-runs/build-task.ts";
+import { runKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 
 const [backend, path] = process.argv.slice(2) as [IoOptions["backend"], string];
 

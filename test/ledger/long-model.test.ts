@@ -6,8 +6,8 @@
  */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
-import { filterWords, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
+import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
+import { filterWords, type RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import type { Counts } from "../simulator/trace.ts";
 import { sweep } from "../support/sweeps.ts";
 import { Comparison, type Step } from "./comparison.ts";

@@ -10,7 +10,7 @@ let path = "";
 /** Called while the file is synced. */
 let whileSyncing = (): void => {};
 
-vi.mock("../../src/native/page-cache.ts", () => ({
+vi.mock("../../src/native/system/page-cache.ts", () => ({
   checkPageCache: (_path: string, fd: number) => {
     whileSyncing();
     return { readFd: fd, bypassesCache: false, note: null };

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { shortageText } from "../../src/cli/shortage.ts";
-import { MemoryError } from "../../src/native/memory.ts";
+import { MemoryError } from "../../src/native/system/memory.ts";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { type CommandResult, cleanUp, freshDataFile, shell } from "../support/processes/server.ts";
 

@@ -9,7 +9,7 @@ import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { rollupRowsMin } from "../../src/ledger/books/totals/upkeep.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { BookStatus, ItemKind } from "../../src/protocol/books/format.ts";
 import { TotalsFlag } from "../../src/protocol/books/items.ts";
 import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";

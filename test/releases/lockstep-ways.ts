@@ -1,7 +1,7 @@
 /** The two ways in which today's code runs the log of a level. Both must give the same transcript. */
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import type { LockstepOptions } from "./lockstep.ts";
 import { maskRead } from "./lockstep-level-5.ts";

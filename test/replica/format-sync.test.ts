@@ -30,8 +30,8 @@ vi.mock("node:fs", async (importOriginal) => {
 });
 
 // On macOS the addon would make the syncs, out of sight of the mock above.
-vi.mock("../../src/native/platform.ts", async (importOriginal) => {
-  const rules = await importOriginal<typeof import("../../src/native/platform.ts")>();
+vi.mock("../../src/native/system/platform.ts", async (importOriginal) => {
+  const rules = await importOriginal<typeof import("../../src/native/system/platform.ts")>();
   return { ...rules, platform: { ...rules.platform, hidesFlushErrors: false } };
 });
 

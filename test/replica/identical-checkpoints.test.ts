@@ -10,7 +10,7 @@ import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u64ReadNumber } from "../../src/core/u128.ts";
-import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
+import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";

@@ -15,7 +15,7 @@ import { readCatalog } from "../../src/backup/catalog.ts";
 import { packName } from "../../src/backup/names.ts";
 import { createClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
-import { checkPageCache } from "../../src/native/page-cache.ts";
+import { checkPageCache } from "../../src/native/system/page-cache.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { copyOfBackup, filesOf, flip, linkTo, recorderOf } from "../backup/backups.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
@@ -28,7 +28,7 @@ import {
 } from "../support/processes/server.ts";
 import { restore } from "./restoring.ts";
 
-vi.mock("../../src/native/page-cache.ts", { spy: true });
+vi.mock("../../src/native/system/page-cache.ts", { spy: true });
 
 const fresh = (name: string): string => join(temporaryFolder(), name);
 /** 80 transfers of 1, and bases at op 0 and at two checkpoints. */

@@ -7,8 +7,8 @@ import type { Draft } from "../../src/backup/host.ts";
 import { withDraft } from "../../src/backup/system-draft.ts";
 import { Errno } from "../../src/io/io.ts";
 import * as addons from "../../src/native/addon.ts";
-import { cannotFit } from "../../src/native/create-data-file.ts";
-import { freeSpaceOf } from "../../src/native/free-space.ts";
+import { cannotFit } from "../../src/native/system/create-data-file.ts";
+import { freeSpaceOf } from "../../src/native/system/free-space.ts";
 import { DataFileLayout, developmentPreset } from "../../src/wal/data-file.ts";
 import { addonError } from "../support/error-numbers.ts";
 import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
@@ -18,8 +18,8 @@ vi.mock("node:fs/promises", async (load) => {
   const fs = await load<typeof import("node:fs/promises")>();
   return { ...fs, copyFile: vi.fn(fs.copyFile) };
 });
-vi.mock("../../src/native/create-data-file.ts", { spy: true });
-vi.mock("../../src/native/free-space.ts", { spy: true });
+vi.mock("../../src/native/system/create-data-file.ts", { spy: true });
+vi.mock("../../src/native/system/free-space.ts", { spy: true });
 
 const mebibyte = 2 ** 20;
 const source = freshDataFile({ replica: 0, replicaCount: 2 });

@@ -2,7 +2,7 @@
 import { chownSync, linkSync, statSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { syncDirectory } from "../../src/native/create-data-file.ts";
+import { syncDirectory } from "../../src/native/system/create-data-file.ts";
 import { cleanUp, freshDataFile, temporaryFolder } from "../support/processes/server.ts";
 import { needs } from "../support/systems.ts";
 import { inspect, restore } from "./restoring.ts";
@@ -15,7 +15,7 @@ vi.mock("node:fs/promises", async (load) => {
   const fs = await load<typeof import("node:fs/promises")>();
   return { ...fs, copyFile: vi.fn(fs.copyFile) };
 });
-vi.mock("../../src/native/create-data-file.ts", { spy: true });
+vi.mock("../../src/native/system/create-data-file.ts", { spy: true });
 
 const source = freshDataFile({ replica: 0, replicaCount: 2 });
 afterEach(() => vi.resetAllMocks());

@@ -2,7 +2,7 @@
 import { closeSync, copyFileSync, openSync, readdirSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { checkPageCache } from "../../src/native/page-cache.ts";
+import { checkPageCache } from "../../src/native/system/page-cache.ts";
 import { FileAtRest } from "../../src/server/at-rest/file-at-rest.ts";
 import { copyChanged } from "../../src/tools/restore/new-files.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
@@ -13,9 +13,9 @@ import { stopAll } from "./restored-cluster.ts";
 import { inspect, restore } from "./restoring.ts";
 import { save } from "./saved-files.ts";
 
-vi.mock("../../src/native/page-cache.ts", { spy: true });
-const pageCache = await vi.importActual<typeof import("../../src/native/page-cache.ts")>(
-  "../../src/native/page-cache.ts",
+vi.mock("../../src/native/system/page-cache.ts", { spy: true });
+const pageCache = await vi.importActual<typeof import("../../src/native/system/page-cache.ts")>(
+  "../../src/native/system/page-cache.ts",
 );
 afterEach(() => vi.resetAllMocks());
 afterAll(cleanUp);

@@ -6,7 +6,7 @@
 import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Completion, ComputeIo } from "../../src/io/io.ts";
-import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../src/native/kernels/sorted-runs/build-task.ts";
 import type { Callbacks } from "./event-queue.ts";
 import { exponential } from "./streams.ts";
 

@@ -9,7 +9,7 @@ import { afterAll, expect, test } from "vitest";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
-} from "../../src/native/checksum.ts";
+} from "../../src/native/kernels/checksum.ts";
 import { releaseTest } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { Simulation } from "./simulation.ts";

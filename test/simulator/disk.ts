@@ -394,7 +394,7 @@ export class SimulatedDisk {
   }
 
   /**
-   * Does what a server does before its first read (`src/native/page-cache.ts`): syncs the file and drops its pages.
+   * Does what a server does before its first read (`src/native/system/page-cache.ts`): syncs the file and drops its pages.
    * This sync saves nothing that the replica's own sync would not have to save.
    * @returns 0, or a write error that no process has seen yet. This process then cannot start.
    */

@@ -12,7 +12,7 @@ import type { Terminal } from "../../src/formats/terminal/terminal.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
-} from "../../src/native/checksum.ts";
+} from "../../src/native/kernels/checksum.ts";
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import type { Canary } from "./canaries/canary.ts";

@@ -1,5 +1,5 @@
 /** Kernels of sorted runs whose filters are often mistaken. */
-import { filterWords, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
+import { filterWords, type RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 
 const origins = new WeakMap<RunKernels, RunKernels>();
 

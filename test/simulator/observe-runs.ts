@@ -1,5 +1,5 @@
 /** Counts what a replica does with sorted runs: nothing that it does is changed. */
-import { candidateWords } from "../../src/native/sorted-runs/run-kernels.ts";
+import { candidateWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import type { Counts } from "./trace.ts";
 import { watched } from "./watched.ts";

@@ -26,8 +26,8 @@ import type { Completion, IoBuffer } from "../../src/io/io.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
-} from "../../src/native/checksum.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
+} from "../../src/native/kernels/checksum.ts";
+import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import { Driver } from "../../src/server/driver.ts";

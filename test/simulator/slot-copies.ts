@@ -5,7 +5,7 @@
  * Invariant: a copy is sound only if it is so both for a reader now and after a power cut.
  */
 import { headerSize, headerWords, sectorSize } from "../../src/core/limits.ts";
-import { checksumMatches } from "../../src/native/checksum.ts";
+import { checksumMatches } from "../../src/native/kernels/checksum.ts";
 import { type DataFileLayout, headersPerSector, prepareSlotSize } from "../../src/wal/data-file.ts";
 import {
   checkSlotHeader,

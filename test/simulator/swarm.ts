@@ -5,8 +5,8 @@
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { blockSize, pageSize, replicasMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { ChecksumImplementation } from "../../src/native/checksum.ts";
-import { portableRunKernels, runKernels } from "../../src/native/sorted-runs/kernels.ts";
+import type { ChecksumImplementation } from "../../src/native/kernels/checksum.ts";
+import { portableRunKernels, runKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";

@@ -4,7 +4,7 @@
  * depends on time.
  */
 import { expect, test } from "vitest";
-import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
+import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";

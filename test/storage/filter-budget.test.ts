@@ -1,7 +1,7 @@
 /** The filter cache in a running engine: its budget changes what is read, never what is found or written. */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import { sliceWords } from "../../src/native/sorted-runs/filter-slices.ts";
+import { sliceWords } from "../../src/native/kernels/sorted-runs/filter-slices.ts";
 import { slicesOf } from "../../src/storage/runs/filter-cache.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
 import { putWords } from "../support/run-entries.ts";

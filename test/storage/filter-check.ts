@@ -6,8 +6,8 @@ import {
   pieceOf,
   sliceRowWords,
   sliceWords,
-} from "../../src/native/sorted-runs/filter-slices.ts";
-import { entryKeyAt } from "../../src/native/sorted-runs/run-kernels.ts";
+} from "../../src/native/kernels/sorted-runs/filter-slices.ts";
+import { entryKeyAt } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { slicesOf } from "../../src/storage/runs/filter-cache.ts";
 import type { IndexGroup } from "../../src/storage/runs/index-group.ts";
 import type { Run } from "../../src/storage/runs/run.ts";

@@ -7,7 +7,7 @@
 
 import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
-import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
+import { filterWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";

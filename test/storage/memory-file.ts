@@ -4,7 +4,7 @@
  */
 import { assert } from "../../src/core/assert.ts";
 import { type Completion, type ComputeIo, Errno } from "../../src/io/io.ts";
-import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../src/native/kernels/sorted-runs/build-task.ts";
 import { ComputedTask } from "../support/computed-task.ts";
 import { FileOperation } from "../support/submitted-file-io.ts";
 import { Crash, MemoryFileIo, type Operation } from "../wal/memory-file-io.ts";

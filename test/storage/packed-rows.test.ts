@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
 import { BlockType, blockHeaderWords, blockLayout } from "../../src/storage/format.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";

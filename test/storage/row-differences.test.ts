@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { levelLatest, levelOfBooks, settingsOf } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { portableRowKernels } from "../../src/native/kernels/row-kernels.ts";
 import { idMark, ledgerFirst } from "../../src/protocol/books/plain-ids.ts";
 import { transferRecord } from "../../src/protocol/records.ts";
 import { byDifferences } from "../../src/storage/format.ts";

@@ -1,8 +1,8 @@
 /** Runs laid out by hand on a file in memory, and what reads them: for tests of cursors and lookups. */
 import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
-import type { RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
+import { portableRunKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
+import type { RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { partSize } from "../../src/storage/format.ts";
 import { BlockCache } from "../../src/storage/grid/block-cache.ts";
 import { CachedReader, cachedReadsMax } from "../../src/storage/grid/cached-reader.ts";

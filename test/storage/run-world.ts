@@ -5,8 +5,8 @@
  */
 import { assert } from "../../src/core/assert.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { portableRunKernels, runKernels } from "../../src/native/sorted-runs/kernels.ts";
-import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
+import { portableRunKernels, runKernels } from "../../src/native/kernels/sorted-runs/kernels.ts";
+import { filterWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords, rootWords } from "../../src/storage/format.ts";
 import type { DamagedBlock, FatalCode, StorageOptions } from "../../src/storage/options.ts";

@@ -4,7 +4,7 @@
  * reads, nor counts on what it writes.
  */
 import { assert } from "../../src/core/assert.ts";
-import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../src/native/kernels/sorted-runs/build-task.ts";
 
 export class ComputedTask {
   private readonly planned: Uint32Array;

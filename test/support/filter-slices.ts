@@ -5,8 +5,8 @@ import {
   slicePlace,
   sliceRowWords,
   sliceWords,
-} from "../../src/native/sorted-runs/filter-slices.ts";
-import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
+} from "../../src/native/kernels/sorted-runs/filter-slices.ts";
+import { filterWords } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 
 /**
  * Cuts consecutive filters into a new piece, which is added to `pieces`. Returns their table.

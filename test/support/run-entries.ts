@@ -1,7 +1,10 @@
 /** Entries of sorted runs for tests: drawn in shapes that occur and in hostile ones; as bigints. */
 import { Prng } from "../../src/core/prng.ts";
-import { nativeRunKernels, portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
-import { entryKeyAt, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
+import {
+  nativeRunKernels,
+  portableRunKernels,
+} from "../../src/native/kernels/sorted-runs/kernels.ts";
+import { entryKeyAt, type RunKernels } from "../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { casesWith, has } from "./systems.ts";
 
 function required(kernels: RunKernels | null): RunKernels {

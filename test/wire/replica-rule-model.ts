@@ -4,7 +4,7 @@
  * but the checksum function and the latest level is shared.
  */
 import { levelLatest } from "../../src/core/format-level.ts";
-import { checksum } from "../../src/native/checksum.ts";
+import { checksum } from "../../src/native/kernels/checksum.ts";
 import { headersMax } from "../../src/wire/replica-headers.ts";
 import { hex } from "./bytes.ts";
 

@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { replyBytesMax } from "../../src/consensus/clients/reply-bound.ts";
 import { u64ReadNumber, u128Copy } from "../../src/core/u128.ts";
-import { checksum } from "../../src/native/checksum.ts";
+import { checksum } from "../../src/native/kernels/checksum.ts";
 import { totalEvents, validateBody } from "../../src/protocol/body.ts";
 import {
   multiBatchCheck,

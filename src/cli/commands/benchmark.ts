@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { securityOf } from "../../client/security.ts";
 import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
-import { memoryFileSystem } from "../../native/page-cache.ts";
+import { memoryFileSystem } from "../../native/system/page-cache.ts";
 import { eventMax, Operation } from "../../protocol/operations.ts";
 import { BatchLog } from "../../tools/benchmark/batch-log.ts";
 import { processUsage } from "../../tools/benchmark/process-usage.ts";

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { replicasMax } from "../../core/limits.ts";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
-import { savedCopyText } from "../../native/saved-copy.ts";
+import { savedCopyText } from "../../native/system/saved-copy.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { beginLog } from "../../service/log-lines.ts";

@@ -4,7 +4,7 @@ import { levelFirst, levelLatest } from "../../core/format-level.ts";
 import { version } from "../../core/version.ts";
 import { formatFacts, formatJson } from "../../formats/terminal/output.ts";
 import { addonAdvice } from "../../native/addon-advice.ts";
-import { checksumImplementation } from "../../native/checksum.ts";
+import { checksumImplementation } from "../../native/kernels/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";

@@ -13,7 +13,7 @@ import {
   unlockDataFile,
   whenDataFileLockLost,
 } from "../../io/locks/data-file-lock.ts";
-import { closeQuietly } from "../../native/clean-up.ts";
+import { closeQuietly } from "../../native/system/clean-up.ts";
 import { checkCursor } from "./events.ts";
 import { reasonOf } from "./runner.ts";
 

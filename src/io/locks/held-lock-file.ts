@@ -15,7 +15,7 @@ import {
   readlinkSync,
   writeSync,
 } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
+import { closeQuietly } from "../../native/system/clean-up.ts";
 import { lookMs, unknownHolder } from "./lock-file.ts";
 import { isSameFile, type LockHolder } from "./lock-holder.ts";
 import { type LockLease, moment } from "./lock-lease.ts";

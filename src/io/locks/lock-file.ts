@@ -28,7 +28,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
+import { closeQuietly } from "../../native/system/clean-up.ts";
 import { discard, isLinkRefused, removeFile } from "../give-name.ts";
 import { judge, type LockHolder, type OwnHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, isSameLock, parseHolder, parseLink } from "./lock-text.ts";

@@ -5,8 +5,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { constants, fstatSync, openSync } from "node:fs";
-import { closeQuietly } from "../../native/clean-up.ts";
-import { codeOf } from "../../native/file-errors.ts";
+import { closeQuietly } from "../../native/system/clean-up.ts";
+import { codeOf } from "../../native/system/file-errors.ts";
 import { discard } from "../give-name.ts";
 import type { Attempt } from "./kernel-lock.ts";
 import { isSameFile } from "./lock-holder.ts";

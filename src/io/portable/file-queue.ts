@@ -16,7 +16,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
-import { allocateLarge, allocatePages } from "../../native/memory.ts";
+import { allocateLarge, allocatePages } from "../../native/system/memory.ts";
 import type { Completion, FileHandle, FileIo, IoBuffer, IoStats } from "../io.ts";
 import { Errno } from "../io.ts";
 import { type Completions, operationsMax } from "./completions.ts";

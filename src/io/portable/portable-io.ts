@@ -12,8 +12,8 @@
  */
 
 import { read, write } from "node:fs";
-import { flushData } from "../../native/flush.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
+import { flushData } from "../../native/system/flush.ts";
 import { workThread } from "../../native/work-thread.ts";
 import type { Completion, ComputeIo, FileHandle, Io, IoStats, OnTurn } from "../io.ts";
 import { Completions } from "./completions.ts";

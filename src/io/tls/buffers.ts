@@ -5,7 +5,7 @@
  * Pages are allocated when first needed and then reused, the most recently used first.
  */
 import { assert } from "../../core/assert.ts";
-import { allocatePages, MemoryError } from "../../native/memory.ts";
+import { allocatePages, MemoryError } from "../../native/system/memory.ts";
 import type { IoBuffer } from "../io.ts";
 
 const KiB = 1024;

@@ -10,8 +10,8 @@
 import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";
 import type { NativeRing, RingAddon } from "../../native/addon.ts";
+import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { workThread } from "../../native/work-thread.ts";
 import { type Completion, type ComputeIo, Errno, type TimerIo } from "../io.ts";
 import { already, timedOut } from "./errors.ts";

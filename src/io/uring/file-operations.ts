@@ -11,7 +11,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import { allocateLarge, allocatePages } from "../../native/memory.ts";
+import { allocateLarge, allocatePages } from "../../native/system/memory.ts";
 import { type Completion, Errno, type FileHandle, type FileIo, type IoBuffer } from "../io.ts";
 import type { Engine, Kind } from "./engine.ts";
 import { again, badHandle, interrupted, notSupported, registrationRefusal } from "./errors.ts";

@@ -2,7 +2,7 @@
 /** The cases that a real server shows only while replicas have different access files. */
 import { expect, test } from "vitest";
 import { MessagePool } from "../../bus/message-pool.ts";
-import { allocatePages } from "../../native/memory.ts";
+import { allocatePages } from "../../native/system/memory.ts";
 import { finishReply } from "../../protocol/body.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { transferRecord } from "../../protocol/records.ts";

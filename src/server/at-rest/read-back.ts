@@ -1,13 +1,13 @@
 /**
  * Reads a file that this process has just written from its disk. The page cache would show what was meant to be written,
- * so it is dropped or bypassed as before a start (native/page-cache.ts), as far as the system allows.
+ * so it is dropped or bypassed as before a start (native/system/page-cache.ts), as far as the system allows.
  */
 import { fstatSync, readSync } from "node:fs";
 import { messageSizeMax, sectorSize } from "../../core/limits.ts";
 import { codeOf } from "../../io/files.ts";
-import { closeQuietly } from "../../native/clean-up.ts";
-import { allocatePages } from "../../native/memory.ts";
-import { checkPageCache } from "../../native/page-cache.ts";
+import { closeQuietly } from "../../native/system/clean-up.ts";
+import { allocatePages } from "../../native/system/memory.ts";
+import { checkPageCache } from "../../native/system/page-cache.ts";
 import { sectorCeil } from "../../wal/data-file.ts";
 import type { FileReader } from "../../wal/inspect.ts";
 import type { StoppedFile } from "./file-at-rest.ts";

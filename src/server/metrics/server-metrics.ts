@@ -10,7 +10,7 @@
  */
 import { type Condition, conditions, conditionText, isOpen } from "../../consensus/health.ts";
 import { blockSize } from "../../core/limits.ts";
-import { systemTime } from "../../native/clocks.ts";
+import { systemTime } from "../../native/system/clocks.ts";
 import type { ListenerOptions } from "../../service/metrics/listener.ts";
 import {
   addCounter,

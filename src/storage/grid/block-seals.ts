@@ -14,7 +14,7 @@ import {
   checksumMatches,
   checksumPieces,
   firstMismatchedPiece,
-} from "../../native/checksum.ts";
+} from "../../native/kernels/checksum.ts";
 import {
   BlockType,
   blockHeaderWords,

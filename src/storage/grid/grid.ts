@@ -22,7 +22,7 @@ import {
   type IoBuffer,
 } from "../../io/io.ts";
 import { isFull, writeFailureText } from "../../io/write-failure.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
 import { BlockType, blockLayout, blockWords, gridBlocksLimit } from "../format.ts";
 import { FatalCode } from "../options.ts";
 import { AddressSet } from "./address-set.ts";

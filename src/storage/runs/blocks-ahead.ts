@@ -12,7 +12,7 @@
  * and no op waits forever.
  */
 import { assert } from "../../core/assert.ts";
-import { type BuildTask, buildOutputsMax } from "../../native/sorted-runs/build-task.ts";
+import { type BuildTask, buildOutputsMax } from "../../native/kernels/sorted-runs/build-task.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { Run } from "./run.ts";
 import type { RunBuilder } from "./run-builder.ts";

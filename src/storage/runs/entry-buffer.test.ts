@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ascending, entriesOf, implementations } from "../../../test/support/run-entries.ts";
 import { Prng } from "../../core/prng.ts";
-import { BuildTask } from "../../native/sorted-runs/build-task.ts";
-import { mergeInputsMax, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
+import { mergeInputsMax, type RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { EntryBuffer } from "./entry-buffer.ts";
 
 const allocateWords = (count: number): Uint32Array => new Uint32Array(count).fill(0xdeadbeef);

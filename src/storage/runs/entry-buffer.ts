@@ -15,14 +15,14 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
-import { columnEntriesUnchecked } from "../../native/sorted-runs/column-entries.ts";
+import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
+import { columnEntriesUnchecked } from "../../native/kernels/sorted-runs/column-entries.ts";
 import {
   entryKeyAt,
   mergeCursorWords,
   mergeInputsMax,
   type RunKernels,
-} from "../../native/sorted-runs/run-kernels.ts";
+} from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { KeySpans } from "./key-spans.ts";
 import { type EntryWords, entryWordsLong, entryWordsShort } from "./options.ts";
 import { addToSpan, spanRows } from "./row-masks.ts";

@@ -3,7 +3,7 @@
  * entry costs one comparison. A longer move costs the logarithm of its length.
  */
 import { u128Compare } from "../../core/u128.ts";
-import { entryKeyAt, entryWordsLong } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt, entryWordsLong } from "../../native/kernels/sorted-runs/run-kernels.ts";
 
 /** Compares the entry at words[at] with the one at entry[0]: −1, 0 or 1. */
 export function compareTo(

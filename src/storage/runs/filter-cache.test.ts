@@ -3,9 +3,9 @@
 import { describe, expect, test } from "vitest";
 import { RunLayout } from "../../../test/storage/run-layout.ts";
 import { Prng } from "../../core/prng.ts";
-import { sliceRowWords, sliceWords } from "../../native/sorted-runs/filter-slices.ts";
-import { runKernels } from "../../native/sorted-runs/kernels.ts";
-import { filterIdsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { sliceRowWords, sliceWords } from "../../native/kernels/sorted-runs/filter-slices.ts";
+import { runKernels } from "../../native/kernels/sorted-runs/kernels.ts";
+import { filterIdsMax } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { positionZero } from "./cut-position.ts";
 import { slicesOf } from "./filter-cache.ts";
 import { IdFinder } from "./id-finder.ts";

@@ -24,7 +24,7 @@ import {
   slicePlace,
   sliceRowWords,
   sliceWords,
-} from "../../native/sorted-runs/filter-slices.ts";
+} from "../../native/kernels/sorted-runs/filter-slices.ts";
 import { filterCacheBytesMax, type RunOptions } from "./options.ts";
 import type { Run } from "./run.ts";
 

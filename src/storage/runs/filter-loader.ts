@@ -3,7 +3,7 @@
  * Written filters stay on disk until a lookup needs them.
  */
 import { assert } from "../../core/assert.ts";
-import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt, type RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { blockHeaderWords } from "../format.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";

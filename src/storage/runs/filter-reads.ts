@@ -9,8 +9,12 @@
  * Lookups of existing time-ordered ids therefore load next to no filters. Nothing is loaded that the cache would not
  * keep. Filter blocks are read like any other block of a run: verified, and repaired if damaged.
  */
-import { filterSlices } from "../../native/sorted-runs/filter-slices.ts";
-import { candidateWords, filterWords, probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { filterSlices } from "../../native/kernels/sorted-runs/filter-slices.ts";
+import {
+  candidateWords,
+  filterWords,
+  probeRunsMax,
+} from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { BlockType, blockHeaderWords } from "../format.ts";
 import { BlockGroups } from "../grid/block-groups.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";

@@ -4,7 +4,7 @@
  * affects how much of a block is read, never what is found.
  */
 import { u128Subtract } from "../../core/u128.ts";
-import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { entryWordsLong } from "./options.ts";
 import type { Run } from "./run.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { formatLevels, levelLatest } from "../../core/format-level.ts";
 import { Prng } from "../../core/prng.ts";
-import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { probeRunsMax } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { chainWords, indexRefs } from "../format.ts";
 import { type CutPosition, positionZero } from "./cut-position.ts";

@@ -10,7 +10,7 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { probeRunsMax } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { refWords } from "../format.ts";
 import { Chain } from "../grid/chain.ts";

@@ -7,7 +7,7 @@
  * Invariant: every entry with the key lies within the span. Entries with other keys may lie there too.
  */
 import { assert } from "../../core/assert.ts";
-import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt } from "../../native/kernels/sorted-runs/run-kernels.ts";
 
 export class KeySpans {
   /** The result of `find`. */

@@ -7,9 +7,9 @@
 import { assert } from "../../core/assert.ts";
 import { dataFormat } from "../../core/data-format.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
+import { runKernels } from "../../native/kernels/sorted-runs/kernels.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import { runKernels } from "../../native/sorted-runs/kernels.ts";
-import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import { eventsMax } from "../../protocol/operations.ts";
 import { indexNames, payloadSize } from "../format.ts";
 import { type CutPosition, type IndexedTable, positionZero } from "./cut-position.ts";

@@ -12,7 +12,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
-import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { blockHeaderWords } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedSource } from "../grid/cached-reader.ts";

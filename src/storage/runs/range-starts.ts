@@ -4,7 +4,7 @@
  * `RangeStarts` (ledger/store.ts).
  */
 import { u64WriteNumber } from "../../core/u128.ts";
-import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import { type CachedSource, cachedReadsMax } from "../grid/cached-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";

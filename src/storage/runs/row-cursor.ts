@@ -6,7 +6,7 @@
 import { assert } from "../../core/assert.ts";
 import { highestBit, lowestBit } from "../../core/bits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
-import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { BlockFetcher } from "./block-fetcher.ts";
 import { type EntryView, IndexCursor, noRow, unread } from "./index-cursor.ts";
 import { entryWordsShort } from "./options.ts";

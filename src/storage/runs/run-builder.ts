@@ -8,7 +8,11 @@
  * The size is a multiple of seven, so the filters of one filter block are adjacent.
  */
 import { assert } from "../../core/assert.ts";
-import { entryKeyAt, filterWords, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import {
+  entryKeyAt,
+  filterWords,
+  type RunKernels,
+} from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { BlockType, blockWords } from "../format.ts";
 import type { FilterCache } from "./filter-cache.ts";
 import { blockFilters } from "./options.ts";

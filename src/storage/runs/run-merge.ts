@@ -9,7 +9,7 @@
  * it consumes at most the rest of one and all of the next.
  */
 import { assert } from "../../core/assert.ts";
-import { type BuildTask, buildPartsMax } from "../../native/sorted-runs/build-task.ts";
+import { type BuildTask, buildPartsMax } from "../../native/kernels/sorted-runs/build-task.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { MergeInput } from "./merge-input.ts";
 import type { MergeOrder } from "./merge-order.ts";

@@ -3,7 +3,7 @@
  * thread, it runs as tasks, one step per op; otherwise it runs at once. Which entries are sorted affects no answer and
  * no block.
  */
-import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 import { SideTask } from "./side-task.ts";
 import type { SortedIndex } from "./sorted-index.ts";

@@ -1,7 +1,7 @@
 /** Runs an index's tasks in another thread, one at a time. Once the grid has halted, no completion is reported. */
 import { Completion, Errno } from "../../io/io.ts";
-import { BuildTask } from "../../native/sorted-runs/build-task.ts";
-import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 
 export class SideTask {

@@ -1,6 +1,6 @@
 // @module-tag quick
 import { expect, test } from "vitest";
-import { portableRunKernels } from "../../native/sorted-runs/kernels.ts";
+import { portableRunKernels } from "../../native/kernels/sorted-runs/kernels.ts";
 import { SortedCopies } from "./sorted-copies.ts";
 
 test("a copy is sorted, and is made again only for another part", () => {

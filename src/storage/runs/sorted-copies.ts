@@ -7,7 +7,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
-import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import type { RunKernels } from "../../native/kernels/sorted-runs/run-kernels.ts";
 import { entryWordsShort } from "./options.ts";
 
 const noWords = new Uint32Array(0);

@@ -6,12 +6,12 @@
  *   levels[n] ──four of them, merged block by block──▶ levels[n + 1]
  */
 import { assert } from "../../core/assert.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
+import type { BuildTask } from "../../native/kernels/sorted-runs/build-task.ts";
 import {
   mergeCursorWords,
   mergeInputsMax,
   type RunKernels,
-} from "../../native/sorted-runs/run-kernels.ts";
+} from "../../native/kernels/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { CutPosition, IndexedTable } from "./cut-position.ts";

@@ -21,8 +21,12 @@ import type { FormatLevel } from "../../core/format-level.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { loadAddon } from "../../native/addon.ts";
-import { groupRows } from "../../native/row-differences.ts";
-import { portableRowKernels, type RowKernels, unpackRow } from "../../native/row-kernels.ts";
+import { groupRows } from "../../native/kernels/row-differences.ts";
+import {
+  portableRowKernels,
+  type RowKernels,
+  unpackRow,
+} from "../../native/kernels/row-kernels.ts";
 import {
   appendTableFormats,
   BlockType,

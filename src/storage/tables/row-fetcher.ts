@@ -11,8 +11,8 @@
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { copyMany, copyWords } from "../../core/copy-words.ts";
-import { groupRows } from "../../native/row-differences.ts";
-import { unpackRow } from "../../native/row-kernels.ts";
+import { groupRows } from "../../native/kernels/row-differences.ts";
+import { unpackRow } from "../../native/kernels/row-kernels.ts";
 import { blockHeaderWords, byDifferences, partWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import { BlockGroups } from "../grid/block-groups.ts";

@@ -12,7 +12,7 @@ import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { FileIo, IoBuffer } from "../../io/io.ts";
-import { packedRowWords, type RowKernels } from "../../native/row-kernels.ts";
+import { packedRowWords, type RowKernels } from "../../native/kernels/row-kernels.ts";
 import { blockHeaderWords, blockWords, payloadWords } from "../format.ts";
 import { sheetsFit } from "./sheet-refs.ts";
 

@@ -14,7 +14,7 @@
  */
 import { bitCount } from "../../core/bits.ts";
 import { dataFormat } from "../../core/data-format.ts";
-import { packedRowWords } from "../../native/row-kernels.ts";
+import { packedRowWords } from "../../native/kernels/row-kernels.ts";
 import { BlockType, indexRefs, refWords } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import { RefList } from "./ref-list.ts";

@@ -4,7 +4,7 @@
  */
 import { allocateMemory, type Memory } from "../../client/fields.ts";
 import { headerSize } from "../../core/limits.ts";
-import { checksum } from "../../native/checksum.ts";
+import { checksum } from "../../native/kernels/checksum.ts";
 import { multiBatchFinish, multiBatchTrailerSize } from "../../protocol/multi-batch.ts";
 import { operationEventSize } from "../../protocol/operations.ts";
 

@@ -43,11 +43,11 @@ import {
 import { discard, isUnsupported } from "../../io/give-name.ts";
 import type { FileIo } from "../../io/io.ts";
 import { openIo } from "../../io/open-io.ts";
-import { cannotFit } from "../../native/create-data-file.ts";
-import { isNoSpace, noSpace } from "../../native/file-errors.ts";
-import { flushSync } from "../../native/flush.ts";
-import { freeSpaceOf } from "../../native/free-space.ts";
-import { platform } from "../../native/platform.ts";
+import { cannotFit } from "../../native/system/create-data-file.ts";
+import { isNoSpace, noSpace } from "../../native/system/file-errors.ts";
+import { flushSync } from "../../native/system/flush.ts";
+import { freeSpaceOf } from "../../native/system/free-space.ts";
+import { platform } from "../../native/system/platform.ts";
 import type { StoppedFile } from "../../server/at-rest/file-at-rest.ts";
 import { ReadBack } from "../../server/at-rest/read-back.ts";
 import {

@@ -6,7 +6,7 @@
 
 import { spawn } from "node:child_process";
 import type { Terminal } from "../../formats/terminal/terminal.ts";
-import { platform } from "../../native/platform.ts";
+import { platform } from "../../native/system/platform.ts";
 
 export interface Screen {
   /** Characters in a line. */

@@ -8,7 +8,7 @@
  */
 import { assert } from "../../../src/core/assert.ts";
 import { headerSize, headerWords, sectorSize } from "../../../src/core/limits.ts";
-import { checksum, checksumSize } from "../../../src/native/checksum.ts";
+import { checksum, checksumSize } from "../../../src/native/kernels/checksum.ts";
 import {
   DataFileLayout,
   headersPerSector,

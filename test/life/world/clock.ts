@@ -5,7 +5,7 @@
  * Invariants: the wall clock and the monotonic clock jump together, so no server takes a jump for a wrong clock.
  * Timers keep real time. A process has one such clock at a time.
  */
-import { systemTime } from "../../../src/native/clocks.ts";
+import { systemTime } from "../../../src/native/system/clocks.ts";
 import { hourMs, startMs } from "../model/calls.ts";
 
 type Time = ReturnType<typeof systemTime>;

@@ -8,7 +8,7 @@
 import { fstatSync, ftruncateSync } from "node:fs";
 import { bulkBytes } from "../../../src/backup/bulk-writer.ts";
 import { loadAddon, type NativeAddon } from "../../../src/native/addon.ts";
-import { platform } from "../../../src/native/platform.ts";
+import { platform } from "../../../src/native/system/platform.ts";
 
 type Buffer = NonNullable<ReturnType<NativeAddon["allocate"]>>;
 

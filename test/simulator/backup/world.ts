@@ -1,7 +1,7 @@
 /** What all parts of one seed share: its time, its configuration, its random streams, and the record of what happened. */
 import { createHash } from "node:crypto";
 import type { Prng } from "../../../src/core/prng.ts";
-import type { ChecksumImplementation } from "../../../src/native/checksum.ts";
+import type { ChecksumImplementation } from "../../../src/native/kernels/checksum.ts";
 import type { RunConstants } from "../../../src/storage/runs/options.ts";
 import { defaultPreset, type FormatOptions } from "../../../src/wal/data-file.ts";
 import { rightTime, usualClocks } from "../clock.ts";

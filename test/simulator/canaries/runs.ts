@@ -5,15 +5,15 @@
 
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { assert } from "../../../src/core/assert.ts";
-import { BuildTask } from "../../../src/native/sorted-runs/build-task.ts";
-import { portableRunKernels } from "../../../src/native/sorted-runs/kernels.ts";
+import { BuildTask } from "../../../src/native/kernels/sorted-runs/build-task.ts";
+import { portableRunKernels } from "../../../src/native/kernels/sorted-runs/kernels.ts";
 import {
   candidateWords,
   filterWords,
   idWords,
   mergeCursorWords,
   type RunKernels,
-} from "../../../src/native/sorted-runs/run-kernels.ts";
+} from "../../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { EntryBuffer } from "../../../src/storage/runs/entry-buffer.ts";
 import type { IndexGroup } from "../../../src/storage/runs/index-group.ts";
 import { levelRuns } from "../../../src/storage/runs/options.ts";

@@ -11,7 +11,10 @@ import { ReplicaState } from "../../../src/consensus/replica-state.ts";
 import { LogEnd } from "../../../src/consensus/view/new-log.ts";
 import { headerSize, sectorSize } from "../../../src/core/limits.ts";
 import { type Completion, Errno, type IoBuffer } from "../../../src/io/io.ts";
-import { checksumImplementation, useChecksumImplementation } from "../../../src/native/checksum.ts";
+import {
+  checksumImplementation,
+  useChecksumImplementation,
+} from "../../../src/native/kernels/checksum.ts";
 import { ownRelease } from "../../../src/protocol/release.ts";
 import { DataFileLayout, headersPerSector, prepareSlotSize } from "../../../src/wal/data-file.ts";
 import { headerMessageSize } from "../../../src/wal/headers.ts";

@@ -7,7 +7,7 @@
  *   reply ─▶ replies ─▶ replay's answer          durable checkpoint ─▶ checkpoints
  */
 
-import { checksumMatches } from "../../../src/native/checksum.ts";
+import { checksumMatches } from "../../../src/native/kernels/checksum.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import { Checkpoints } from "./checkpoints.ts";

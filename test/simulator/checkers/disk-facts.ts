@@ -8,7 +8,7 @@
 import { Status } from "../../../src/consensus/replica.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../../../src/core/u128.ts";
-import { checksum, checksumMatches } from "../../../src/native/checksum.ts";
+import { checksum, checksumMatches } from "../../../src/native/kernels/checksum.ts";
 import {
   type DataFileLayout,
   prepareSlotSize,

@@ -2,7 +2,7 @@
  * A packed block omits only words that are zero in all its rows. All replicas would lose the same words, and answers
  * show that only once the rows have left memory.
  */
-import { packedRowWords } from "../../../src/native/row-kernels.ts";
+import { packedRowWords } from "../../../src/native/kernels/row-kernels.ts";
 import type { StorageEngine } from "../../../src/storage/engine.ts";
 import type { AppendTable } from "../../../src/storage/tables/append-table.ts";
 import type { SheetPacker } from "../../../src/storage/tables/sheet-packer.ts";

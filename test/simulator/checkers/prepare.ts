@@ -7,7 +7,7 @@
  * time before the prepare, request i of n gets base + Σ(deltas up to i) + i (i from 0), and the
  * header carries the last one.
  */
-import { checksumMatches } from "../../../src/native/checksum.ts";
+import { checksumMatches } from "../../../src/native/kernels/checksum.ts";
 import { Command, frame, groupEntry, prepareHeader } from "../../../src/wire/header.ts";
 import type { ExpiryStep } from "../../reference/books/writes.ts";
 import { Operation, timestampDelta } from "../../reference/operations.ts";

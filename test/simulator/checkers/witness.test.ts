@@ -4,7 +4,7 @@ import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import { Status } from "../../../src/consensus/replica.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import { u64WriteNumber } from "../../../src/core/u128.ts";
-import { checksum } from "../../../src/native/checksum.ts";
+import { checksum } from "../../../src/native/kernels/checksum.ts";
 import { DataFileLayout, superblockCopySpacing } from "../../../src/wal/data-file.ts";
 import { checkpointLayout, superblockLayout } from "../../../src/wal/superblock-layout.ts";
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";

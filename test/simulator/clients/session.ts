@@ -7,7 +7,7 @@
  * the run fails.
  */
 
-import { checksumMatches } from "../../../src/native/checksum.ts";
+import { checksumMatches } from "../../../src/native/kernels/checksum.ts";
 import { RequestFields, writePingClient, writeRequest } from "../../../src/wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../../../src/wire/header.ts";
 import { readHereMark } from "../../../src/wire/read-index-message.ts";

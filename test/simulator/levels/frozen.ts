@@ -4,8 +4,8 @@
  *
  * The checkers know today's names. If one of those changes, add it to the old objects here, as feb387d.ts does.
  */
-import { portableRunKernels } from "../../../src/native/sorted-runs/kernels.ts";
-import type { RunKernels } from "../../../src/native/sorted-runs/run-kernels.ts";
+import { portableRunKernels } from "../../../src/native/kernels/sorted-runs/kernels.ts";
+import type { RunKernels } from "../../../src/native/kernels/sorted-runs/run-kernels.ts";
 import { type ReleaseName, releasedLevel, releasedModule } from "../../releases/modules.ts";
 import { crowdFilters, originOf } from "../kernels.ts";
 import type { Release } from "./release.ts";
@@ -15,7 +15,7 @@ interface OldKernels {
   runKernels(): RunKernels;
 }
 
-type RowKernelsModule = typeof import("../../../src/native/row-kernels.ts");
+type RowKernelsModule = typeof import("../../../src/native/kernels/row-kernels.ts");
 
 /** A release from 0.3.0 on. It is loaded on first use, because many seeds do without it. */
 export function frozenRelease(name: ReleaseName): () => Release {

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { mainScript as builtScript } from "../../../src/cli/paths.ts";
-import { memoryFileSystem } from "../../../src/native/page-cache.ts";
+import { memoryFileSystem } from "../../../src/native/system/page-cache.ts";
 import { askToStop, childServerOptions } from "../../../src/service/child-server.ts";
 import { unexpectedDeaths } from "../children.ts";
 import { copyTemplate } from "./data-file-template.ts";

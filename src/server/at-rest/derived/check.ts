@@ -6,7 +6,7 @@ import { Disk, type Work } from "../../../ledger/books/disk.ts";
 import { defaultReadBudgets } from "../../../ledger/books/read-budgets.ts";
 import { allocateOnHeap } from "../../../ledger/indexes/slabs.ts";
 import { LedgerState } from "../../../ledger/ledger-state.ts";
-import { allocateSparse, canDiscard, discardPages } from "../../../native/memory.ts";
+import { allocateSparse, canDiscard, discardPages } from "../../../native/system/memory.ts";
 import { rootIsEmpty } from "../../../storage/checkpoint/root.ts";
 import type { StorageEngine } from "../../../storage/engine.ts";
 import type { DataFileLayout } from "../../../wal/data-file.ts";
