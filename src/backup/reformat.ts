@@ -18,7 +18,7 @@ import type { Trailer } from "../storage/options.ts";
 import { DataFileLayout, type FormatOptions } from "../wal/data-file.ts";
 import { copyHeader, headerOp, scratchMemory } from "../wal/headers.ts";
 import { writeHistory } from "../wal/history.ts";
-import { checkpointLayout, superblockLayout } from "../wal/superblock-layout.ts";
+import { checkpointLayout, superblockLayout, writeLevelMax } from "../wal/superblock-layout.ts";
 import type { Draft, Host } from "./host.ts";
 import { moveCheckpoint } from "./move-checkpoint.ts";
 import { OfflineFile } from "./offline-file.ts";
@@ -79,7 +79,7 @@ export async function reformat(
       words[word.view] = superblock.view;
       words[word.logView] = superblock.logView;
       words[word.formatVersion] = superblock.fileVersion;
-      words[word.levelMax] = superblock.levelMax;
+      writeLevelMax(words, superblock.levelMax);
       writeHistory(words, word.history, superblock.history);
     });
     await complete(target, state.op);

@@ -14,10 +14,9 @@
  * - All sessions end, because their clients have the old address list.
  */
 import { assert } from "../core/assert.ts";
-import { levelLatest } from "../core/format-level.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import { historyFileVersion } from "../wal/history.ts";
-import { superblockLayout } from "../wal/superblock-layout.ts";
+import { readLevelMax, superblockLayout, writeLevelMax } from "../wal/superblock-layout.ts";
 import type { Draft, Host } from "./host.ts";
 import { OfflineFile } from "./offline-file.ts";
 import { padLog } from "./pad-log.ts";
@@ -67,9 +66,8 @@ async function complete(
   const quick = new OfflineFile(path, draft.quickIo, draft.file);
   if (end > op) await padLog(host, draft, quick, end, onProgress);
   await quick.rewrite((words) => {
-    // By default, `format` pins a single server to the latest level, and leaves a cluster free to raise its own.
-    const leavesSingle = words[word.replicaCount] === 1 && replicaCount > 1;
-    if (leavesSingle && words[word.levelMax] === levelLatest.number) words[word.levelMax] = 0;
+    // The meaning of the stored value depends on the number of replicas.
+    writeLevelMax(words, readLevelMax(words, 0));
     words[word.replicaCount] = replicaCount;
     words[word.formatVersion] = Math.max(words[word.formatVersion]!, historyFileVersion);
     // The recorded end of the log would cut the pulses off.

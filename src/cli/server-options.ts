@@ -3,7 +3,13 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { LevelOptions } from "../consensus/levels/level-options.ts";
-import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level.ts";
+import {
+  changedPagesLimit,
+  formatLevel,
+  levelLatest,
+  levelServed,
+  unservedLevelAdvice,
+} from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/system/platform.ts";
 import { spoolBytesMax, spoolBytesMin } from "../server/backup-source/spool.ts";
@@ -12,12 +18,23 @@ import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
-import { choice, flag, integer, type OptionValues, onOff, size } from "./options.ts";
+import { choice, flag, integer, type Option, type OptionValues, onOff, size } from "./options.ts";
 
 const backends = ["auto", "uring", "portable"] as const;
 
-/** The values of `--level-max`. */
-export const levelRange = { min: levelFirst.number, max: levelLatest.number };
+/** The option `--level-max`. It explains a level that an earlier release could still be held at. */
+export function levelMaxOption(spec: {
+  help: string;
+  defaultText: string;
+}): Option<number | undefined> {
+  const option = integer({ ...spec, min: levelServed.number, max: levelLatest.number });
+  const parse: typeof option.parse = (given, name) => {
+    if ((formatLevel(Number(given)) ?? levelServed).number < levelServed.number)
+      throw new CommandError(`--${name}=${given} ${unservedLevelAdvice}.`);
+    return option.parse(given, name);
+  };
+  return { ...option, parse };
+}
 
 /** Options of every server. */
 export const commonOptions = {
@@ -33,14 +50,12 @@ export const commonOptions = {
     help: "Let waiting requests share a journal write",
     initial: true,
   }),
-  "level-max": integer({
+  "level-max": levelMaxOption({
     help: "Highest format level to raise to. After a raise, earlier releases cannot open the file",
-    ...levelRange,
-    defaultText:
-      "what format recorded; else the latest in a cluster, and no raise for a single server",
+    defaultText: "what format was given; else the latest",
   }),
   "changed-accounts": size({
-    help: "From level 2: memory for changed accounts that wait for a checkpoint; the primary sets it for the cluster",
+    help: "Memory for changed accounts that wait for a checkpoint; the primary sets it for the cluster",
     min: 2 ** 20,
     max: changedPagesLimit * pageSize,
     defaultText: "the current value; at first 1GiB",

@@ -6,7 +6,6 @@
 import { existsSync } from "node:fs";
 import { RequestError } from "../core/request-error.ts";
 import type { Ledger } from "../embedded/ledger.ts";
-import { openLedger } from "../embedded/open-ledger.ts";
 import { clientTlsOptions } from "./client-tls-options.ts";
 import { clusterOptions } from "./cluster-options.ts";
 import { CommandError } from "./command-error.ts";
@@ -51,7 +50,9 @@ export async function withFile<Result>(
       resolve();
     };
   });
-  const ledger = await openLedger(path, { onFailure, timeoutMs }).catch((error: Error) => {
+  // A command that connects to a cluster must not load the engine.
+  const { openLedger } = await import("../embedded/ledger.ts");
+  const ledger = await openLedger(path, { onFailure, timeoutMs }, true).catch((error: Error) => {
     // The embedded ledger refuses a file with a plain error. Other classes are explained later, or are bugs.
     throw error.constructor === Error ? new CommandError(error.message) : error;
   });

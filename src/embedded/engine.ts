@@ -33,6 +33,8 @@ export const backupAccess = new WeakMap<object, BackupAccess>();
 /** The options of `openLedger` that concern the engine, already checked. */
 export interface EngineOptions {
   readonly levelMax?: number | undefined;
+  /** The file is raised only as far as serving it requires, and without a warning. */
+  readonly isVisit: boolean;
   readonly changedAccountsBytes?: number | undefined;
   readonly cacheGridBytes?: number | undefined;
   readonly cacheAccountsBytes?: number | undefined;

@@ -1,5 +1,6 @@
 /** The engine over a data file: a server without sockets that runs inside the application's process. */
 
+import { levelServed } from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import type { LogCode, LogLevel } from "../core/log.ts";
 import type { LockPatience } from "../io/locks/lock-patience.ts";
@@ -37,7 +38,7 @@ export function openFileEngine(
         cacheGridBytes: options.cacheGridBytes,
         cacheAccountsBytes: options.cacheAccountsBytes,
         cacheFiltersBytes: options.cacheFiltersBytes,
-        levels: { max: options.levelMax, changedPagesMax },
+        levels: { max: options.isVisit ? levelServed.number : options.levelMax, changedPagesMax },
         createLocalBus: (timers, pool, replica, cluster, holdsFile) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.
           bus = new LocalBus(timers, pool, replica);
@@ -51,6 +52,7 @@ export function openFileEngine(
         onLog: (level: LogLevel, text: string, code?: LogCode) => {
           if (level === "error" || code === "addon_missing" || code === "flush_weak")
             events.onWarning(text);
+          else if (code === "level_held" && !options.isVisit) events.onWarning(text);
         },
         onMoved: () => {},
         onListening: () => events.onOpened(bus!, ofCluster),

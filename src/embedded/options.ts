@@ -5,7 +5,13 @@
 import { checkCallback, checkTimeout } from "../client/call.ts";
 import { shown } from "../client/fields.ts";
 import { warnOfUnknown } from "../client/options.ts";
-import { changedPagesLimit, formatLevel, levelFirst, levelLatest } from "../core/format-level.ts";
+import {
+  changedPagesLimit,
+  formatLevel,
+  levelLatest,
+  levelServed,
+  unservedLevelAdvice,
+} from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
@@ -48,9 +54,10 @@ export function checkLedgerOptions(given: LedgerOptions, isInMemory: boolean): L
 
 function levelOf(value: unknown): number | undefined {
   if (value === undefined || value === null) return undefined;
-  const allowed = `levelMax must be a whole number from ${levelFirst.number} to ${levelLatest.number}`;
+  const allowed = `levelMax must be a whole number from ${levelServed.number} to ${levelLatest.number}`;
   if (typeof value !== "number") throw new TypeError(`${allowed}, got ${shown(value)}`);
   if (formatLevel(value) === null) throw new RangeError(`${allowed}, got ${value}`);
+  if (value < levelServed.number) throw new RangeError(`levelMax: ${value} ${unservedLevelAdvice}`);
   return value;
 }
 

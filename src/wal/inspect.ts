@@ -52,6 +52,7 @@ import {
   copyWords,
   readFileVersion,
   readFormatOptions,
+  readLevelMax,
   superblockLayout,
   superblockSequence,
 } from "./superblock-layout.ts";
@@ -193,7 +194,7 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
     fileVersion: readFileVersion(words, first),
     retirement: readRetirement(words, first),
     refusal: notes[notesLayout.word.refusal] as Refusal,
-    levelMax: words[first + word.levelMax]!,
+    levelMax: readLevelMax(words, first),
     checkpointLevel: prepareLevel(words, checkpoint),
     cluster: u128Text(words, first + word.cluster),
     release: words[first + word.release]!,

@@ -10,7 +10,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
-import { formatLevels, levelLatest } from "../core/format-level.ts";
+import { formatLevels, levelServed } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { checkpointStateSize, headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
@@ -86,7 +86,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["peerFileIds", 8 * replicasMax],
   /** In a file created by `restore`: the log's end at that time. Clients restart, so none needs an earlier reply. */
   ["restoredOp", 8],
-  /** See `FormatOptions.levelMax`. Early 0.1.0 keeps it, and writes 0 into new files. */
+  /** See `readLevelMax`. */
   ["levelMax", 4],
   /** See history.ts. */
   ["history", historyLayout.size],
@@ -97,7 +97,9 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["lostView", 4],
   /** See file-notes.ts. */
   ["notes", notesLayout.size],
-  ["reserved", 812 - 8 * replicasMax - notesLayout.size],
+  /** 1: `levelMax` was asked for. Releases up to 0.6.0 keep this word, and never set it. */
+  ["levelMaxAsked", 4],
+  ["reserved", 808 - 8 * replicasMax - notesLayout.size],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],
@@ -114,6 +116,21 @@ export const retiredVersionBit = 2 ** 30;
 
 export function readFileVersion(words: Uint32Array, first: number): number {
   return (words[first + word.formatVersion]! & ~retiredVersionBit) >>> 0;
+}
+
+/**
+ * The level at which the file holds its ledger back, or 0 (`FormatOptions.levelMax`). Releases up to 0.6.0 wrote their
+ * own level into the file of every single server, so that value holds nothing back.
+ */
+export function readLevelMax(words: Uint32Array, first: number): number {
+  const isAsked = words[first + word.replicaCount]! > 1 || words[first + word.levelMaxAsked] === 1;
+  const level = isAsked ? words[first + word.levelMax]! : 0;
+  return level === 0 ? 0 : Math.max(level, levelServed.number);
+}
+
+export function writeLevelMax(words: Uint32Array, level: number): void {
+  words[word.levelMax] = level;
+  words[word.levelMaxAsked] = level === 0 ? 0 : 1;
 }
 
 /** Sets the checksum, and the number of the copy that is to be written. */
@@ -216,7 +233,7 @@ export function writeFirstSuperblock(
   words[word.fileId] = fileId[0]!;
   words[word.fileId + 1] = fileId[1]!;
   words[word.replacement] = recovering ? 1 : 0;
-  words[word.levelMax] = options.levelMax ?? (options.replicaCount === 1 ? levelLatest.number : 0);
+  writeLevelMax(words, options.levelMax ?? 0);
   const root = scratchMemory(rootPrepareSize);
   writeRootPrepare(root, 0, options);
   copyHeader(words, word.checkpoint + checkpointLayout.word.prepareHeader, root.words, 0);

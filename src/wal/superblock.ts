@@ -48,6 +48,7 @@ import {
   copyWords,
   readFileVersion,
   readFormatOptions,
+  readLevelMax,
   storageRootWords,
   superblockLayout,
 } from "./superblock-layout.ts";
@@ -230,7 +231,7 @@ export class Superblock {
   }
   /** What `format` recorded as the highest level to raise to; 0: nothing. */
   get levelMax(): number {
-    return this.words[word.levelMax]!;
+    return readLevelMax(this.words, 0);
   }
   get sequence(): number {
     return u64ReadNumber(this.words, word.sequence);

@@ -7,7 +7,7 @@ import { CommandError } from "../command-error.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
-import { levelRange } from "../server-options.ts";
+import { levelMaxOption } from "../server-options.ts";
 
 export const formatCommand = defineCommand({
   name: "format",
@@ -46,9 +46,8 @@ export const formatCommand = defineCommand({
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",
     }),
-    "level-max": integer({
-      help: "Default of 'start --level-max' for this file; with 1, every release can open it",
-      ...levelRange,
+    "level-max": levelMaxOption({
+      help: "Default of 'start --level-max' for this file; with 8, Pacioli 0.6.0 can open it",
       defaultText: "the latest level",
     }),
   },

@@ -8,7 +8,7 @@ import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
-import { levelRange } from "../server-options.ts";
+import { levelMaxOption } from "../server-options.ts";
 
 const example =
   "pacioli recover --cluster=271828 --replica=1 --replica-count=3 /var/lib/pacioli/1.pacioli";
@@ -46,9 +46,8 @@ export const recoverCommand = defineCommand({
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",
     }),
-    "level-max": integer({
+    "level-max": levelMaxOption({
       help: "Default of 'start --level-max' for this file, if the cluster was formatted with one",
-      ...levelRange,
       defaultText: "the latest level",
     }),
   },

@@ -13,7 +13,7 @@ import { notesLayout, notesWords, readNotes } from "../../wal/file-notes.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
 import { Refusal, refusalText } from "../../wal/refusal.ts";
 import { retiredText } from "../../wal/retirement.ts";
-import { superblockLayout } from "../../wal/superblock-layout.ts";
+import { superblockLayout, writeLevelMax } from "../../wal/superblock-layout.ts";
 import { copyChanged, rewriteInPlace } from "./new-files.ts";
 
 const { word } = superblockLayout;
@@ -56,7 +56,7 @@ export async function promote(options: PromoteOptions): Promise<SuperblockConten
     options.check(content);
     const change = (words: Uint32Array): void => {
       writePromotion(words, replica, drawFileId());
-      if (levelMax !== undefined) words[word.levelMax] = levelMax;
+      if (levelMax !== undefined) writeLevelMax(words, levelMax);
     };
     if (path === null) await rewriteInPlace(from, file, change);
     else if (![from, path].some(isBlockDevice))
