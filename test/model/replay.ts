@@ -8,6 +8,7 @@
 import { divergedText } from "../../src/consensus/membership/diverged.ts";
 import { Status } from "../../src/consensus/replica-state.ts";
 import { assert } from "../../src/core/assert.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { headerView } from "../../src/wal/headers.ts";
 import { Refusal, refusalText } from "../../src/wal/refusal.ts";
 import { Command, prepareHeader } from "../../src/wire/header.ts";
@@ -79,7 +80,7 @@ export class Replay {
     this.reader = this.register();
     for (const { name } of run.steps)
       if (name.startsWith("prepare") || name === "begin-read") this.idle.push(this.register());
-    cluster.until(() => cluster.primary!.replica.readsSkipLog);
+    cluster.until(() => cluster.primary!.replica.levels.level === levelLatest.number);
     while ((cluster.primary!.replica.op + 1) % checkpointInterval !== 0) cluster.ask();
     cluster.until(() => cluster.level([0, 1, 2]));
     // No restart forgets that the set-up is committed.

@@ -51,8 +51,6 @@ export class StaleReads {
     const random = stream(faults.world.seed, Stream.staleness, this.streams);
     faults.moments.strike("stale-read", () => {
       if (this.striking || primary === undefined || !faults.mayStop(primary)) return;
-      // Earlier releases have no such state, and log their reads.
-      if (!primary.parts!.replica.state?.readsSkipLog) return;
       this.striking = true;
       faults.happened("reads at stale members", primary, () => "");
       this.advance(this.steps(primary, random));

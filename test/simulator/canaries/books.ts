@@ -208,15 +208,6 @@ export const bookCanaries: readonly Canary[] = [
         add(root, Math.max(day, totals[groupTotals.lastDay]!), change, at);
     },
   ),
-  {
-    name: "write-meets-overdue-hold",
-    what: "below level 7, a request is logged although the hold of a book is overdue",
-    replicasMin: 1,
-    overrides: directed.entriesAtLevel5,
-    install({ replica }) {
-      replica.primary["gate"].admits = () => true;
-    },
-  },
   bookCanary(
     "count-skips-account",
     "a count leaves the last of its accounts out of their sums",
