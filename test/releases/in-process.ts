@@ -1,7 +1,7 @@
 /** The replica code of a release, to run in this process over a file in memory. */
 import { type ReleaseName, releasedModule } from "./modules.ts";
 
-/** The parts whose signatures all releases share. */
+/** The parts whose signatures the last release shares with today's code. */
 export interface Release {
   readonly Superblock: typeof import("../../src/wal/superblock.ts").Superblock;
   readonly composeReplica: typeof import("../../src/server/compose.ts").composeReplica;
@@ -10,21 +10,11 @@ export interface Release {
   readonly headerRule: typeof import("../../src/wire/frame-check.ts").headerRule;
 }
 
-const modules = [
-  "wal/superblock",
-  "server/compose",
-  "consensus/open-replica",
-  "consensus/replica",
-  "wire/frame-check",
-];
+const modules = ["wal/superblock", "server/compose", "consensus/open-replica", "wire/frame-check"];
 
 export function loadRelease(name: ReleaseName): Release {
-  const release = Object.assign(
+  return Object.assign(
     {},
     ...modules.map((module) => releasedModule<object>(name, `${module}.js`)),
   );
-  // In feb387d, `flush` had another name.
-  const { prototype } = release.Replica;
-  prototype.flush ??= prototype.turn;
-  return release;
 }

@@ -1,5 +1,5 @@
 /**
- * Loads modules of a released package into this process, so that tests can run its real code beside today's.
+ * Loads modules of the last release into this process, so that tests can run its real code beside today's.
  *
  * The package is unpacked once into build/, where its dependencies are found. The folder's name holds the digest of the
  * archive, and it appears by a rename, so processes that run at the same time never see half of it.
@@ -11,7 +11,7 @@ import { createRequire } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The highest format level of each release. */
+/** The highest format level of each release whose data files are frozen here. */
 export const releasedLevel = {
   feb387d: 1,
   c05a9a5: 3,
@@ -24,11 +24,14 @@ export const releasedLevel = {
 
 export type Release = keyof typeof releasedLevel;
 
-/** The releases whose modules tests load. */
-export type ReleaseName = Exclude<Release, "c05a9a5">;
+/**
+ * The only release whose package is kept. Upgrade tests, mixed seeds and the soaks start from it. Its level may be
+ * today's or a lower one.
+ */
+export const lastRelease = "965224d0" satisfies Release;
 
-/** Upgrade tests, mixed seeds and the soaks start from it. Its level may be today's or a lower one. */
-export const lastRelease = "965224d0" satisfies ReleaseName;
+/** A release whose programs tests may run. */
+export type ReleaseName = typeof lastRelease;
 
 const folders = new Map<ReleaseName, string>();
 
@@ -47,7 +50,7 @@ export interface Library {
 }
 
 /** Loaded through the package's exports, as an application does. */
-export function releasedLibrary(release: Exclude<ReleaseName, "feb387d">): Library {
+export function releasedLibrary(release: ReleaseName): Library {
   const require = createRequire(join(releasedFolder(release), "package.json"));
   const [{ openBooks }, { createClient }] = [require("pacioli/books"), require("pacioli/client")];
   return { openBooks, createClient };

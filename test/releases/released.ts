@@ -1,6 +1,6 @@
 /**
- * Unpacks released packages and their data files. A package goes where its dependencies are found: within the project.
- * Each process unpacks its own copy, so that tests that run at the same time do not meet.
+ * Unpacks the last release's package, and the data files of every release. A package goes where its dependencies are
+ * found: within the project. Each process unpacks its own copy, so that tests that run at the same time do not meet.
  */
 import { execFileSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/service/project-root.ts";
 import { temporaryFolder } from "../support/processes/server.ts";
-import type { Release } from "./modules.ts";
+import type { Release, ReleaseName } from "./modules.ts";
 
 export { lastRelease, type Release, releasedLevel } from "./modules.ts";
 
 const releases = join(projectRoot, "test", "releases");
 
 /** The command of a released package, for `StartOptions.main`; it is gone after `cleanUp`. */
-export function releasedMain(release: Release): string {
+export function releasedMain(release: ReleaseName): string {
   const parent = join(projectRoot, "build");
   mkdirSync(parent, { recursive: true });
   const folder = temporaryFolder(parent);
