@@ -77,7 +77,6 @@ export class Replay {
       replyPool: this.parts.pool,
       cluster: superblock.formatOptions.cluster,
       batchSizeLimit: messageBodySizeMax,
-      answers: () => false,
       onReply: (reply) => this.onReply?.(this.executor.requests, reply),
       onStarved: () => assert(false, "a replay keeps no reply"),
       onExecuted: () => {},

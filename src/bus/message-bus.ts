@@ -398,7 +398,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner, LinkOwner {
     return link;
   }
 
-  /** Without a free message it sends nothing, as an earlier release would. */
+  /** Without a free message it sends nothing, and the first ping identifies the connection. */
   private introduce(connection: Connection, kind: number, to: number): void {
     const message = this.pool.get(headerSize);
     if (message === null) return;

@@ -53,7 +53,7 @@ export function namesSender(command: number): boolean {
       return false;
     case Command.levels:
     case Command.fitness:
-      // As in early 0.1.0. The bus drops them unless a ping has identified their sender.
+      // The bus drops them unless a ping has identified their sender.
       return false;
     case statusCommand:
       // Clients send it too.

@@ -7,17 +7,18 @@
  * changes the ledger, but every visible effect waits for `release`.
  *
  * Replies use their own message pool, so a slow reader can never stop the replica from receiving or executing. If no
- * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the query
+ * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the read
  * again.
  *
  * A write of a window (wire/window.ts) is skipped unless its session allows it. It then has no effect and no reply.
  *
- * A read changes nothing, and runs between two ops. Below format level 4 it is an op itself, which only the session
- * table records where no reply is sent. A long query continues alongside later ops (open-queries.ts).
+ * A read changes nothing, and runs between two ops. A long query continues alongside later ops (open-queries.ts). Logs
+ * below format level 4 hold reads as ops. Their replay only advances the session, and a client that still waits repeats
+ * the read.
  *
  * Invariants:
- * - A reply depends only on the prepare and the state, never on this process. A query's entry in the session table
- *   depends only on the prepare.
+ * - A reply depends only on the prepare and the state, never on this process. The entry of a logged read in the
+ *   session table depends only on the prepare.
  * - The session table and the callbacks see a request only after its prepare is committed.
  */
 
@@ -28,13 +29,7 @@ import { u64AddNumber, u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.
 import { postponed, type StateMachine, unanswered } from "../ledger/state-machine.ts";
 import { finishesSections, SectionCursor } from "../protocol/books/bundle.ts";
 import { opGapNs } from "../protocol/books/format.ts";
-import {
-  isOfBooks,
-  isRead,
-  Operation,
-  operationMutates,
-  registerReplyBodySize,
-} from "../protocol/operations.ts";
+import { isOfBooks, isRead, Operation, registerReplyBodySize } from "../protocol/operations.ts";
 import { beginReply, ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
 import { expiryRows, isExpiryPulse, noExpiry } from "../wire/expiry.ts";
 import { frame, prepareHeader, replyHeader, requestHeader } from "../wire/header.ts";
@@ -50,8 +45,6 @@ interface ExecutorOptions {
   readonly replyPool: MessagePool;
   readonly cluster: Uint32Array;
   readonly batchSizeLimit: number;
-  /** Whether replies are sent now. */
-  readonly answers: () => boolean;
   /**
    * A reply is ready; the message is valid during the call (take a reference to keep it). Its
    * header names the client.
@@ -83,7 +76,7 @@ export class Executor {
   private committed = true;
   /** A request has changed the ledger, and its reply waits for `release`. */
   private withheld = false;
-  /** The request does not reach the ledger: it is skipped, a query that gets no reply here, or a pulse with a step. */
+  /** The request does not reach the ledger: it is skipped, a logged read, or a pulse with a step. */
   private passedOver = false;
   /** The request is a write that its window does not let execute. */
   private skipped = false;
@@ -91,8 +84,6 @@ export class Executor {
   private lane = 0;
   private readonly sections = new SectionCursor();
   private readonly replySections = new SectionCursor();
-  /** Of the answer to a query, or `unanswered`: the session table does not know it. Bytes. */
-  private queryBodySize = 0;
 
   constructor(options: ExecutorOptions) {
     this.options = options;
@@ -167,7 +158,7 @@ export class Executor {
     const { sessions } = this.options;
     const { words, clientAt, previous } = requests;
     this.skipped = previous !== 0 && sessions.skips(sessions.find(words, clientAt), previous);
-    this.passedOver = this.skipped || (isRead(requests.operation) && !this.options.answers());
+    this.passedOver = this.skipped || isRead(requests.operation);
     assert(this.prepare !== null, "a prepare is being executed");
     this.passedOver ||= isExpiryPulse(this.prepare.bytes);
     if (this.passedOver || !ofStateMachine(requests.operation)) return true;
@@ -210,18 +201,14 @@ export class Executor {
     if (ofStateMachine(operation) && !this.passedOver) {
       bodySize = this.options.stateMachine.commit();
       assert(bodySize <= messageBodySizeMax, "a reply fits a message");
-      assert(bodySize !== unanswered || isRead(operation), "only queries are answered later");
+      assert(bodySize !== unanswered, "only queries are answered later");
     } else if (operation === Operation.register) {
       bodySize = registerReplyBodySize;
       this.reply.bytes.fill(0, headerSize, headerSize + bodySize);
       this.reply.words[headerSize / 4] = this.options.batchSizeLimit;
     }
     // A pulse, an upgrade (levels.ts) and the root prepare have no client and no reply.
-    if (!u128IsZero(words, clientAt) && !this.skipped) {
-      const whole = entersTable(operation);
-      this.queryBodySize = whole ? 0 : bodySize;
-      this.writeReplyHeader(whole ? bodySize : 0);
-    }
+    if (!u128IsZero(words, clientAt) && !this.skipped) this.writeReplyHeader(bodySize);
     this.withheld = !this.committed;
     if (this.withheld) return false;
     this.conclude();
@@ -233,7 +220,6 @@ export class Executor {
     const { operation, words, clientAt } = this.requests;
     assert(this.committed, "sessions and clients see only committed requests");
     if (u128IsZero(words, clientAt)) return;
-    const kept = entersTable(operation);
     const sessions = this.options.sessions;
     if (operation === Operation.register) {
       const { sessionsMax, victimsAt } = this.requests;
@@ -242,12 +228,11 @@ export class Executor {
     } else if (!this.skipped) {
       // If the session was evicted meanwhile, the request still counts, but no session is updated.
       const slot = sessions.find(words, clientAt);
-      if (slot !== -1) sessions.setReply(slot, this.reply.buffer, kept, this.requests.keepFrom);
+      if (slot !== -1)
+        sessions.setReply(slot, this.reply.buffer, !isRead(operation), this.requests.keepFrom);
     }
     this.options.onExecuted(words, clientAt);
-    if (this.passedOver) return;
-    if (kept) this.deliver();
-    else this.answer(this.queryBodySize, 0);
+    if (!this.passedOver) this.deliver();
   }
 
   /** Sends the answer to a query: the header of its reply stands without the body that follows it. */
@@ -325,20 +310,7 @@ export class Executor {
     }
   }
 
-  /**
-   * Runs a query again whose reply was not kept, for a client that repeats its request. The answer
-   * shows the present state and carries op, timestamp and context of the first run.
-   * @param request - The repeated request, equal to the one executed first.
-   */
-  rerun(request: Message, slot: number, onDone: () => void): boolean {
-    const { sessions } = this.options;
-    assert(sessions.isOccupied(slot), "a repeated query has a session");
-    const at = sessions.headerAt(slot);
-    this.reply.words.set(sessions.headerWordsOf.subarray(at, at + headerSize / 4), 0);
-    return this.startRead(request, onDone);
-  }
-
-  /** Answers a read that skips the log. The reply names the last executed op, and repeats the session's context. */
+  /** Answers a read. The reply names the last executed op, and repeats the session's context. */
   read(request: Message, state: ReplicaState, onDone: () => void): boolean {
     const { fields, reply } = this;
     const { words } = request;
@@ -361,12 +333,7 @@ export class Executor {
     fields.stops = false;
     fields.bodySize = 0;
     beginReply(reply.bytes, reply.words, 0, fields);
-    u128Copy(reply.words, replyHeader.word.context, words, requestHeader.word.parent);
-    return this.startRead(request, onDone);
-  }
-
-  private startRead(request: Message, onDone: () => void): boolean {
-    const operation = operationOf(request);
+    this.writeReadContext(words);
     assert(this.onDone === null, "between ops");
     assert(isRead(operation), "only reads run outside the log");
     this.reading = true;
@@ -391,6 +358,22 @@ export class Executor {
     return true;
   }
 
+  /** A read that an old log holds as an op has advanced its session, so its `parent` is no longer the context. */
+  private writeReadContext(request: Uint32Array): void {
+    const { sessions } = this.options;
+    const { client, lane, parent } = requestHeader.word;
+    const slot = request[lane] === 0 ? sessions.find(request, client) : -1;
+    const { context } = replyHeader.word;
+    if (slot === -1) u128Copy(this.reply.words, context, request, parent);
+    else
+      u128Copy(
+        this.reply.words,
+        context,
+        sessions.headerWordsOf,
+        sessions.headerAt(slot) + context,
+      );
+  }
+
   private finishRead(): void {
     const onDone = this.onDone;
     assert(onDone !== null, "a read is running");
@@ -410,14 +393,4 @@ export class Executor {
 /** Operations that the state machine executes; the others are the executor's. */
 function ofStateMachine(operation: number): boolean {
   return operation >= 128 || operation === Operation.pulse;
-}
-
-/** Whether the session table stores the whole reply. For other operations it stores only the header. */
-function entersTable(operation: number): boolean {
-  return operation === Operation.register || keepsReply(operation);
-}
-
-/** Replies kept whole; empty ones (noop) need no body and are rebuilt from their header. */
-function keepsReply(operation: number): boolean {
-  return operation === Operation.noop || operationMutates[operation] === 1;
 }

@@ -4,8 +4,10 @@
  *
  * Invariants:
  * - It only reads the replica, in any status, and allocates: call it when somebody asks, not per event.
- * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
+ * - A replica is ready only if it leads or follows a view that can commit, as far as it knows, and its format level
+ *   is served.
  */
+import { levelServed } from "../core/format-level.ts";
 import {
   type Ailment,
   type Condition,
@@ -92,6 +94,8 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
   }
   // Until the journal is recovered, only the superblock knows the position.
   const commit = Math.max(replica.commitMin, superblock.checkpointOp);
+  const condition = conditionOf(replica, peers, around);
+  const isRaising = replica.levels.level < levelServed.number;
   return {
     replica: replica.replica,
     replicaCount,
@@ -103,7 +107,8 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
     checkpoint: superblock.checkpointOp,
     level: replica.levels.level,
     raise: replica.levels.waitingRaise,
-    condition: conditionOf(replica, peers, around),
+    condition:
+      isRaising && (condition === "ready" || condition === "disk_full") ? "opening" : condition,
     ailment: replica.fitness.ailment,
     refusedFiles: peers.flatMap(({ replica: peer }) => {
       const cause = refusalCauses[replica.watch.refusalOf(peer) - 1];

@@ -4,7 +4,8 @@
  * one this way. A pulse makes storage write like any other op, so pulses pause while disks are full.
  *
  * Invariants:
- * - While paused, the primary logs no pulse and no upgrade, except for a caller that has checked the room itself.
+ * - While paused, the primary logs no pulse, except for a caller that has checked the room itself. It logs no upgrade
+ *   either, unless the ledger cannot serve without it.
  * - Filling never waits, and remembers no target. It logs what fits now, and the caller asks again.
  */
 import type { ConsensusParts } from "./parts.ts";

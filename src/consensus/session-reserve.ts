@@ -11,7 +11,6 @@
  * That follower cannot acknowledge the last pulse. If a replica fails just then, the pulse waits like any write.
  */
 import { bitCount } from "../core/bits.ts";
-import { formatLevel } from "../core/format-level.ts";
 import { FitnessFlag } from "../wire/fitness-message.ts";
 import type { ConsensusParts } from "./parts.ts";
 
@@ -46,8 +45,6 @@ export class SessionReserve {
   private get isWanted(): boolean {
     const { followers, handover, pulses, state, watch } = this.parts;
     if (!pulses.allowed || handover.isDraining) return false;
-    // At a lower level, a healthy follower may be too old to send reports.
-    if (!formatLevel(state.headLevel)!.keepsLastCopies) return false;
     const able = followers.reporting(FitnessFlag.votes | FitnessFlag.open, FitnessFlag.lacksRoom);
     if (1 + bitCount(able) < state.quorums.replication) return false;
     // A syncing replica that is not needed yet only answers pings.

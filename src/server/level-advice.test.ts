@@ -15,7 +15,7 @@ test.each([
 ])("a start says only what is so: %j", ({ said, ...levels }) => {
   for (const runs of ["embedded", "alone", "in a cluster"] as const) {
     const codes: unknown[] = [];
-    levelAdvice({ ...levels, runs }, (_severity, _text, code) => void codes.push(code));
+    levelAdvice({ ...levels, runs }, (...line: unknown[]) => void codes.push(line[2]));
     expect(codes).toEqual(said);
   }
 });

@@ -54,7 +54,7 @@ export class FitnessFields {
   reaches = 0;
   /** Bits of `FitnessFlag`. */
   flags = 0;
-  /** The highest op that its checkpoint lets it acknowledge. 0: unknown, as from 0.4.0. */
+  /** The highest op that its checkpoint lets it acknowledge. */
   opAcknowledgedMax = 0;
 }
 

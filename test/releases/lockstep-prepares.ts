@@ -173,7 +173,7 @@ export class PreparesRun extends Run {
       replyPool: this.newPool(),
       cluster,
       batchSizeLimit: bodySizeMax,
-      answers: () => true,
+      ...{ answers: () => true }, // The executor of 0.6.0 asks for this.
       onReply: ({ bytes, words }) => this.replies.push(bytes.slice(0, words[24])),
       onStarved: () => assert(false, "the run keeps no message"),
       onExecuted: () => {},

@@ -4,15 +4,12 @@
  *
  * A resize changes it too. Its sources may be old copies, and nothing in a file shows that.
  */
-import { levelOfHistoryNames } from "../../core/format-level.ts";
 import { restoredViewMin } from "../../core/limits.ts";
 import { isOriginal } from "../../wal/history.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 
 /** Low and high word. Null if the file of this voting replica cannot tell. */
 export function historyName(superblock: Superblock): readonly [number, number] | null {
-  // The level would not do: a restored file may have its raise still to execute.
-  if (superblock.fileVersion < levelOfHistoryNames.fileVersion) return null;
   // It may not have learned its history yet.
   if (superblock.recovering) return null;
   const { history, fileId } = superblock;

@@ -4,7 +4,7 @@
  * Invariants:
  * - Only a message that answers one of the primary's counts as contact, because a link may work in one direction. A
  *   follower that has voted against the primary may acknowledge what it got from a peer, so that is no answer.
- * - A report counts for half a second, and only in the view in which it was sent. Earlier releases send none.
+ * - A report counts for half a second, and only in the view in which it was sent.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { bitCount } from "../../core/bits.ts";

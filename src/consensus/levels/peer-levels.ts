@@ -2,7 +2,7 @@
  * Remembers what each peer last reported about its format levels, and tells the operator which peers hold a raise back
  * or cannot follow the cluster. Nothing is decided from old reports: see level-poll.ts.
  */
-import { levelFirst } from "../../core/format-level.ts";
+import { levelServed } from "../../core/format-level.ts";
 import type { LogProblem } from "../../core/log.ts";
 import type { LevelReport } from "../../wire/levels-message.ts";
 import type { RaiseObstacle } from "../../wire/status-message.ts";
@@ -11,8 +11,6 @@ import type { RaiseObstacle } from "../../wire/status-message.ts";
 const reportSeconds = 3;
 /** The same peers must hold a raise back for this many seconds before that is logged. */
 const waitingSeconds = 5;
-/** A peer that pings but reports nothing for this many seconds runs early 0.1.0. */
-const silentSeconds = 10;
 
 /** What each obstacle says about its member. */
 export const obstacleText: Readonly<Record<RaiseObstacle, string>> = {
@@ -34,10 +32,6 @@ interface PeerLevelsOptions {
 class PeerEntry {
   report: LevelReport | null = null;
   ageSeconds = 0;
-  /** It has pinged within this second. */
-  pinged = false;
-  /** Seconds in which it has pinged since its last report. */
-  silentSeconds = 0;
 }
 
 export class PeerLevels {
@@ -49,46 +43,33 @@ export class PeerLevels {
     this.peers = Array.from({ length: options.memberCount }, () => new PeerEntry());
   }
 
-  /** Null if the member is down, or runs early 0.1.0. */
+  /** Null if the member has not reported lately. */
   reportOf(member: number): LevelReport | null {
     return member === this.options.replica ? this.options.ownReport() : this.peers[member]!.report;
   }
 
   onReport(member: number, report: LevelReport): void {
     const peer = this.peers[member]!;
+    if (peer.report === null && report.supported < levelServed.number)
+      this.options.warn(
+        `replica ${member} runs a release before 0.6.0, which cannot follow this cluster: start a newer release there`,
+        "peer_outdated",
+      );
     peer.report = report;
     peer.ageSeconds = 0;
-    peer.silentSeconds = 0;
-  }
-
-  onPing(member: number): void {
-    this.peers[member]!.pinged = true;
   }
 
   onLost(member: number): void {
     this.peers[member]!.report = null;
   }
 
-  /**
-   * Once a second.
-   * @param level - This replica's.
-   * @param wanted - The level that this replica, as the primary, would raise the cluster to; otherwise `level`.
-   */
-  tickSecond(level: number, wanted: number): void {
-    this.peers.forEach((peer, member) => {
+  /** Once a second. @param wanted - The level that this replica, as the primary, would raise the cluster to. */
+  tickSecond(wanted: number | null): void {
+    for (const peer of this.peers) {
       peer.ageSeconds += 1;
       if (peer.ageSeconds > reportSeconds) peer.report = null;
-      const silent = peer.pinged && peer.report === null && level > levelFirst.number;
-      peer.pinged = false;
-      if (!silent) return;
-      peer.silentSeconds += 1;
-      if (peer.silentSeconds !== silentSeconds) return;
-      this.options.warn(
-        `replica ${member} runs a release that cannot follow format level ${level}: start a newer release there`,
-        "peer_outdated",
-      );
-    });
-    const text = wanted > level ? this.describeWait(wanted) : "";
+    }
+    const text = wanted === null ? "" : this.describeWait(wanted);
     this.waitedSeconds = text === this.waitingText ? this.waitedSeconds + 1 : 0;
     this.waitingText = text;
     if (text !== "" && this.waitedSeconds === waitingSeconds) this.options.log(text);

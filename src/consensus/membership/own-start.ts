@@ -60,7 +60,7 @@ export class OwnStart {
     this.inUseLast = new Float64Array(replicaCount).fill(-Infinity);
     this.contestedAt = this.inUseLast.slice();
     this.peers = ((1 << replicaCount) - 1) & ~(1 << replica);
-    // Peers of an earlier release give no verdict. A start that is vetted already has reopened its file.
+    // Peers have no verdict on a file that has counted no start yet. A start that is vetted already has reopened its file.
     if (superblock.notes[countAt] === 0) superblock.process.isVetted = true;
     else if (superblock.process.isVetted) superblock.process.isCounted = true;
   }

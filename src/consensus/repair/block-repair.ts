@@ -17,8 +17,7 @@
  *
  * One *window* of blocks arrives per round trip, so a distant peer needs a large one. But on a slow link, a large window
  * only makes a queue, in which heartbeats wait and requests expire. So the window grows with each prompt answer, and
- * shrinks with each late one. A missing answer makes it small for a while: peers up to release 0.2.0 drop what exceeds
- * 48 requests.
+ * shrinks with each late one. A missing answer makes it small for a while, because that peer or the link is overloaded.
  *
  * A peer with a slow disk would hold up every window. After a whole window of its answers is missing, it is only asked
  * second, until requests have stopped expiring for a while.

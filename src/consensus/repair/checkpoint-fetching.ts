@@ -15,7 +15,7 @@
  * over two intervals, so the replica should open with a recent checkpoint.
  *
  * Under heavy load, each checkpoint may be superseded before it is complete. Primaries throttle for a replica that
- * fetches (sync-pace.ts), but those of earlier releases only for one that acknowledges. The replica therefore relaxes
+ * fetches (sync-pace.ts), but only up to a limit. The replica therefore relaxes
  * its requirement with each complete checkpoint that it abandons.
  *
  * If the cluster needs this replica meanwhile, it joins with its journal, which *pins* the checkpoint. Another move then

@@ -5,7 +5,6 @@
  *   session table ▶ slots read ▶ missing replies fetched or denied ▶ written ▶ synced ──▶ onDone
  *
  * Under load, most sessions have moved on, and peers deny their replies. The log replaces those after the sync.
- * Releases up to 0.4.0 deny nothing, so a checkpoint of their levels is complete without its replies.
  *
  * Invariants:
  * - Only an answer ends the wait for a reply. Silence does not.
@@ -20,7 +19,6 @@ import type { Superblock } from "../../wal/superblock.ts";
 import type { ClientSessions } from "../clients/client-sessions.ts";
 import { takeStoredReply } from "../clients/stored-replies.ts";
 import type { ReplyRepair } from "./reply-repair.ts";
-import { keepsLastCopies } from "./state-sync.ts";
 
 interface ReplyFetchingOptions {
   readonly superblock: Superblock;
@@ -50,8 +48,7 @@ export class ReplyFetching {
     const { superblock, sessions } = this.options;
     assert(superblock.syncing, "the replies precede the end of the sync");
     // Opening reports a table that cannot be read.
-    if (keepsLastCopies(superblock) && sessions.restore(table.words, table.length / 4))
-      this.readNext();
+    if (sessions.restore(table.words, table.length / 4)) this.readNext();
     else this.onDone();
   }
 

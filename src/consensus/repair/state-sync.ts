@@ -172,12 +172,14 @@ export class StateSync {
   /**
    * Peers reuse the blocks that this replica needs once they execute the op two intervals above its checkpoint. Only
    * replicas with a newer checkpoint acknowledge that op (follower.ts). Its commit thus proves that a quorum is ahead,
-   * even if some of them are down now. Releases up to 0.4.0 acknowledge one op more.
+   * even if some of them are down now. Below level 7, a log may have been committed by replicas that acknowledged one
+   * op more.
    */
   private get opProvingFreed(): number {
     const { superblock } = this.state;
     const freeingOp = superblock.checkpointOp + 2 * superblock.formatOptions.checkpointInterval;
-    return keepsLastCopies(superblock) ? freeingOp : freeingOp + 1;
+    const { keepsLastCopies } = formatLevel(prepareLevel(superblock.checkpointHeader, 0))!;
+    return keepsLastCopies ? freeingOp : freeingOp + 1;
   }
 
   /**
@@ -288,11 +290,6 @@ export class StateSync {
     if (this.ticksStuck === 0) return;
     assert(state.stateOpen, "only a replica with its state counts as stuck");
   }
-}
-
-/** Whether every member has had these rules since the superblock's checkpoint: see `FormatLevel.keepsLastCopies`. */
-export function keepsLastCopies({ checkpointHeader }: Superblock): boolean {
-  return formatLevel(prepareLevel(checkpointHeader, 0))!.keepsLastCopies;
 }
 
 /** Whether a superblock may move to the checkpoint of this `view`: a newer one, which can be read. */
