@@ -3,8 +3,9 @@
  * address leads to a replica, but slowly, and they stop with that replica. A short list may be on purpose, behind a
  * load balancer. So this is no error, and a cluster that `restore` has not made, and cannot have resized, causes none.
  */
-import { replicasMax, restoredViewMin } from "../core/limits.ts";
-import { frame, pongClientHeader } from "../wire/header.ts";
+import { restoredViewMin } from "../core/limits.ts";
+import { readClusterSize } from "../wire/cluster-size.ts";
+import { frame } from "../wire/header.ts";
 import type { Link } from "./link.ts";
 
 /** An application may create many clients with one list. */
@@ -12,10 +13,8 @@ let lastText = "";
 
 /** @param pong - Answers `clusterSizeQuestion`. */
 export function warnOfAddressCount(links: readonly Link[], pong: Uint32Array): void {
-  const count = pong[pongClientHeader.word.pingTimestampMonotonic]!;
-  // A server that does not know the question echoes the ping.
-  if (count === 0 || count > replicasMax) return;
-  if (count === links.length || pong[frame.word.view]! < restoredViewMin) return;
+  const count = readClusterSize(pong);
+  if (count === null || count === links.length || pong[frame.word.view]! < restoredViewMin) return;
   const text =
     `the cluster has ${count} replica${count === 1 ? "" : "s"}, but the address list has ${links.length} ` +
     `(${links.map(({ addressText }) => addressText).join(", ")}), so calls may be slow or stall: if the cluster ` +

@@ -113,7 +113,6 @@ export class Call<Result> implements BatchCall {
 
   ticket(): Ticket {
     return {
-      isSent: () => this.isSent,
       mayExecute: () => (this.settled ? this.outcome !== "none" : this.isSent),
       abandon: () => this.timeOut(),
     };

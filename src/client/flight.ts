@@ -38,8 +38,6 @@ export class Flight {
   viewMin = 0;
   /** The highest op that the client had seen when it made this request. */
   opKnown = 0;
-  /** A reply in this view opens the session's window. */
-  windowView = -1;
 
   /** @param reader - The link that read-route.ts chose for the first copy. */
   constructor(

@@ -60,7 +60,7 @@ export class Flights {
     this.drop((other) => other === flight || (flight.lane === 0 && !flight.reads));
   }
 
-  /** Whether the session's later requests depend on what becomes of this one. Below format level 4, reads are logged. */
+  /** Whether the session's later requests depend on what becomes of this one. TigerBeetle logs reads too. */
   isInChain(flight: Flight): boolean {
     return !flight.reads || (flight.lane === 0 && flight === this.all[0]);
   }

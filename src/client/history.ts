@@ -19,15 +19,12 @@ export class History {
   name: string | undefined;
   /** Of the last reply. NaN before the first. */
   private view = Number.NaN;
-  private isRefused = false;
 
-  /** @param isCurable - Otherwise the ledger has refused a request that it took before, so it is another one. */
-  onEvicted(isCurable: boolean): void {
+  onEvicted(): void {
     this.firstEpoch = this.epoch += 1;
-    this.isRefused ||= !isCurable;
   }
 
-  isOther(view: number, name?: string): boolean {
+  private isOther(view: number, name?: string): boolean {
     return name && this.name ? name !== this.name : view - this.view > viewsMissedMax;
   }
 
@@ -36,13 +33,12 @@ export class History {
     // Replies that overlap may come from an older view. A session's first reply overlaps none.
     const viewMin = this.view - (kind === "register" ? 0 : viewsMissedMax);
     const opMin = Math.min(opKnown, this.op) + (kind === "read" ? 0 : 1);
-    const isRestored = this.isRefused || this.isOther(view, name) || view < viewMin || op < opMin;
+    const isRestored = this.isOther(view, name) || view < viewMin || op < opMin;
     if (isRestored) {
       this.restores += 1;
       this.epoch += 1;
     }
     if (isRestored || name) this.name = name;
-    this.isRefused = false;
     this.view = view;
     this.op = isRestored ? op : Math.max(this.op, op);
   }

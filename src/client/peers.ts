@@ -92,13 +92,6 @@ export class Peers {
     return this.isStandby(link) || this.links.some(isLater);
   }
 
-  /** Whether most replicas show a view that is too old for any history but that of another restore. */
-  get areFarBehind(): boolean {
-    const isBehind = ({ index, open }: Link): boolean =>
-      open && this.shown[index]!.view + viewsMissedMax < this.view;
-    return 2 * this.links.filter(isBehind).length > this.links.length;
-  }
-
   isUnproven({ index }: Link): boolean {
     return (this.unproven & (1 << index)) !== 0;
   }

@@ -10,7 +10,7 @@ import type { Rejection } from "./link.ts";
  */
 export interface SessionOwner {
   readonly wantsWindow?: boolean;
-  /** The owner only reads, so the session may state the release of an older server. */
+  /** The owner only reads, so the session may state the release of an older TigerBeetle. */
   readonly readsOlderServers?: boolean;
   /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
   registered(batchSizeLimit: number): void;
@@ -25,8 +25,6 @@ export interface SessionOwner {
   dropped?(): void;
   /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
   refused(code: ErrorCodes, detail: string): void;
-  /** A replica has answered a ping. `memory` is valid until it returns. */
-  ponged?(memory: Memory): void;
   /**
    * The session has ended permanently.
    * @param isCurable - The cluster has only lost the session, and has nothing against the client or its request.

@@ -34,10 +34,8 @@ export interface Packed<Reply = unknown> {
 
 /** For a library that puts calls with different deadlines into one request. */
 export interface Ticket {
-  /** Only the books of an older package ask this. */
-  isSent(): boolean;
-  /** The request is in flight, or has ended otherwise than with "none". A client of an older package does not say. */
-  mayExecute?(): boolean;
+  /** The request is in flight, or has ended otherwise than with "none". */
+  mayExecute(): boolean;
   /** Fails the request with `ERR_TIMEOUT`, and withdraws it unless it was sent. */
   abandon(): void;
 }
