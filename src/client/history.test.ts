@@ -18,7 +18,7 @@ test.each([
   ["an older copy of the file", 70_000, 500, 1],
 ])("a new session counts the restores after %s", (_, view, op, restores) => {
   const history = known();
-  history.onEvicted(true);
+  history.onEvicted();
   history.onReply(view, op, history.op, "register");
   expect(history).toMatchObject({ restores, firstEpoch: 1, epoch: 1 + restores });
 });
@@ -46,11 +46,4 @@ test.each([
   history.onReply(70_000, 500, 0, "register", before);
   history.onReply(view, op, 500, "read", name);
   expect(history).toMatchObject({ restores, name });
-});
-
-test("a ledger that refuses what it took before is another one", () => {
-  const history = known();
-  history.onEvicted(false);
-  history.onReply(70_000, 501, 500, "register");
-  expect(history.restores).toBe(1);
 });

@@ -5,18 +5,13 @@ import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { type Books, openBooks, RequestError } from "../../src/books/index.ts";
-import { BookLevel } from "../../src/client/book-level.ts";
 import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
-import { allocateMemory } from "../../src/client/fields.ts";
-import { nodePlatform } from "../../src/client/platform.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { writePongLevels } from "../../src/wire/cluster-size.ts";
-import { frame, pongClientHeader } from "../../src/wire/header.ts";
 import { stopTime } from "../client/harness.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 import { ada, all, chart, codeOf, line, openShop } from "./shop.ts";
@@ -43,41 +38,6 @@ test("a file at level 3 says how to raise it, and its ledger stays usable", asyn
   await books.define(chart);
   expect(await books.post("first", entry)).toMatchObject({ by: "", verified: false });
   await books.close();
-});
-
-test("a cluster gets time to rise, and neither an outage nor a follower decides against it", () => {
-  stopTime();
-  const [onReached, onLacking] = [vi.fn(), vi.fn()];
-  const owner = { embedded: false, isWaiting: () => true, ping: () => {}, onReached, onLacking };
-  const watch = new BookLevel(owner, nodePlatform);
-  const pong = (replica: number, level: number, max: number): void => {
-    const memory = allocateMemory(256);
-    memory.bytes.fill(0)[frame.at.replica] = replica;
-    memory.words[pongClientHeader.word.pingTimestampMonotonic] = 3;
-    writePongLevels(memory.words, { level, levelMin: 1, supported: 4, max });
-    watch.onPong(memory);
-    vi.advanceTimersByTime(100);
-  };
-  watch.inquire();
-  vi.advanceTimersByTime(60_000);
-  for (let round = 0; round < 100; round += 1) pong(0, 1, 4);
-  expect(onLacking).not.toHaveBeenCalled();
-  pong(0, 1, 4);
-  expect(onLacking).toHaveBeenLastCalledWith(
-    expect.stringContaining("start every replica and standby"),
-  );
-  watch.inquire();
-  pong(1, 3, 3);
-  pong(0, 3, 4);
-  expect(onLacking).toHaveBeenLastCalledWith(
-    expect.stringContaining("every replica with --level-max=4"),
-  );
-  watch.inquire();
-  pong(1, 3, 3);
-  pong(0, 4, 4);
-  expect([onLacking.mock.calls.length, onReached.mock.calls.length, vi.getTimerCount()]).toEqual([
-    2, 1, 0,
-  ]);
 });
 
 /** Books with a timeout of a second, whose ledger receives nothing until `resume`. */
@@ -333,7 +293,7 @@ test("a write that is aborted as an evicted client hands it back is not sent aga
   const send: SendRequest = async (request, onQueued) => {
     if (!evicts) return real(request, onQueued);
     [session, evicts] = [0, false];
-    onQueued!({ isSent: () => false, mayExecute: () => false, abandon: () => {} });
+    onQueued!({ mayExecute: () => false, abandon: () => {} });
     stop.abort();
     throw new RequestError("ERR_CLIENT_EVICTED", "none");
   };
@@ -352,7 +312,7 @@ test("a client of an older package cannot vouch that an aborted write has had no
   const send: SendRequest = async (request, onQueued) => {
     const reply = await senderOf(shop.ledger)!(request);
     // Such a ticket says "not sent" as soon as the request has ended.
-    onQueued?.({ isSent: () => false, abandon: () => {} });
+    onQueued?.({ mayExecute: () => true, abandon: () => {} });
     if (request.operation === Operation.postEntries && onQueued !== undefined) stop.abort();
     return reply;
   };

@@ -341,7 +341,10 @@ test("a look that fails or gets no answer disturbs no call, and does not hold up
   await lookNow(books);
   world.answer = (_, onQueued) =>
     new Promise((_, reject) => {
-      onQueued?.({ isSent: () => true, abandon: () => reject(new RequestError("ERR_TIMEOUT")) });
+      onQueued?.({
+        mayExecute: () => true,
+        abandon: () => reject(new RequestError("ERR_TIMEOUT")),
+      });
     });
   await books.post("second", misspelt);
   vi.advanceTimersByTime(100);

@@ -28,7 +28,7 @@ function echo(request: Received, ...omitted: number[]): void {
 }
 
 /** The client has no session yet, so its first calls wait together. */
-async function setUp({ level = 6, operation = postEntries as number, reconnect = false } = {}) {
+async function setUp({ level = 8, operation = postEntries as number, reconnect = false } = {}) {
   const replica = await start();
   const held: Received[] = [];
   replica.level = level;
@@ -95,7 +95,7 @@ test("a call that was omitted waits again behind those that it had passed", asyn
 });
 
 test("a read in flight behind an omitted one is sent again with it", async () => {
-  const { call, calls, next } = await setUp({ level: 7, operation: readBook });
+  const { call, calls, next } = await setUp({ operation: readBook });
   const ends = calls(1, 2);
   const bundle = await next(1, 2);
   const later = call(3);

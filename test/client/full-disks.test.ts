@@ -20,7 +20,7 @@ const parentOf = ({ bytes }: Received): string =>
   bytes.subarray(requestHeader.at.parent, requestHeader.at.parent + 16).join();
 const failureOf = (call: Promise<unknown>) => inTime(call.catch((error: unknown) => error));
 
-async function fullServer(level = 4): Promise<FakeReplica> {
+async function fullServer(level = 8): Promise<FakeReplica> {
   const replica = await start();
   Object.assign(replica, { level, disksFull: true });
   replica.onRequest = (received) => {

@@ -23,7 +23,7 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 /** Request 1 is answered. The test answers the others, which leave as soon as their order allows. */
-async function setUp({ level = 7, ...options }: { level?: number; reconnect?: boolean } = {}) {
+async function setUp({ level = 8, ...options }: { level?: number; reconnect?: boolean } = {}) {
   vi.spyOn(Pace.prototype, "nextAtMs", "get").mockReturnValue(0);
   const replica = await start();
   replica.level = level;

@@ -40,7 +40,7 @@ export function checkQueue(queue: Queue): void {
     "the session has each request in flight",
   );
   assert(queue["filling"] === 0, "no batch is being written");
-  if (queue["ready"] && sent.length === 0 && queue["bookLevel"].reached)
+  if (queue["ready"] && sent.length === 0)
     assert(waiting.length === 0 || queue["alarm"] !== null, "an idle session gets what waits");
   for (const writes of [false, true]) {
     const count = sent.filter((request) => isWrite(request) === writes).length;
