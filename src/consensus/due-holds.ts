@@ -1,7 +1,7 @@
 /**
  * What the primary knows of the holds of books that are due, and of the ops that will end them.
  *
- * From format level 7, each op with entries begins with an expiry step (wire/expiry.ts), by which the ledger keeps
+ * Each op with entries begins with an expiry step (wire/expiry.ts), by which the ledger keeps
  * entries from overdue holds. The primary only chooses the step's rows. With too few, clients must send their entries again.
  *
  * Reads are no ops, so they wait. While holds fall due all the time, ops never catch up with the clock. So a read waits

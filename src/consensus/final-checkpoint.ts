@@ -7,7 +7,7 @@
  * These are ordinary ops and an ordinary checkpoint. The owner may stop the replica at any point, and a crash leaves
  * what it leaves under any other load. Every release can replay the pulses.
  *
- * From level 5, the pulses also put the newest rows of books into complete runs (storage/runs/index-group.ts). That takes
+ * The pulses also put the newest rows of books into complete runs (storage/runs/index-group.ts). That takes
  * a few bars, so the target may be the checkpoint after the next.
  *
  * A start refills the backup spool only with the ops that it replays. So a backup that follows the log must have all

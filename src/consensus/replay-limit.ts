@@ -3,7 +3,7 @@
  * interval, and an interval of large requests to books takes many seconds to replay. So once an interval holds enough
  * work, the primary fills it with pulses, and adds those that the checkpoint needs before it may become durable.
  *
- * These are ordinary ops: every release executes them, and a view change may end them anywhere. From level 5 they also
+ * These are ordinary ops, and a view change may end them anywhere. They also
  * put the newest rows into complete runs, so that a start has none to index again (storage/runs/index-group.ts).
  *
  * Requests wait meanwhile. Between pulses, each would cause a small run in every index.

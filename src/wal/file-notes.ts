@@ -5,7 +5,7 @@
  *
  * Invariants:
  * - Notes count only for the file id under which they were written. So a file that any release makes of another, as
- *   `restore` does, begins without notes. Releases up to 0.5.0 keep these bytes and ignore them.
+ *   `restore` does, begins without notes.
  * - Notes differ between replicas, and are no part of a checkpoint.
  */
 import { defineLayout } from "../core/layout.ts";

@@ -93,7 +93,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   /** See retirement.ts. */
   ["successorCount", 4],
   ["successors", 4],
-  /** See `Superblock.lostView`. Earlier releases keep it. */
+  /** See `Superblock.lostView`. */
   ["lostView", 4],
   /** See file-notes.ts. */
   ["notes", notesLayout.size],

@@ -26,8 +26,8 @@ export const helloHeader = defineLayout(
   128,
   [
     ["flags", 4],
-    // 1: only a token of the access file may identify this connection. It is no flag, because earlier releases ignore
-    // unknown flags, but close the connection for this.
+    // 1: only a token of the access file may identify this connection. It is no flag, because a server ignores
+    // flags that it does not know.
     ["tokenOnly", 4],
     ["reserved", 120],
   ],

@@ -1,7 +1,6 @@
 /**
  * The `fitness` message, in which a follower tells its primary how well it could lead (docs/protocol/replication.md
- * §2.17). Releases before 0.4.0 drop it unread and keep the connection. It shares its number with `rejection`, which
- * only clients receive.
+ * §2.17). It shares its number with `rejection`, which only clients receive.
  *
  * A receiver ignores the reserved bytes and unknown flags, so that later releases can add to it.
  */

@@ -1,7 +1,7 @@
 /**
  * The `presence` message, in which a member tells the replicas which sessions' clients are connected to it, and which
  * it knows to be gone (docs/protocol/replication.md §2.18). It has the number of `fitness`, and differs by having a
- * body. Earlier releases therefore drop it and keep the connection.
+ * body.
  *
  * The body has two words for every 32 slots of the session table: a bit per slot for "connected", then one for "gone".
  */

@@ -35,7 +35,7 @@ export function readIndexRuleHolds(words: Uint32Array, at: number): boolean {
   return zeroWords(words, word + readIndexHeader.word.reserved, 25);
 }
 
-/** It travels in a field that may hold any value, because earlier releases drop messages with a reserved bit set. */
+/** It travels in a field that may hold any value, so a request stays valid by TigerBeetle's rules. */
 export const readHereMark = 0xfeed_0000;
 
 export function asksToReadHere(request: Uint32Array): boolean {

@@ -361,7 +361,7 @@ export function writeGetReply(
 
 /**
  * Denies the `get_reply` in `request`: a `reply` without an operation. The constants only satisfy the rules of a reply's
- * header, so that earlier releases drop the message like any reply that they have not asked for.
+ * header.
  */
 export function writeNoReply(
   bytes: Uint8Array,

@@ -1,7 +1,6 @@
 /**
  * Format levels in the log (docs/protocol/replication.md §11). Every prepare names its level in its header, and an
- * `upgrade` op names the level that it sets. The byte is zero at level 1. Early 0.1.0 drops any message with a
- * header in which it is not, so it never holds, acknowledges or executes an op of a later level.
+ * `upgrade` op names the level that it sets. The byte is zero at level 1.
  */
 import { assert } from "../core/assert.ts";
 import { type FormatSettings, formatSettings, levelFirst } from "../core/format-level.ts";

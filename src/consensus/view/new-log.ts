@@ -115,7 +115,7 @@ export class NewLog {
 
   /**
    * Goes down from the head. Each header names its parent, which any replica may know. Only beneath a gap does a
-   * canonical replica's word count, because releases before 0.4.0 also report headers that another log left behind.
+   * canonical replica's word count, because the journal of another replica may hold headers that another log left behind.
    */
   private findHeaders(ends: readonly LogEnd[], logView: number): void {
     this.known = 0;
