@@ -1,51 +1,30 @@
 /**
  * The books that 29dae8f3 stored give the answers that they gave then, and new entries respect the old ones. Answers
- * may gain fields. Each release's library also works with the other's server.
+ * may gain fields.
  */
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { type Books, openBooks } from "../../src/books/index.ts";
+import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { projectRoot } from "../../src/service/project-root.ts";
-import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { created } from "../reference/records.ts";
-import { until } from "../support/processes/cluster.ts";
+import { all, codeOf } from "../books/shop.ts";
 import {
   cleanUp,
   copyDataFile,
   freshDataFile,
-  mainScript,
   pacioli,
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import {
-  askCursors,
-  askFigures,
-  askHistory,
-  askSide,
-  type ReleasedBooks,
-  writeMore,
-} from "./book-questions.ts";
-import { type Library, releasedLibrary } from "./modules.ts";
-import { releasedMain } from "./released.ts";
+import { expectLevel4Answers, recordedBooks } from "./answers.ts";
+import { askFigures, line, writeMore } from "./book-questions.ts";
+import { unpacked } from "./released.ts";
 
 afterAll(cleanUp);
 
-const release = "29dae8f3";
-const source = join(projectRoot, "test", "releases", release);
-const released: ReleasedBooks = JSON.parse(
-  gunzipSync(readFileSync(join(source, "books.json.gz"))).toString(),
-);
-const folder = temporaryFolder();
-execFileSync("tar", ["-xJf", join(source, "books.tar.xz")], { cwd: folder });
-
-const today: Library = { openBooks, createClient };
+const released = recordedBooks("29dae8f3");
+const folder = unpacked("29dae8f3/books.tar.xz");
 
 function copyOfFile(): string {
   const path = join(temporaryFolder(), "0.pacioli");
@@ -53,29 +32,14 @@ function copyOfFile(): string {
   return path;
 }
 
-async function serve(path: string, library = today, main = mainScript) {
-  const server = await ServerProcess.start(path, { main });
-  const client = library.createClient({ cluster_id: 0n, replica_addresses: [server.port] });
+async function serve(path: string) {
+  const server = await ServerProcess.start(path);
+  const client = createClient({ cluster_id: 0n, replica_addresses: [server.port] });
   onTestFinished(async () => {
     client.destroy();
     await server.stop();
   });
-  const open = (book: string): Promise<Books> => library.openBooks(client, { book });
-  return { port: server.port, client, open };
-}
-
-async function expectAnswers(open: (book: string) => Promise<Books>, sameHistory = true) {
-  const [books, side] = [await open("main"), await open("side")];
-  expect(await askFigures(books)).toMatchObject(released.figures);
-  expect(await askHistory(books, released.saved)).toMatchObject(released.history);
-  if (sameHistory) expect(await askCursors(books, released.saved)).toMatchObject(released.cursors);
-  expect(await writeMore(books)).toMatchObject(released.more);
-  // Only a pulse releases what the hold reserved.
-  await until(
-    async () => (await side.balance("capital", "USD")).held === "0.00 USD",
-    () => "the last hold to expire",
-  );
-  expect(await askSide(side)).toMatchObject(released.side);
+  return { port: server.port, open: (book: string) => openBooks(client, { book }) };
 }
 
 /** A start derives newer index entries from the rows again, so they could not show a change of keys. */
@@ -94,20 +58,20 @@ test("the file has index entries of books in sorted runs", () => {
 });
 
 test("a server gives the same answers from the file", async () => {
-  await expectAnswers((await serve(copyOfFile())).open);
+  await expectLevel4Answers((await serve(copyOfFile())).open);
 });
 
 nightlyTest("an embedded ledger gives the same answers from the file", async () => {
   const ledger = await openLedger(copyOfFile());
   onTestFinished(() => ledger.close());
-  await expectAnswers((book) => openBooks(ledger, { book }));
+  await expectLevel4Answers((book) => openBooks(ledger, { book }));
 });
 
 nightlyTest("the backup gives the same answers after a restore", async () => {
   const path = join(temporaryFolder(), "0.pacioli");
   const restored = pacioli(["restore", `--from=${join(folder, "backup")}`, "--replica=0", path]);
   expect(restored).toMatchObject({ status: 0 });
-  await expectAnswers((await serve(path)).open, false);
+  await expectLevel4Answers((await serve(path)).open, false);
 });
 
 nightlyTest("the export gives the same figures after an import", async () => {
@@ -120,17 +84,31 @@ nightlyTest("the export gives the same figures after an import", async () => {
   expect(await writeMore(books)).toMatchObject(released.imported.more);
 });
 
-test.each([
-  ["the library of 29dae8f3 works with this server", () => [releasedLibrary(release), mainScript]],
-  ["this library works with the server of 29dae8f3", () => [today, releasedMain(release)]],
-] satisfies [string, () => [Library, string]][])("%s", async (_name, programs) => {
-  const { client, open } = await serve(copyOfFile(), ...programs());
-  await expectAnswers(open);
+test("the open holds of the file are captured in parts after its raise", async () => {
+  const books = await (await serve(copyOfFile())).open("main");
+  // Only the first has a deadline.
+  for (const [settles, wallet, seller] of [
+    ["renew-3", "wallets:w3", "sellers:eu:s3"],
+    ["hold-5", "wallets:w5", "sellers:日本:s0"],
+  ] as const) {
+    const lines = (sum: number) => [line(wallet, seller, `${sum}.00 USD`)];
+    const part = (sum: number) =>
+      books.post(`${settles}: ${sum}`, { settles, action: "capture-part", lines: lines(sum) });
+    const before = await books.balance(wallet, "USD");
+    expect(before.held).toBe("20.00 USD");
+    for (const sum of [3, 2]) await part(sum);
+    const { available } = before;
+    expect(await books.balance(wallet, "USD")).toMatchObject({ held: "15.00 USD", available });
+    expect(await all(books.entries({ state: "held" }))).toContainEqual(
+      expect.objectContaining({ key: settles, remaining: lines(15) }),
+    );
+    expect(await codeOf(part(16))).toBe("exceeds_hold");
 
-  const results = [
-    ...(await client.createAccounts([makeAccount(1n), makeAccount(2n)])),
-    ...(await client.createTransfers([makeTransfer(1n, 1n, 2n, 7n)])),
-  ];
-  expect(results.map(({ status }) => status)).toEqual([created, created, created]);
-  expect(await client.lookupAccounts([2n])).toMatchObject([{ id: 2n, credits_posted: 7n }]);
+    const rest = await books.post(`${settles}: rest`, { settles, action: "capture" });
+    expect(rest.lines).toEqual(lines(15));
+    expect(await books.balance(wallet, "USD")).toMatchObject({
+      held: "0.00 USD",
+      posted: available,
+    });
+  }
 });

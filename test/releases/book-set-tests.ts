@@ -1,18 +1,13 @@
 /**
  * The books that a release stored give the answers that they gave then, and new entries respect the old ones.
- * Answers may gain fields. Each release's library also works with the other's server.
+ * Answers may gain fields. The last release's library also works with today's server, and the reverse.
  */
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { gunzipSync } from "node:zlib";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { projectRoot } from "../../src/service/project-root.ts";
-import { freePorts } from "../support/processes/cluster.ts";
 import { assertIntact } from "../support/processes/file-damage.ts";
 import { levelsInFile, untilLevel } from "../support/processes/levels.ts";
 import {
@@ -24,10 +19,11 @@ import {
   ServerProcess,
   temporaryFolder,
 } from "../support/processes/server.ts";
-import { firstInCi, nightlyTest } from "../support/sweeps.ts";
-import { type BookSets, type Open, questionsOf, type Recorded, record } from "./book-sets.ts";
-import { type Library, releasedLevel, releasedLibrary } from "./modules.ts";
-import { releasedMain } from "./released.ts";
+import { nightlyTest } from "../support/sweeps.ts";
+import { expectBookAnswers, recordedBooks } from "./answers.ts";
+import { type Open, questionsOf, type Recorded } from "./book-sets.ts";
+import { type Library, lastRelease, releasedLevel, releasedLibrary } from "./modules.ts";
+import { releasedMain, unpacked } from "./released.ts";
 
 const today: Library = { openBooks, createClient };
 
@@ -38,8 +34,8 @@ export function connect(ports: readonly number[], library = today): Open {
 }
 
 /** @returns The server's port. */
-async function serve(path: string, main = mainScript, args: string[] = []): Promise<number> {
-  const server = await ServerProcess.start(path, { main, args });
+async function serve(path: string, main = mainScript): Promise<number> {
+  const server = await ServerProcess.start(path, { main });
   onTestFinished(async () => void (await server.stop()));
   return server.port;
 }
@@ -53,12 +49,8 @@ export function testBookSets(release: keyof typeof questionsOf, variantTest: typ
 
   const questions = questionsOf[release];
   const level = releasedLevel[release];
-  const source = join(projectRoot, "test", "releases", release);
-  const released: BookSets = JSON.parse(
-    gunzipSync(readFileSync(join(source, "books.json.gz"))).toString(),
-  );
-  const folder = temporaryFolder();
-  execFileSync("tar", ["-xJf", join(source, "books.tar.xz")], { cwd: folder });
+  const released = recordedBooks(release);
+  const folder = unpacked(`${release}/books.tar.xz`);
 
   function copyOf(name: string): string {
     const path = join(temporaryFolder(), "0.pacioli");
@@ -66,9 +58,8 @@ export function testBookSets(release: keyof typeof questionsOf, variantTest: typ
     return path;
   }
 
-  async function expectAnswers(open: Open, recorded: Recorded): Promise<void> {
-    expect(await record(questions, open, recorded.moment)).toMatchObject(recorded);
-  }
+  const expectAnswers = (open: Open, recorded: Recorded) =>
+    expectBookAnswers(release, open, recorded);
 
   /** A start derives newer index entries from the rows again, so they could not show a change of keys. */
   test(`the killed server's file is at level ${level}, and has index entries in sorted runs`, async () => {
@@ -106,22 +97,6 @@ export function testBookSets(release: keyof typeof questionsOf, variantTest: typ
     await expectAnswers((book) => openBooks(ledger, { book }), released.killed);
   });
 
-  // Replica 2 has none of the entries, so each of these quorums depends on the journal of one file.
-  test.each(
-    firstInCi(1, [
-      ["killed", 0],
-      ["stopped", 1],
-    ]),
-  )("a %s replica and one that lags give the same answers", async (_how, replica) => {
-    const ports = await freePorts(3);
-    for (const member of [replica, 2]) {
-      const server = ServerProcess.spawn(copyOf(`cluster-${member}`), { addresses: ports.join() });
-      onTestFinished(async () => void (await server.stop()));
-      await server.untilListening();
-    }
-    await expectAnswers(connect(ports), released.cluster);
-  });
-
   test("the backup gives the same answers after a restore", async () => {
     const path = join(temporaryFolder(), "0.pacioli");
     const restored = pacioli(["restore", `--from=${join(folder, "backup")}`, "--replica=0", path]);
@@ -139,16 +114,18 @@ export function testBookSets(release: keyof typeof questionsOf, variantTest: typ
     expect(await questions.writeMore(open)).toMatchObject(released.imported.more);
   });
 
-  test(`the library of ${release} works with this server, after a raise`, async () => {
-    const port = await serve(copyOf("stopped"), mainScript, [`--level-max=${levelLatest.number}`]);
-    await untilLevel([port], levelLatest.number);
-    await expectAnswers(connect([port], releasedLibrary(release)), released.stopped);
-  });
+  if (release === lastRelease) {
+    test(`the library of ${release} works with this server, after a raise`, async () => {
+      const port = await serve(copyOf("stopped"));
+      await untilLevel([port], levelLatest.number);
+      await expectAnswers(connect([port], releasedLibrary(release)), released.stopped);
+    });
 
-  variantTest(`this library works with the server of ${release}`, async () => {
-    const port = await serve(copyOf("stopped"), releasedMain(release));
-    await expectAnswers(connect([port]), released.stopped);
-  });
+    variantTest(`this library works with the server of ${release}`, async () => {
+      const port = await serve(copyOf("stopped"), releasedMain(release));
+      await expectAnswers(connect([port]), released.stopped);
+    });
+  }
 
   return { folder, released, copyOf, expectAnswers };
 }

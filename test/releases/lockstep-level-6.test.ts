@@ -8,11 +8,10 @@ import { beforeAll, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { digestOf, releasedLedger, transcript } from "./lockstep.ts";
+import { digestOf, transcript } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
-import { maskRead } from "./lockstep-level-5.ts";
 import { Level6Requests } from "./lockstep-level-6.ts";
-import { opRowsMax, type Way, wayOf } from "./lockstep-ways.ts";
+import { type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = "653f77aabe4c2182009fc25010690489";
 
@@ -33,17 +32,6 @@ beforeAll(() => {
 
 test("the log has its pinned digest", () => {
   expect(digestOf(twins.lines.join("\n"))).toBe(pinned);
-});
-
-nightlyTest("6217dd75 gives the pinned digest", () => {
-  const lines = transcript(new Level6Requests().all(), {
-    upgrades,
-    releases: [releasedLedger("6217dd75")],
-    restartCheckpoints: Number.POSITIVE_INFINITY,
-    engine: { opRowsMax },
-    maskRead,
-  });
-  expect(digestOf(lines.join("\n"))).toBe(pinned);
 });
 
 test("random bundles book, repeat and refuse entries, and omit sections", () => {

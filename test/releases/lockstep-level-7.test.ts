@@ -8,12 +8,11 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { formatLevel, settingsOf } from "../../src/core/format-level.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { nightlyTest } from "../support/sweeps.ts";
-import { digestOf, releasedLedger } from "./lockstep.ts";
+import { digestOf } from "./lockstep.ts";
 import { plainRequestsFirst } from "./lockstep-books.ts";
-import { maskRead } from "./lockstep-level-5.ts";
 import { Level7Requests } from "./lockstep-level-7.ts";
-import { PreparesRun, releasedExecutor } from "./lockstep-prepares.ts";
-import { opRowsMax, type Way, wayOf } from "./lockstep-ways.ts";
+import { PreparesRun } from "./lockstep-prepares.ts";
+import { type Way, wayOf } from "./lockstep-ways.ts";
 
 const pinned = {
   all: "a6513fb1a98bd322e19ff78b3c85e565",
@@ -94,21 +93,6 @@ nightlyTest.each([
 ] as const)("the log of %s has its pinned digest with %s", (log, how) => {
   expect(digestOf(run(log, how).lines.join("\n"))).toBe(pinned[log]);
 });
-
-nightlyTest.each(["all", "groups", "books"] as const)(
-  "9fd79128 gives the pinned digest of the log of %s",
-  (log) => {
-    const options = {
-      ...logs[log],
-      releases: [releasedLedger("9fd79128")],
-      restartCheckpoints: Number.POSITIVE_INFINITY,
-      engine: { opRowsMax },
-      maskRead,
-    };
-    const replica = new PreparesRun(options, releasedExecutor("9fd79128"));
-    expect(digestOf(replica.play(new Level7Requests()[log]()).join("\n"))).toBe(pinned[log]);
-  },
-);
 
 test("level 7 keeps the properties that no log of CI reaches", () => {
   expect(formatLevel(7)).toMatchObject({

@@ -102,7 +102,6 @@ export function repliesIn(answer: Uint8Array): Reply[] {
 const today = { ClientSessions, Executor, MessagePool, prepareRuleHolds };
 export type ExecutorCode = typeof today;
 
-/** A release from 0.5.0 on. */
 export function releasedExecutor(release: ReleaseName): ExecutorCode {
   const module = (path: string): ExecutorCode => releasedModule(release, path);
   return {

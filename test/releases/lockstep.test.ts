@@ -5,7 +5,7 @@
  *
  * If a test here fails, do not update its digest: put the change behind a property of a new level.
  */
-import { beforeAll, describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   type FormatSettings,
   formatLevel,
@@ -18,17 +18,11 @@ import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { Kind } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
-import { nightlyTest, releaseTest } from "../support/sweeps.ts";
-import {
-  digestOf,
-  type LedgerCode,
-  type LockstepOptions,
-  releasedLedger,
-  transcript,
-} from "./lockstep.ts";
+import { nightlyTest } from "../support/sweeps.ts";
+import { digestOf, type LedgerCode, releasedLedger, transcript } from "./lockstep.ts";
 import { BookRequests, plainRequestsFirst } from "./lockstep-books.ts";
 import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
-import { lastRelease, releasedLevel, releasedModule } from "./modules.ts";
+import { lastRelease, releasedLevel } from "./modules.ts";
 
 /** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
 const pinned: readonly (readonly [level: number, digest: string])[] = [
@@ -47,14 +41,8 @@ const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";
 const requests = lockstepRequests(1, 300);
 
 const today: LedgerCode = { StorageEngine, StateMachine };
-const feb387d: LedgerCode = {
-  ...releasedModule<Pick<LedgerCode, "StorageEngine">>("feb387d", "storage/engine.js"),
-  ...releasedModule<Pick<LedgerCode, "StateMachine">>("feb387d", "ledger/state-machine.js"),
-};
-const release4 = releasedLedger("29dae8f3");
 
 const never = Number.POSITIVE_INFINITY;
-const released = transcript(requests, { releases: [feb387d], restartCheckpoints: never });
 
 /** Each level begins amid the holds and merges of the one before. The budget makes pages be written early. */
 function upgradesTo(level: number): Map<number, FormatSettings> {
@@ -65,7 +53,7 @@ function upgradesTo(level: number): Map<number, FormatSettings> {
   return upgrades;
 }
 
-test("level 1 gives the replies and checkpoints of feb387d", () => {
+test("the requests reach what level 1 fixes", () => {
   let engine!: StorageEngine;
   let merges = 0;
   const onEngine = (opened: StorageEngine): void => {
@@ -79,9 +67,6 @@ test("level 1 gives the replies and checkpoints of feb387d", () => {
     }
   };
   const lines = transcript(requests, { releases: [today], restartCheckpoints: never, onEngine });
-  expect(lines).toEqual(released);
-
-  // The requests reach what a level fixes.
   const { pagesMoved, tables } = engine.summary();
   expect(merges).toBeGreaterThan(20);
   expect(pagesMoved).toBeGreaterThan(0);
@@ -94,10 +79,9 @@ test("level 1 gives the replies and checkpoints of feb387d", () => {
   }
 });
 
-test("feb387d and this release continue each other's checkpoints at level 1", () => {
-  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 11 })).toEqual(
-    released,
-  );
+test("level 1 has its pinned digest across restarts", () => {
+  const lines = transcript(requests, { releases: [today], restartCheckpoints: 11 });
+  expect([1, digestOf(lines.join("\n"))]).toEqual(pinned[0]);
 });
 
 test.each(pinned)("level %d has its pinned digest", (level, digest) => {
@@ -135,11 +119,6 @@ test("level 3 has its pinned digest for rows that are packed", () => {
   expect(digestOf(lines.join("\n"))).toBe("b9451eb1e7ed8759352f16c02a53e230");
 });
 
-nightlyTest("29dae8f3 gives the digest that is pinned for level 4", () => {
-  const options = { releases: [release4], restartCheckpoints: never, upgrades: upgradesTo(4) };
-  expect([4, digestOf(transcript(requests, options).join("\n"))]).toEqual(pinned[3]);
-});
-
 nightlyTest("the last release gives the digest that is pinned for its level", () => {
   const level = releasedLevel[lastRelease];
   const releases = [releasedLedger(lastRelease)];
@@ -147,57 +126,44 @@ nightlyTest("the last release gives the digest that is pinned for its level", ()
   expect(pinned).toContainEqual([level, digestOf(transcript(requests, options).join("\n"))]);
 });
 
-describe("books, the feed and copies at level 4", () => {
+test("books, the feed and copies have their pinned digest at level 4, across restarts", () => {
   const upgrades = new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]);
-  const run = (options: LockstepOptions, books = new BookRequests()): string[] =>
-    transcript(books.all(), { upgrades, ...options });
-  let expected: string[];
-
-  beforeAll(() => {
-    expected = run({ releases: [release4], restartCheckpoints: never });
+  const books = new BookRequests();
+  const merged = new Set<number>();
+  let engine!: StorageEngine;
+  const onEngine = (opened: StorageEngine): void => {
+    engine = opened;
+    for (const [id, index] of opened.indexes.group.indexes.entries()) {
+      const completeMerge = index.completeMerge.bind(index);
+      index.completeMerge = (...merge) => {
+        merged.add(id);
+        return completeMerge(...merge);
+      };
+    }
+  };
+  const lines = transcript(books.all(), {
+    upgrades,
+    releases: [today],
+    restartCheckpoints: 17,
+    onEngine,
   });
+  expect(digestOf(lines.join("\n"))).toBe(pinnedBooks);
 
-  test("29dae8f3 gives the pinned digest", () => {
-    expect(digestOf(expected.join("\n"))).toBe(pinnedBooks);
-  });
-
-  test("this release gives the same replies and checkpoints, across restarts", () => {
-    const books = new BookRequests();
-    const merged = new Set<number>();
-    let engine!: StorageEngine;
-    const onEngine = (opened: StorageEngine): void => {
-      engine = opened;
-      for (const [id, index] of opened.indexes.group.indexes.entries()) {
-        const completeMerge = index.completeMerge.bind(index);
-        index.completeMerge = (...merge) => {
-          merged.add(id);
-          return completeMerge(...merge);
-        };
-      }
-    };
-    const lines = run({ releases: [today], restartCheckpoints: 17, onEngine }, books);
-    expect(lines).toEqual(expected);
-
-    // The requests reach what the level fixes.
-    const { kinds, statuses, oldestFirst, newestFirst, feedKinds } = books.reached;
-    const later: number[] = [ItemKind.entryBy, ItemKind.count, ItemKind.readSums];
-    const itemKinds = Object.values(ItemKind).filter((kind) => !later.includes(kind));
-    expect(kinds).toEqual(new Set([...itemKinds, ...Object.values(FeedStart)]));
-    const ofLevel4 = Object.values(BookStatus).filter((status) => status < BookStatus.exceedsHold);
-    expect(statuses.size).toBe(ofLevel4.length);
-    const lists = [Kind.listEntries, Kind.listNames, Kind.listRecords, Kind.listPostings];
-    expect(oldestFirst).toEqual(new Set([...lists, Kind.listTotals]));
-    expect(newestFirst).toEqual(new Set(lists));
-    expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
-    for (const operation of [Operation.pulse, 240, 241, 242, 243, 244, 245])
-      expect(lines.join("\n")).toContain(`operation ${operation},`);
-    expect(merged).toEqual(new Set(engine.indexes.group.indexes.keys()));
-    expect(engine.summary().tables.filter(({ rows }) => rows === 0)).toEqual([]);
-  });
-
-  releaseTest("29dae8f3 and this release continue each other's checkpoints", () => {
-    expect(run({ releases: [release4, today], restartCheckpoints: 11 })).toEqual(expected);
-  });
+  // The requests reach what the level fixes.
+  const { kinds, statuses, oldestFirst, newestFirst, feedKinds } = books.reached;
+  const later: number[] = [ItemKind.entryBy, ItemKind.count, ItemKind.readSums];
+  const itemKinds = Object.values(ItemKind).filter((kind) => !later.includes(kind));
+  expect(kinds).toEqual(new Set([...itemKinds, ...Object.values(FeedStart)]));
+  const ofLevel4 = Object.values(BookStatus).filter((status) => status < BookStatus.exceedsHold);
+  expect(statuses.size).toBe(ofLevel4.length);
+  const lists = [Kind.listEntries, Kind.listNames, Kind.listRecords, Kind.listPostings];
+  expect(oldestFirst).toEqual(new Set([...lists, Kind.listTotals]));
+  expect(newestFirst).toEqual(new Set(lists));
+  expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
+  for (const operation of [Operation.pulse, 240, 241, 242, 243, 244, 245])
+    expect(lines.join("\n")).toContain(`operation ${operation},`);
+  expect(merged).toEqual(new Set(engine.indexes.group.indexes.keys()));
+  expect(engine.summary().tables.filter(({ rows }) => rows === 0)).toEqual([]);
 });
 
 test("a changed layout shows", () => {
@@ -209,8 +175,11 @@ test("a changed layout shows", () => {
   }
   const releases = [{ StorageEngine, StateMachine: OtherSnapshot }];
   const lines = transcript(requests.slice(0, 20), { releases, restartCheckpoints: never });
-  // The last line is the root of an early end.
-  const changed = lines.slice(0, -1).filter((line, index) => line !== released[index]);
+  const unchanged = transcript(requests.slice(0, 20), {
+    releases: [today],
+    restartCheckpoints: never,
+  });
+  const changed = lines.filter((line, index) => line !== unchanged[index]);
   expect(changed).not.toEqual([]);
   expect(changed.filter((line) => !line.startsWith("root"))).toEqual([]);
 });

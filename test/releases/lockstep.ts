@@ -34,7 +34,7 @@ export interface LedgerCode {
   readonly QueryRun?: typeof QueryRun;
 }
 
-export function releasedLedger(release: Exclude<ReleaseName, "feb387d">): LedgerCode {
+export function releasedLedger(release: ReleaseName): LedgerCode {
   return {
     ...releasedModule<Pick<LedgerCode, "StorageEngine">>(release, "storage/engine.js"),
     ...releasedModule<Pick<LedgerCode, "StateMachine">>(release, "ledger/state-machine.js"),

@@ -1,4 +1,4 @@
-/** From level 7, the ledger answers a request without executing it if its op cannot end all overdue holds. */
+/** The ledger answers a request without executing it if its op cannot end all overdue holds. */
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
@@ -8,12 +8,12 @@ import { times } from "../books/items.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
 import { untilLevel } from "../support/processes/levels.ts";
 import { cleanUp, startFresh } from "../support/processes/server.ts";
-import { releasedLibrary } from "./modules.ts";
+import { lastRelease, releasedLibrary } from "./modules.ts";
 
 afterAll(cleanUp);
 
 test.each([
-  ["0.4.0", releasedLibrary("6217dd75")],
+  ["the last release", releasedLibrary(lastRelease)],
   ["today", { openBooks, createClient }],
 ])("the library of %s books its calls in order behind many overdue holds", async (_, library) => {
   const { server } = await startFresh({ development: true });

@@ -23,6 +23,13 @@ export function releasedMain(release: ReleaseName): string {
   return join(folder, "package", "scripts", "pacioli.mjs");
 }
 
+/** Unpacks these members of an archive in this folder, or all of them. @returns The new temporary folder. */
+export function unpacked(archive: string, ...members: string[]): string {
+  const folder = temporaryFolder();
+  execFileSync("tar", ["-xJf", join(releases, archive), ...members], { cwd: folder });
+  return folder;
+}
+
 export interface DataSet {
   /** Paths, by replica. */
   readonly files: readonly string[];
@@ -40,15 +47,15 @@ export interface DataSet {
 export function releasedData(release: Release, name: string): DataSet {
   const text = gunzipSync(readFileSync(join(releases, release, `${name}.json.gz`))).toString();
   const set = JSON.parse(text) as DataSet;
-  const folder = temporaryFolder();
   if (set.backup !== undefined) {
-    execFileSync("tar", ["-xJf", join(releases, release, `${set.backup}.tar.xz`)], { cwd: folder });
+    const folder = unpacked(join(release, `${set.backup}.tar.xz`));
     return {
       ...set,
       backup: join(folder, set.backup),
       files: set.files.map((file) => join(folder, file)),
     };
   }
+  const folder = temporaryFolder();
   const files = set.files.map((file) => {
     const path = join(folder, file);
     const fd = openSync(path, "wx", 0o600);

@@ -1,0 +1,74 @@
+/**
+ * What the programs of earlier releases were asked to store in `earlier-programs.tar.xz`.
+ *
+ * Never change a chart or an entry: the stored data depends on them.
+ */
+import type { Chart, NewEntry } from "../../src/books/index.ts";
+import { line } from "../books/shop.ts";
+
+export const guardChart: Chart = {
+  zone: "UTC",
+  currencies: { USD: 2 },
+  accounts: {
+    bank: { type: "asset" },
+    "cards:*": { type: "asset" },
+    "sellers:*:earnings": { type: "liability" },
+    "sellers:*:owes": { type: "asset" },
+  },
+};
+
+/** The fee comes first, so the seller's branch counts on the debit side. 70 USD are due. */
+export const sale = (seller: string): NewEntry => ({
+  lines: [
+    line(`sellers:${seller}:owes`, "bank", 30),
+    line("bank", `sellers:${seller}:earnings`, 100),
+  ],
+});
+export const payout = (seller: string, sum: number, side?: "credit"): NewEntry => ({
+  lines: [line(`sellers:${seller}:earnings`, "bank", sum)],
+  expect: [{ account: `sellers:${seller}`, min: "0.00 USD", ...(side && { side }) }],
+});
+export const authorization: NewEntry = {
+  hold: {},
+  lines: [line("cards:acme:ada", "bank", 900)],
+  expect: [{ account: "cards:acme", max: "1000.00 USD" }],
+};
+
+export const unbound = {
+  "paid out": payout("ada", 100),
+  first: authorization,
+  second: authorization,
+};
+export const sided: Record<string, NewEntry> = {
+  guard: payout("bob", 50, "credit"),
+  exact: {
+    lines: [line("bank", "cards:eve", 1)],
+    expect: [{ account: "cards:eve", max: "5.00 USD", exact: true, side: "credit" }],
+  },
+  rest: {
+    lines: [
+      { ...line("sellers:bob:earnings", "bank", "all USD"), upTo: "sellers:bob", side: "credit" },
+    ],
+  },
+};
+
+export const cardChart: Chart = {
+  zone: "UTC",
+  currencies: { USD: 2 },
+  inherit: true,
+  fiscalYearStart: "04-01",
+  accounts: {
+    network: { type: "liability" },
+    "credit:*:*": { type: "asset", min: "0" },
+    "credit:*:fees": { type: "asset" },
+    "credit:*:refunds": { type: "asset", min: null },
+    "wallets:*": { type: "liability" },
+  },
+};
+export const shared = {
+  "credit:*": { side: "debit", max: "1000" },
+  "wallets:*": { side: "credit", min: "0" },
+} as const;
+export const spend = (card: string, amount: number | string) => ({
+  lines: [line(`credit:${card}`, "network", amount)],
+});
