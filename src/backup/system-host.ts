@@ -54,7 +54,7 @@ function lock(path: string): (() => void) | null {
     throw new BackupError(error.message);
   }
   return () => {
-    unlockDataFile(path, fd);
+    unlockDataFile(fd);
     closeQuietly(fd);
   };
 }

@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -176,12 +177,15 @@ describe.each([
     },
   );
 
-  test("a lock of another container binds only without the kernel's lock", () => {
+  test("a bare lock of another container is refused with the name of the file to remove", () => {
     const path = join(folder, "file");
     writeFileSync(path, new Uint8Array(4096));
-    const other = lockOf(1).replace(/^container .*$/m, "container pid:[1]");
-    writeFileSync(`${path}.lock`, other);
-    expect(refusal(path, { directIo: false })).toBe(withAddon ? "none" : "ERR_FILE_LOCKED");
+    writeFileSync(`${path}.lock`, lockOf(1).replace(/^container .*$/m, "container pid:[1]"));
+    expect(() => files.openDataFile(path, { directIo: false })).toThrow(
+      /in use by process 1 .* if you are sure it has exited, remove '.*file\.lock'/,
+    );
+    rmSync(`${path}.lock`);
+    expect(refusal(path, { directIo: false })).toBe("none");
   });
 
   test("a lock file that says nothing binds", () => {
@@ -202,7 +206,7 @@ describe.each([
   });
 });
 
-/** What a process writes into its lock file. */
+/** A bare lock, which names only a process. Early 0.1.0 wrote these. */
 function lockOf(pid: number): string {
   if (!has.proc) return `pacioli-lock 1\npid ${pid}\nstarted -\nboot -\ncontainer -\n`;
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
@@ -248,7 +252,7 @@ test(
   },
 );
 
-test("a lock that a running process holds is not waited for", needs("addon"), async () => {
+test("a lock that a running process holds is not waited for", needs("addon", "proc"), async () => {
   const files = await load(true);
   const { loadAddon } = await import("../native/addon.ts");
   const path = join(folder, "file");
@@ -256,7 +260,11 @@ test("a lock that a running process holds is not waited for", needs("addon"), as
   const child = await lockInChild(path);
   const attempts = vi.spyOn(loadAddon() as NativeAddon, "fileLock");
   try {
-    writeFileSync(`${path}.lock`, lockOf(child.pid as number));
+    const fd = readdirSync(`/proc/${child.pid}/fd`).find(
+      (name) => readlinkSync(`/proc/${child.pid}/fd/${name}`) === path,
+    );
+    const rest = `machine -\ndisk local\nkernel locked\ndescriptor ${fd}\ndevice 0\nid 0123456789ab\n`;
+    writeFileSync(`${path}.lock`, lockOf(child.pid as number) + rest);
     expect(() => files.openDataFile(path, { directIo: false })).toThrow(
       expect.objectContaining({ code: "ERR_FILE_LOCKED" }),
     );

@@ -103,7 +103,7 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
     return { path, fd, sizeBytes, directIo: options.directIo, readOnly, weakFlush, ...checked };
   } catch (error) {
     if (creates) discard(path);
-    if (locked) unlockDataFile(path, fd);
+    if (locked) unlockDataFile(fd);
     closeQuietly(fd);
     throw error;
   }
@@ -112,7 +112,7 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
 /** Releases the lock and closes, on a failed volume too. No I/O on the file may be in flight. */
 export function closeDataFile(file: DataFile): void {
   if (file.readFd !== file.fd) closeQuietly(file.readFd);
-  if (!file.readOnly) unlockDataFile(file.path, file.fd);
+  if (!file.readOnly) unlockDataFile(file.fd);
   closeQuietly(file.fd);
 }
 

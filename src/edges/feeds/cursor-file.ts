@@ -73,7 +73,7 @@ export class CursorFile implements CursorStore {
 
   close(): void {
     this.isOurs = false;
-    unlockDataFile(this.path, this.fd);
+    unlockDataFile(this.fd);
     closeQuietly(this.fd);
   }
 

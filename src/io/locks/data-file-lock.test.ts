@@ -290,43 +290,13 @@ describe.each(firstInCi<Means>(1, ["addon", "command", "none"]))("with %s", (by)
     const [one, two] = releases.map((release) => join(release, "file"));
     const holder = await open({ means: by, path: one! });
     expect(holder.said).toBe("open");
-    // An earlier version looks here.
-    expect(readFileSync(`${one}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
+    expect(readFileSync(`${path}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
+    expect(readdirSync(dirname(one!))).toEqual(["file"]);
     for (const name of [two!, path]) {
       expect((await open({ means: by, path: name })).said).toMatch(/^ERR_FILE_LOCKED .* in use by/);
     }
     await end(holder.child);
     expect((await open({ means: by, path: two! })).said).toBe("open");
-  });
-
-  test("a server of an earlier version without the addon is found behind another link", async () => {
-    const links = ["one", "two"].map((name) => join(folder, name));
-    for (const link of links) symlinkSync("file", link);
-    // All that there is of it: the lock file beside its own link, with five lines.
-    const script = `
-      const { readFileSync, readlinkSync, writeFileSync } = require("node:fs");
-      const started = readFileSync("/proc/self/stat", "utf8").split(") ")[1].split(" ")[19];
-      const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-      const lines = ["pacioli-lock 1", "pid " + process.pid, "started " + started, "boot " + boot];
-      const container = "container " + readlinkSync("/proc/self/ns/pid");
-      writeFileSync("one.lock", [...lines, container, ""].join("\\n"));
-      console.log(1);
-      process.stdin.resume();`;
-    const server = spawn(
-      process.execPath,
-      ["-e", script, "pacioli", "start", "--development", "one"],
-      {
-        cwd: folder,
-        stdio: ["pipe", "pipe", "inherit"],
-      },
-    );
-    children.push(server);
-    expect(await firstLine(server)).toBe("1");
-    expect((await open({ means: by, path: links[1]! })).said).toContain(
-      `is in use by process ${server.pid};`,
-    );
-    await end(server);
-    expect((await open({ means: by, path: links[1]! })).said).toBe("open");
   });
 
   test("a hard link is another name for the same lock", async () => {

@@ -46,7 +46,7 @@ const { formatHolder, formatLink } = await import("./lock-text.ts");
 let folder = "";
 let path = "";
 let fd = 0;
-const own = () => ownHolder(path, fd, null);
+const own = () => ownHolder(path, fd, false);
 const count = (): number => Number(/renewed (\d+)\n$/.exec(readFileSync(path, "utf8"))![1]);
 
 beforeEach(() => {

@@ -16,8 +16,8 @@ import {
   writeSync,
 } from "node:fs";
 import { closeQuietly } from "../../native/system/clean-up.ts";
-import { lookMs, unknownHolder } from "./lock-file.ts";
-import { isSameFile, type LockHolder } from "./lock-holder.ts";
+import { lookMs } from "./lock-file.ts";
+import { isSameFile, type LockHolder, unknownHolder } from "./lock-holder.ts";
 import { type LockLease, moment } from "./lock-lease.ts";
 import {
   counterFromEnd,

@@ -5,8 +5,8 @@
  *
  * Invariants:
  * - Every holder takes it, also with the addon, because the next process may have no other means.
- * - It only ever refuses. A container with its own network has its own names, and releases up to 0.3.0 take none, so
- *   getting the name does not prove that the file is free.
+ * - It only ever refuses. A container with its own network has its own names, so getting the name does not prove
+ *   that the file is free.
  * - The names never change between releases.
  */
 import { randomUUID } from "node:crypto";

@@ -10,7 +10,7 @@ vi.mock("./id-lock.ts", () => ({ lockById: () => "ENOSYS" }));
 test.each(["ENOLCK", "ENOTSUP", "ENOSYS"] as const)("%s means that there are no locks", (name) => {
   fileLock.mockReturnValue(addonError(name));
   expect(lockByKernel("", 0, () => false)).toEqual({
-    lockedBy: null,
+    locksFile: false,
     release: expect.any(Function),
   });
 });

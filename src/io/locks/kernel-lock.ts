@@ -38,8 +38,8 @@ export type Attempt = (() => void) | string;
 const unsupported = new Set(["ENOLCK", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"]);
 
 export interface KernelLocks {
-  /** What took the lock on the file itself; null: nothing could. */
-  readonly lockedBy: "addon" | "system" | null;
+  /** The file itself is locked, and not only its id. */
+  readonly locksFile: boolean;
   /** Call it before the file is closed. */
   release(): void;
 }
@@ -66,9 +66,8 @@ export function lockByKernel(
     onFile?.();
     return { error: onId };
   }
-  const means = addon === null ? "system" : "addon";
   return {
-    lockedBy: onFile === null ? null : means,
+    locksFile: onFile !== null,
     release() {
       onId?.();
       onFile?.();

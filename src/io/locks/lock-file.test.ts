@@ -18,7 +18,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { needs } from "../../../test/support/systems.ts";
 import { HeldLockFile } from "./held-lock-file.ts";
 import { acquireLockFile, leaseMs, readLockFile, releaseLockFile, renewMs } from "./lock-file.ts";
-import { judge, type LockHolder, type OwnHolder, ownHolder } from "./lock-holder.ts";
+import { judge, type LockHolder, ownHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, parseHolder, parseLink } from "./lock-text.ts";
 
 let folder = "";
@@ -60,13 +60,18 @@ afterEach(() => {
 });
 
 /** The holder that a process would be elsewhere; see `ownSystem` in lock-holder.ts. */
-function at(place: string, lockedBy: "addon" | "system" | null = null): OwnHolder {
+function at(place: string, kernelLocked = false): LockHolder {
   vi.stubEnv("PACIOLI_TEST_PLACE", place);
-  const own = ownHolder(path, fd, lockedBy);
+  const own = ownHolder(path, fd, kernelLocked);
   vi.unstubAllEnvs();
   // The temporary folder may be on a disk whose kind the product cannot tell.
   const onThisMachine = place.split("/")[0] === "";
-  return { ...own, details: { ...own.details, localDisk: onThisMachine } };
+  return { ...own, localDisk: onThisMachine };
+}
+
+/** The five lines that early 0.1.0 wrote. */
+function bareLock({ pid, started, boot, container }: LockHolder): string {
+  return `pacioli-lock 1\npid ${pid}\nstarted ${started}\nboot ${boot}\ncontainer ${container}\n`;
 }
 
 describe("a lock of another machine", () => {
@@ -78,7 +83,7 @@ describe("a lock of another machine", () => {
     expect(readLockFile(path)).toEqual(parseHolder(formatHolder(two)));
     // What the first one does now changes nothing.
     releaseLockFile(path, one);
-    expect(readLockFile(path)?.details?.id).toBe(two.details.id);
+    expect(readLockFile(path)?.id).toBe(two.id);
     releaseLockFile(path, two);
     expect(readdirSync(folder)).toEqual(["file"]);
   });
@@ -118,22 +123,19 @@ describe("a lock of another machine", () => {
       if (count === 80) other = acquireLockFile(path, three);
     };
     expect(acquireLockFile(path, two)).toMatchObject({
-      holder: { details: { id: three.details.id } },
+      holder: { id: three.id },
     });
     expect(other).toBe(null);
-    expect(readLockFile(path)?.details?.id).toBe(three.details.id);
+    expect(readLockFile(path)?.id).toBe(three.id);
   });
 
   test("is left alone while another process takes it over", () => {
     const [left, two, three] = [at("one/1/"), at("two/1/"), at("")];
     expect(acquireLockFile(path, left)).toBe(null);
     // It stands between its last look and the removal.
-    writeFileSync(
-      `${path}.takeover`,
-      formatHolder({ ...three, pid: process.ppid, started: "-", details: null }),
-    );
+    writeFileSync(`${path}.takeover`, bareLock({ ...three, pid: process.ppid, started: "-" }));
     expect(acquireLockFile(path, at("//"))).toMatchObject({ holder: { pid: process.ppid } });
-    expect(readLockFile(path)?.details?.id).toBe(left.details.id);
+    expect(readLockFile(path)?.id).toBe(left.id);
     // It has crashed there.
     writeFileSync(`${path}.takeover`, formatHolder(at("one/1/")));
     expect(acquireLockFile(path, two)).toBe(null);
@@ -155,72 +157,74 @@ describe("a lock of another machine", () => {
 });
 
 describe("verdicts", () => {
-  const earlier = (holder: LockHolder): LockHolder => ({ ...holder, details: null });
-  const client = (): OwnHolder => {
+  const client = (): LockHolder => {
     const own = at("");
-    return { ...own, boot: "x", details: { ...own.details, machine: "x", localDisk: false } };
+    return { ...own, boot: "x", machine: "x", localDisk: false };
   };
 
   /** A thread of this process, whose descriptor is not that of the same file as ours, as far as numbers tell. */
-  const mounted = (device: number): OwnHolder => {
-    const own = at("", "addon");
-    const details = { ...own.details, localDisk: false, device };
-    if (device === 2) return { ...own, details };
-    return { ...own, details: { ...details, descriptor: open(folder, "r") } };
+  const mounted = (device: number): LockHolder => {
+    const own = at("", true);
+    const descriptor = device === 2 ? own.descriptor : open(folder, "r");
+    return { ...own, localDisk: false, device, descriptor };
   };
-  const onLocalDisk = (): OwnHolder => {
-    const there = mounted(1);
-    return { ...there, details: { ...there.details, localDisk: true } };
-  };
+  const onLocalDisk = (): LockHolder => ({ ...mounted(1), localDisk: true });
 
-  test.each<[string, () => LockHolder, () => OwnHolder, string]>([
+  test.each<[string, () => LockHolder, () => LockHolder, string]>([
     ["local disk, restarted", () => ({ ...at(""), boot: "before" }), () => at(""), "ended"],
-    [
-      "local disk, restarted, earlier version",
-      () => earlier({ ...at(""), boot: "before" }),
-      () => at(""),
-      "ended",
-    ],
     // The machine that has the disk shares it with the others.
-    ["a client of this file server", () => at("one/1/"), () => at("", "addon"), "watch"],
+    ["a client of this file server", () => at("one/1/"), () => at("", true), "watch"],
     ["the file server of this client", () => at(""), client, "watch"],
     // Such a holder has no lease, and would go on writing after a takeover.
     [
       "the file server of this client, with the kernel's lock",
-      () => at("", "addon"),
+      () => at("", true),
       client,
       "unknown",
     ],
     ["one share, mounted twice", () => mounted(1), () => mounted(2), "watch"],
     ["one disk, mounted twice", onLocalDisk, () => at(""), "ended"],
     [
-      "another machine, earlier version",
-      () => earlier(at("one/1/")),
-      () => at("two/1/", "addon"),
-      "unknown",
-    ],
-    [
       "containers, both with the kernel's lock",
-      () => at("//a", "system"),
-      () => at("//b", "addon"),
+      () => at("//a", true),
+      () => at("//b", true),
       "ended",
     ],
-    ["containers, the holder without it", () => at("//a"), () => at("//b", "addon"), "watch"],
-    ["containers, the other without it", () => at("//a", "addon"), () => at("//b"), "unknown"],
-    ["containers, earlier version", () => earlier(at("//a")), () => at("//b", "addon"), "ended"],
-    [
-      "containers, earlier version, no addon",
-      () => earlier(at("//a")),
-      () => at("//b", "system"),
-      "unknown",
-    ],
+    ["containers, the holder without it", () => at("//a"), () => at("//b", true), "watch"],
+    ["containers, the other without it", () => at("//a", true), () => at("//b"), "unknown"],
   ])("%s", (_, holder, own, verdict) => {
     const [theirs, ours] = [holder(), own()];
     expect(judge(theirs, ours)).toBe(verdict);
     // What fits into a link is judged alike, but is not renewed.
-    if (theirs.details === null) return;
     const brief = parseLink(formatLink(theirs))!;
     expect(judge(brief, ours)).toBe(verdict === "watch" ? "unknown" : verdict);
+  });
+});
+
+describe("a lock file that names only a process", () => {
+  test.each<[string, Partial<LockHolder>]>([
+    ["its process has ended", { pid: 2 ** 30 }],
+    ["the machine of the local disk has restarted", { boot: "before" }],
+  ])("is replaced without a wait when %s", (_, change) => {
+    const own = at("");
+    writeFileSync(path, bareLock({ ...own, ...change }));
+    expect(acquireLockFile(path, own)).toBeNull();
+    expect([readLockFile(path)?.id, looks]).toEqual([own.id, 0]);
+  });
+
+  test.each<[string, Partial<LockHolder>, string]>([
+    ["its process runs", { pid: process.ppid, started: "-" }, ""],
+    ["its process is of another container", { pid: 2 ** 30, container: "other" }, ""],
+    ["its process may be of another machine", { pid: 2 ** 30, boot: "other" }, "two/1/"],
+  ])("is left to the operator when %s, even with the kernel's lock", (_, change, place) => {
+    const own = at(place, true);
+    const text = bareLock({ ...own, ...change });
+    writeFileSync(path, text);
+    expect(acquireLockFile(path, own)).toMatchObject({
+      holder: { pid: change.pid },
+      certain: false,
+    });
+    expect([readFileSync(path, "utf8"), looks]).toEqual([text, 0]);
   });
 });
 
@@ -228,16 +232,16 @@ test(
   "a lock as a link is short enough for every inode, and respected",
   needs("symbolicLinks"),
   () => {
-    const own = at("", "addon");
+    const own = at("", true);
     const longest: LockHolder = {
       ...own,
       pid: 4_194_304,
       started: "9999999999",
-      details: { ...own.details, descriptor: 999_999 },
+      descriptor: 999_999,
     };
     expect(formatLink(longest).length).toBeLessThan(60);
     symlinkSync(formatLink(own), path);
-    const second = ownHolder(path, open(join(folder, "file"), "r+"), "addon");
+    const second = ownHolder(path, open(join(folder, "file"), "r+"), true);
     expect(acquireLockFile(path, second)).toMatchObject({ holder: { pid: process.pid } });
     rmSync(path);
     symlinkSync(formatLink(own), path);
@@ -247,9 +251,9 @@ test(
 );
 
 describe("a lock file without content, as a power cut leaves it", () => {
-  const ownWith = (kernelLocked: boolean, localDisk: boolean): OwnHolder => {
+  const ownWith = (kernelLocked: boolean, localDisk: boolean): LockHolder => {
     const own = at("here/boot/1");
-    return { ...own, details: { ...own.details, kernelLocked, localDisk } };
+    return { ...own, kernelLocked, localDisk };
   };
 
   test.each(["", "\0\0\0\0"])("means nothing where the kernel's lock is enough: %j", (text) => {
@@ -273,7 +277,7 @@ describe("a lock file without content, as a power cut leaves it", () => {
   test("may be one that is being written", () => {
     writeFileSync(path, "");
     const own = ownWith(true, true);
-    const other = formatHolder({ ...own, pid: process.ppid, started: "-", details: null });
+    const other = bareLock({ ...own, pid: process.ppid, started: "-" });
     atLook = () => writeFileSync(path, other);
     expect(acquireLockFile(path, own)).toMatchObject({ holder: { pid: process.ppid } });
     expect(readFileSync(path, "utf8")).toBe(other);

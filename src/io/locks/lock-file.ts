@@ -30,11 +30,9 @@ import {
 } from "node:fs";
 import { closeQuietly } from "../../native/system/clean-up.ts";
 import { discard, isLinkRefused, removeFile } from "../give-name.ts";
-import { judge, type LockHolder, type OwnHolder } from "./lock-holder.ts";
+import { judge, type LockHolder, reliesOnKernel, unknownHolder } from "./lock-holder.ts";
 import { formatHolder, formatLink, isSameLock, parseHolder, parseLink } from "./lock-text.ts";
 import { sleep } from "./sleep.ts";
-
-export type { LockHolder } from "./lock-holder.ts";
 
 /** Time between two renewals. */
 export const renewMs = 2500;
@@ -62,14 +60,6 @@ export interface Refusal {
   readonly certain: boolean;
 }
 
-/** Stands for a holder about which nothing is known. */
-export const unknownHolder: LockHolder = {
-  pid: 0,
-  started: "-",
-  boot: "-",
-  container: "-",
-  details: null,
-};
 const unknownRefusal: Refusal = { holder: unknownHolder, certain: false };
 
 /** Watches a lock. Returns `found` if it is unchanged after `looks` checks, otherwise its state at the first change. */
@@ -82,23 +72,22 @@ export type Watch = (path: string, found: Found, looks: number) => Found | null;
  */
 export function acquireLockFile(
   path: string,
-  own: OwnHolder,
+  own: LockHolder,
   watch: Watch = watchBlocking,
 ): Refusal | null {
   return acquire(path, own, watch, removeExclusively);
 }
 
-type Remove = (path: string, own: OwnHolder, found: Found, watch: Watch) => Refusal | null;
+type Remove = (path: string, own: LockHolder, found: Found, watch: Watch) => Refusal | null;
 
-function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Refusal | null {
+function acquire(path: string, own: LockHolder, watch: Watch, remove: Remove): Refusal | null {
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
     if (createWhole(path, own)) return null;
     const found = look(path);
     if (found === null) continue; // Released just now.
     const { holder } = found;
     if (holder === null) {
-      if (!found.empty || !own.details.kernelLocked || !own.details.localDisk)
-        return unknownRefusal;
+      if (!found.empty || !reliesOnKernel(own)) return unknownRefusal;
       if (watchBlocking(path, found, 1) === found) removeUnchanged(path, own, found);
       continue;
     }
@@ -129,10 +118,7 @@ export function readLockFile(path: string): LockHolder | null {
 export interface Found {
   /** Null if the file cannot be read or parsed. It still counts as a lock. */
   readonly holder: LockHolder | null;
-  /**
-   * The file is empty. Earlier versions leave such files after a power cut. They are ignored if the kernel's lock is
-   * enough.
-   */
+  /** A power cut could leave an empty file of early 0.1.0. It is ignored if the kernel's lock is enough. */
   readonly empty: boolean;
   /** Differs after each renewal. */
   readonly stamp: string;
@@ -174,7 +160,7 @@ function watchBlocking(path: string, found: Found, looks: number): Found | null 
 /** Removes a lock whose holder has exited, unless it has changed. Refused while another process is removing it. */
 function removeExclusively(
   path: string,
-  own: OwnHolder,
+  own: LockHolder,
   found: Found,
   watch: Watch,
 ): Refusal | null {
@@ -188,7 +174,7 @@ function removeExclusively(
   }
 }
 
-function removeUnchanged(path: string, _own: OwnHolder, found: Found): null {
+function removeUnchanged(path: string, _own: LockHolder, found: Found): null {
   if (look(path)?.stamp === found.stamp) removeFile(path);
   return null;
 }

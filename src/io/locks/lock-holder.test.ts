@@ -5,7 +5,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { acquireLockFile } from "./lock-file.ts";
-import { judge, type OwnHolder, ownHolder, reliesOnKernel } from "./lock-holder.ts";
+import { judge, type LockHolder, ownHolder, reliesOnKernel } from "./lock-holder.ts";
 import { formatHolder, parseHolder } from "./lock-text.ts";
 
 vi.mock("node:fs", { spy: true });
@@ -15,20 +15,20 @@ afterEach(() => vi.restoreAllMocks());
 
 const [startupVolume, share] = [1, 2];
 
-function onMac(name: string, dev = startupVolume, ino = 77): OwnHolder {
+function onMac(name: string, dev = startupVolume, ino = 77): LockHolder {
   const platform = vi.spyOn(process, "platform", "get").mockReturnValue("darwin");
   vi.mocked(hostname).mockReturnValue(name);
   vi.mocked(fs.statSync).mockReturnValue({ dev: startupVolume } as fs.Stats);
   vi.mocked(fs.fstatSync).mockReturnValue({ dev, ino } as fs.Stats);
-  const own = ownHolder("file.lock", 20, "addon");
+  const own = ownHolder("file.lock", 20, true);
   platform.mockRestore();
   vi.resetAllMocks();
   return { ...own, started: "-", boot: "-", container: "-" };
 }
 
 /** The lock file of a process that does not run here. */
-const leftBy = (holder: OwnHolder): string => formatHolder({ ...holder, pid: 2 ** 30 });
-const verdict = (text: string, own: OwnHolder): string => judge(parseHolder(text)!, own);
+const leftBy = (holder: LockHolder): string => formatHolder({ ...holder, pid: 2 ** 30 });
+const verdict = (text: string, own: LockHolder): string => judge(parseHolder(text)!, own);
 
 test("a new host name causes no wait on the startup volume", () => {
   expect(verdict(leftBy(onMac("home")), onMac("office"))).toBe("ended");
@@ -41,11 +41,11 @@ test("a lock that may be another machine's is still watched", () => {
   expect(verdict(leftBy(onMac("one")), onMac("has a copy", startupVolume, 78))).toBe("watch");
 });
 
-test("the lock keeps the lines, the lease and the verdicts of 0.4.0", () => {
+test("a lock without the line of the startup volume is judged by its host name", () => {
   const own = onMac("home");
-  const released = leftBy({ ...own, details: { ...own.details, startupInode: undefined } });
+  const released = leftBy({ ...own, startupInode: undefined });
   expect(leftBy(own)).toBe(released.replace("renewed", "startup 77\nrenewed"));
-  expect(reliesOnKernel(own.details)).toBe(false);
+  expect(reliesOnKernel(own)).toBe(false);
   expect(verdict(released, onMac("home"))).toBe("ended");
   expect(verdict(released, onMac("office"))).toBe("watch");
 });

@@ -16,6 +16,8 @@
  *
  * Other systems are identified by their host name. That of a Mac follows the network, so a Mac also recognizes its own
  * lock by `startupInode`.
+ *
+ * A lock file of early 0.1.0 names only a process. It frees the file if that process has ended (`judgeBareLock`).
  */
 import { createHash, randomBytes } from "node:crypto";
 import { fstatSync, readFileSync, readlinkSync, type Stats, statfsSync, statSync } from "node:fs";
@@ -30,11 +32,6 @@ export interface LockHolder {
   readonly boot: string;
   /** The PID namespace. */
   readonly container: string;
-  /** Null: an earlier version wrote the lock file, and does not renew it. */
-  readonly details: HolderDetails | null;
-}
-
-interface HolderDetails {
   readonly machine: string;
   /** The file system is of a kind that only one machine mounts at a time. */
   readonly localDisk: boolean;
@@ -54,12 +51,20 @@ interface HolderDetails {
   readonly renewed: boolean;
 }
 
-/** This process as a lock holder. */
-export interface OwnHolder extends LockHolder {
-  readonly details: HolderDetails;
-  /** The kernel's lock was taken by the addon. */
-  readonly addon: boolean;
-}
+/** Stands for a holder about which nothing is known. */
+export const unknownHolder: LockHolder = {
+  pid: 0,
+  started: "-",
+  boot: "-",
+  container: "-",
+  machine: "-",
+  localDisk: false,
+  kernelLocked: false,
+  descriptor: -1,
+  device: 0,
+  id: "-",
+  renewed: false,
+};
 
 /**
  * - `runs`, `ended`: certain.
@@ -90,29 +95,22 @@ const localFileSystems = new Set([
 /** The initial PID namespace has this name on every Linux. A process in it is not in a container. */
 const noContainer = "pid:[4026531836]";
 
-/** @param lockedBy - What took the kernel's lock on the data file; null: nothing could. */
-export function ownHolder(
-  lockPath: string,
-  fd: number,
-  lockedBy: "addon" | "system" | null,
-): OwnHolder {
+/** Describes this process as the holder of the file that `fd` has open. */
+export function ownHolder(lockPath: string, fd: number, kernelLocked: boolean): LockHolder {
   const system = ownSystem();
   return {
     pid: process.pid,
     started: statOf(process.pid)?.started ?? "-",
     boot: system.boot,
     container: system.container,
-    details: {
-      machine: system.machine,
-      localDisk: !system.pretended && isLocalDisk(dirname(lockPath)),
-      kernelLocked: lockedBy !== null,
-      descriptor: fd,
-      device: fstatSync(fd).dev,
-      startupInode: system.pretended ? undefined : startupInodeOf(fd),
-      id: randomBytes(6).toString("hex"),
-      renewed: true,
-    },
-    addon: lockedBy === "addon",
+    machine: system.machine,
+    localDisk: !system.pretended && isLocalDisk(dirname(lockPath)),
+    kernelLocked,
+    descriptor: fd,
+    device: fstatSync(fd).dev,
+    startupInode: system.pretended ? undefined : startupInodeOf(fd),
+    id: randomBytes(6).toString("hex"),
+    renewed: true,
   };
 }
 
@@ -143,37 +141,41 @@ function machineOrDash(container: string): string {
   return digest(`pacioli ${id} ${hostname()}`);
 }
 
-export function judge(holder: LockHolder, own: OwnHolder): Verdict {
-  const { details } = holder;
+export function judge(holder: LockHolder, own: LockHolder): Verdict {
+  if (holder.id === unknownHolder.id) return judgeBareLock(holder, own);
   if (isSameSystem(holder, own)) {
-    if (same(holder.container, own.container)) {
-      const verdict = lookUp(holder, own);
-      if (verdict !== "unknown") return verdict;
-      if (details === null) return "runs";
-    }
-    // Where this process has the addon, an earlier version most likely had it too.
-    if (details === null) return own.addon ? "ended" : "unknown";
-    const bothLocked = details.kernelLocked && own.details.kernelLocked;
-    if (bothLocked && isSameVolume(details, own.details)) return "ended";
-  } else {
-    if (own.details.localDisk && details?.localDisk !== false) return "ended";
-    if (details === null) return "unknown";
+    const verdict = same(holder.container, own.container) ? lookUp(holder, own) : "unknown";
+    if (verdict !== "unknown") return verdict;
+    if (holder.kernelLocked && own.kernelLocked && isSameVolume(holder, own)) return "ended";
+  } else if (holder.localDisk && own.localDisk) {
+    return "ended";
   }
-  if (!details.renewed || reliesOnKernel(details)) return "unknown";
-  const restarted = details.machine !== "-" && same(details.machine, own.details.machine);
+  if (!holder.renewed || reliesOnKernel(holder)) return "unknown";
+  const restarted = holder.machine !== "-" && same(holder.machine, own.machine);
   return restarted && !same(holder.boot, own.boot) ? "watch-briefly" : "watch";
+}
+
+/**
+ * The file does not say whether its writer had the kernel's lock, and is never renewed. So only a restart of the machine
+ * that has the disk, or a look at the process itself, shows that the writer has ended.
+ */
+function judgeBareLock(holder: LockHolder, own: LockHolder): Verdict {
+  const hasEnded = same(holder.boot, own.boot)
+    ? same(holder.container, own.container) && processState(holder) === "ended"
+    : own.localDisk;
+  return hasEnded ? "ended" : "unknown";
 }
 
 /**
  * On a local disk the kernel's lock is enough. Such a holder neither renews its lock file nor looks at it again, so it
  * would go on writing after a takeover, for example by a machine to which the disk is exported.
  */
-export function reliesOnKernel(details: HolderDetails): boolean {
-  return details.kernelLocked && details.localDisk;
+export function reliesOnKernel(holder: LockHolder): boolean {
+  return holder.kernelLocked && holder.localDisk;
 }
 
 /** The holder is in this container and has not exited, so waiting for the kernel's lock is pointless. */
-export function holdsHere(holder: LockHolder, own: OwnHolder): boolean {
+export function holdsHere(holder: LockHolder, own: LockHolder): boolean {
   return (
     isSameSystem(holder, own) &&
     same(holder.container, own.container) &&
@@ -181,7 +183,7 @@ export function holdsHere(holder: LockHolder, own: OwnHolder): boolean {
   );
 }
 
-export function isThisProcess(holder: LockHolder, own: OwnHolder): boolean {
+export function isThisProcess(holder: LockHolder, own: LockHolder): boolean {
   return (
     isSameSystem(holder, own) &&
     same(holder.container, own.container) &&
@@ -191,9 +193,9 @@ export function isThisProcess(holder: LockHolder, own: OwnHolder): boolean {
 }
 
 /** Where the holder's process runs, for messages; "" for this container. */
-export function whereabouts(holder: LockHolder, own: OwnHolder): string {
+export function whereabouts(holder: LockHolder, own: LockHolder): string {
   if (!isSameSystem(holder, own)) {
-    return holder.details === null || same(holder.details.machine, own.details.machine)
+    return holder.machine === "-" || same(holder.machine, own.machine)
       ? " of another machine, or of this one before it was restarted"
       : " of another machine";
   }
@@ -201,16 +203,15 @@ export function whereabouts(holder: LockHolder, own: OwnHolder): string {
 }
 
 /** Whether both run on the same kernel instance. Without boot ids, the startup volume or the machine's name decides. */
-function isSameSystem(holder: LockHolder, own: OwnHolder): boolean {
+function isSameSystem(holder: LockHolder, own: LockHolder): boolean {
   if (!same(holder.boot, own.boot)) return false;
-  const { startupInode } = own.details;
-  if (startupInode !== undefined && startupInode === holder.details?.startupInode) return true;
-  const machine = holder.details?.machine ?? own.details.machine;
-  return own.boot !== "-" || same(machine, own.details.machine);
+  const { startupInode } = own;
+  if (startupInode !== undefined && startupInode === holder.startupInode) return true;
+  return own.boot !== "-" || same(holder.machine, own.machine);
 }
 
 /** For processes on one kernel: whether both see the same file system, so that locks and inodes are comparable. */
-function isSameVolume(a: HolderDetails, b: HolderDetails): boolean {
+function isSameVolume(a: LockHolder, b: LockHolder): boolean {
   return (a.localDisk && b.localDisk) || (a.device !== 0 && a.device === b.device);
 }
 
@@ -218,15 +219,20 @@ function isSameVolume(a: HolderDetails, b: HolderDetails): boolean {
 export const locksOfThread = new Set<string>();
 
 /** Checks a process of this container. "unknown": it runs, but may no longer have the file open. */
-function lookUp(holder: LockHolder, own: OwnHolder): "runs" | "ended" | "unknown" {
-  const { pid, details } = holder;
+function lookUp(holder: LockHolder, own: LockHolder): "runs" | "ended" | "unknown" {
   if (isThisProcess(holder, own)) {
     // Threads share descriptors, and a thread that ends closes those it opened.
-    if (details === null) return "runs";
-    if (details.descriptor === own.details.descriptor) return "ended"; // Reused for our open.
-    const verdict = hasOurFile(() => fstatSync(details.descriptor), details, own);
-    return verdict === "unknown" && locksOfThread.has(details.id) ? "runs" : verdict;
+    if (holder.descriptor === own.descriptor) return "ended"; // Reused for our open.
+    const verdict = hasOurFile(() => fstatSync(holder.descriptor), holder, own);
+    return verdict === "unknown" && locksOfThread.has(holder.id) ? "runs" : verdict;
   }
+  const state = processState(holder);
+  if (state !== "alive") return state === "exiting" ? "runs" : state;
+  return hasOurFile(() => statSync(`/proc/${holder.pid}/fd/${holder.descriptor}`), holder, own);
+}
+
+/** The holder must be in this container. */
+function processState({ pid, started }: LockHolder): "alive" | "exiting" | "ended" | "unknown" {
   const stat = statOf(pid);
   try {
     process.kill(pid, 0);
@@ -236,22 +242,21 @@ function lookUp(holder: LockHolder, own: OwnHolder): "runs" | "ended" | "unknown
   }
   if (stat === null) return "unknown"; // A system without /proc, or one that hides other users' processes.
   // The pid may belong to another process by now; the start times then differ.
-  if (holder.started !== "-" && holder.started !== stat.started) return "ended";
+  if (started !== "-" && started !== stat.started) return "ended";
   // While other threads of a killed process exit, their writes may still be in flight.
-  if (stat.zombie) return stat.threads > 1 ? "runs" : "ended";
-  if (details === null) return "runs";
-  return hasOurFile(() => statSync(`/proc/${pid}/fd/${details.descriptor}`), details, own);
+  if (stat.zombie) return stat.threads > 1 ? "exiting" : "ended";
+  return "alive";
 }
 
 function hasOurFile(
   status: () => Stats,
-  details: HolderDetails,
-  own: OwnHolder,
+  holder: LockHolder,
+  own: LockHolder,
 ): "runs" | "ended" | "unknown" {
   try {
-    if (isSameFile(status(), fstatSync(own.details.descriptor))) return "runs";
+    if (isSameFile(status(), fstatSync(own.descriptor))) return "runs";
     // The descriptor now refers to another file, or our file has other inode numbers in another mount.
-    return isSameVolume(details, own.details) ? "ended" : "unknown";
+    return isSameVolume(holder, own) ? "ended" : "unknown";
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     return code === "EBADF" || code === "ENOENT" ? "ended" : "unknown";

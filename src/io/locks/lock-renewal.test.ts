@@ -109,7 +109,7 @@ describe("without a thread", () => {
     vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
     vi.spyOn(Atomics, "wait").mockReturnValue("timed-out");
     const lock = `${path}.lock`;
-    const own = ownHolder(lock, openSync(path, "r+"), null);
+    const own = ownHolder(lock, openSync(path, "r+"), false);
     expect(acquireLockFile(lock, own)).toBe(null);
     const renewal = new LockRenewal(lock, own);
     const lost: string[] = [];
@@ -128,7 +128,7 @@ describe("without a thread", () => {
     const before = count(lock);
     vi.advanceTimersByTime(10 * renewMs);
     expect(count(lock)).toBe(before + 10);
-    writeFileSync(lock, formatHolder({ ...ownHolder(lock, 0, null), pid: 17 }));
+    writeFileSync(lock, formatHolder({ ...ownHolder(lock, 0, false), pid: 17 }));
     vi.advanceTimersByTime(renewMs);
     expect(lost).toEqual([expect.stringMatching(/now belongs to process 17, .*\.$/)]);
     expect([renewal.holds(), vi.getTimerCount()]).toEqual([false, 0]);

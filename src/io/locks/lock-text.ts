@@ -1,13 +1,11 @@
 /**
  * The content of a lock file, in two forms:
  *
- * - Lines of text. Every version reads the first five. The last holds a fixed-length counter that the holder increments
- *   in place, so that a watching process sees that the holder runs. Releases up to 0.4.0 ignore the line `startup`.
+ * - Lines of text. The last holds a fixed-length counter that the holder increments in place, so that a watching process
+ *   sees that the holder runs. A file that early 0.1.0 has left ends after the first five.
  * - For full disks, a text short enough for a symbolic link that needs no block (ext4 keeps 59 bytes in the inode).
- *   Earlier versions find a lock file that they cannot read, and respect it.
  */
-import type { LockHolder } from "./lock-holder.ts";
-import { digest } from "./lock-holder.ts";
+import { digest, type LockHolder, unknownHolder } from "./lock-holder.ts";
 
 const heading = "pacioli-lock 1";
 const linkHeading = "pl1";
@@ -20,13 +18,12 @@ export function formatCounter(count: number): string {
 }
 
 export function formatHolder(holder: LockHolder): string {
-  const { pid, started, boot, container, details } = holder;
-  const first = `${heading}\npid ${pid}\nstarted ${started}\nboot ${boot}\ncontainer ${container}\n`;
-  if (details === null) return first;
-  const { machine, localDisk, kernelLocked, descriptor, device, id, startupInode } = details;
+  const { pid, started, boot, container, machine, localDisk, kernelLocked } = holder;
+  const { descriptor, device, id, startupInode } = holder;
   const startup = startupInode === undefined ? "" : `startup ${startupInode}\n`;
   return (
-    `${first}machine ${machine}\ndisk ${localDisk ? "local" : "shared"}\n` +
+    `${heading}\npid ${pid}\nstarted ${started}\nboot ${boot}\ncontainer ${container}\n` +
+    `machine ${machine}\ndisk ${localDisk ? "local" : "shared"}\n` +
     `kernel ${kernelLocked ? "locked" : "-"}\ndescriptor ${descriptor}\ndevice ${device}\nid ${id}\n` +
     `${startup}renewed ${formatCounter(0)}\n`
   );
@@ -48,24 +45,31 @@ export function parseHolder(text: string): LockHolder | null {
   const device = Number(value(9, "device"));
   const id = value(10, "id");
   if (machine === "" || id === "" || Number.isNaN(descriptor) || Number.isNaN(device)) {
-    return { pid, started, boot, container, details: null };
+    return { ...unknownHolder, pid, started, boot, container };
   }
-  const localDisk = value(6, "disk") === "local";
-  const kernelLocked = value(7, "kernel") === "locked";
-  const details = { machine, localDisk, kernelLocked, descriptor, device, id, renewed: true };
-  const startupInode = value(11, "startup") || undefined;
-  return { pid, started, boot, container, details: { ...details, startupInode } };
+  return {
+    pid,
+    started,
+    boot,
+    container,
+    machine,
+    localDisk: value(6, "disk") === "local",
+    kernelLocked: value(7, "kernel") === "locked",
+    descriptor,
+    device,
+    startupInode: value(11, "startup") || undefined,
+    id,
+    renewed: true,
+  };
 }
 
 /** At most 59 characters while the process has fewer than 10,000 descriptors. */
 export function formatLink(holder: LockHolder): string {
-  const { pid, started, boot, container, details } = holder;
-  const flags = (details?.localDisk ? 1 : 0) + (details?.kernelLocked ? 2 : 0);
+  const { pid, started, boot, container, machine, localDisk, kernelLocked, descriptor } = holder;
+  const flags = (localDisk ? 1 : 0) + (kernelLocked ? 2 : 0);
   const start = started === "-" ? "-" : Number(started).toString(36);
-  const names = [boot, container, details?.machine ?? "-"].map((name) => digest(name));
-  return [linkHeading, pid, start, ...names, flags, details?.descriptor ?? -1, linkId(holder)].join(
-    ",",
-  );
+  const names = [boot, container, machine].map((name) => digest(name));
+  return [linkHeading, pid, start, ...names, flags, descriptor, linkId(holder)].join(",");
 }
 
 export function parseLink(target: string): LockHolder | null {
@@ -80,20 +84,18 @@ export function parseLink(target: string): LockHolder | null {
     started: start === "-" ? start : String(Number.parseInt(start!, 36)),
     boot: boot!,
     container: container!,
-    details: {
-      machine: machine!,
-      localDisk: (flags! & 1) !== 0,
-      kernelLocked: (flags! & 2) !== 0,
-      descriptor: descriptor!,
-      device: 0,
-      id: id!,
-      renewed: false,
-    },
+    machine: machine!,
+    localDisk: (flags! & 1) !== 0,
+    kernelLocked: (flags! & 2) !== 0,
+    descriptor: descriptor!,
+    device: 0,
+    id: id!,
+    renewed: false,
   };
 }
 
 function linkId(holder: LockHolder): string {
-  return holder.details?.id.slice(0, 6) ?? "-";
+  return holder.id.slice(0, 6);
 }
 
 /** Whether both describe the same open by the same process, in either form. */
