@@ -10,7 +10,13 @@ import { StatusPort } from "./status-port.ts";
 function answer(replica: number, commit: number): Uint8Array {
   const message = frameOf(256);
   const position = { view: 1, op: commit, commit, lag: 0, checkpoint: 0, level: 2 };
-  const state = { role: "follower", condition: "behind", reaches: [] } as const;
+  const state = {
+    role: "follower",
+    condition: "behind",
+    reaches: [],
+    version: "0.7.0",
+    addon: true,
+  } as const;
   writeStatusAnswer(message, cluster, { replica, replicaCount: 3, ...position, ...state });
   return message.bytes;
 }

@@ -17,7 +17,9 @@ const report = {
   commit: 2 ** 40,
   lag: 3,
   checkpoint: 2 ** 33,
-  level: 2,
+  level: 8,
+  version: "0.7.0",
+  addon: true,
   reaches: [0, 2],
 } as const;
 
@@ -39,7 +41,7 @@ test("an answer is read as it was written, and what a later release adds is acce
   expect(readStatusAnswer(answerWith(at.condition, 200)).condition).toBe(null);
 });
 
-test("an answer says whether a copy is unfinished, unless an earlier version has sent it", () => {
+test("an answer says whether a copy is unfinished, unless its replica is still opening", () => {
   const read = [undefined, false, true].map((copyUnfinished) => {
     const message = frameOf(256);
     writeStatusAnswer(message, cluster, { ...report, copyUnfinished });

@@ -1,7 +1,7 @@
 /**
  * The `status` message (docs/protocol/wire.md §11): a question from a client or a peer, and a replica's answer. It uses
- * a retired command number, which early 0.1.0 drops unread. It never enters the log. An administrator's question
- * can also ask the primary to hand over.
+ * a retired command number. It never enters the log. An administrator's question can also
+ * ask the primary to hand over.
  *
  * Releases that are years apart must understand each other here. So the fields never move, and a receiver ignores the
  * reserved bytes and accepts a role or condition that it does not know.
@@ -30,13 +30,13 @@ export const statusHeader = defineLayout(
     ["role", 1],
     ["condition", 1],
     ["level", 1],
-    /** Major, minor and patch of the program. Version 0.1.0 sends zeros. */
+    /** Major, minor and patch of the program. */
     ["versionMajor", 1],
     ["versionMinor", 1],
     ["versionPatch", 1],
     /** Seconds since 1970, or 0. */
     ["certificateExpiry", 4],
-    /** 1: none is unfinished; 2: one is. Versions before 0.3.0 send 0. */
+    /** 1: no copy is unfinished; 2: one is; 0 while the replica opens. */
     ["copy", 1],
     /** 0: none; otherwise 1 more than the index in `ailments`. */
     ["ailment", 1],
@@ -44,15 +44,15 @@ export const statusHeader = defineLayout(
     ["successor", 1],
     /** In the answer to it: 1 if the handover has begun, 2 if not. */
     ["handover", 1],
-    /** 1: the native addon is loaded; 2: it is missing. Versions before 0.4.0 send 0. */
+    /** 1: the native addon is loaded; 2: it is missing. */
     ["addon", 1],
     /** During a state sync: 1 more than the percentage of the checkpoint that it has. Otherwise 0. */
     ["synced", 1],
     ["padding", 2],
-    /** Both are 0 while the replica opens, and from versions before 0.5.0. */
+    /** Both are 0 while the replica opens. */
     ["sessionsConnected", 4],
     ["sessionsMax", 4],
-    /** All four are 0 while the replica opens, at a level without books, and from versions before 0.5.0. */
+    /** All four are 0 while the replica opens, and at a level without books. */
     ["books", 4],
     ["booksMax", 4],
     ["chartsBytes", 4],
@@ -144,17 +144,17 @@ export interface StatusReport {
   readonly lag: number;
   readonly checkpoint: number;
   readonly level: number;
-  /** Such as "0.2.0". Absent if the sender does not tell. */
-  readonly version?: string;
-  /** Absent if the sender does not tell. */
+  /** Such as "0.7.0". */
+  readonly version: string;
+  /** Absent while the replica opens, and at a level without books. */
   readonly books?: BookUsage | undefined;
-  /** The earliest expiry of its certificates, if it tells. Milliseconds since 1970. */
+  /** The earliest expiry of its certificates, if it has any. Milliseconds since 1970. */
   readonly expiryMs?: number | undefined;
-  /** A move or an import has not finished, so plain holds do not expire. Absent if the sender does not tell. */
+  /** A move or an import has not finished, so plain holds do not expire. Absent while the replica opens. */
   readonly copyUnfinished?: boolean | undefined;
-  /** The native addon is loaded. Absent if the sender does not tell. */
-  readonly addon?: boolean;
-  /** Those whose client is connected to any member, and the limit. Absent if the sender does not tell. */
+  /** The native addon is loaded. */
+  readonly addon: boolean;
+  /** The sessions whose client is connected to any member, and the limit. Absent while the replica opens. */
   readonly sessions?: { readonly connected: number; readonly max: number } | undefined;
   readonly ailment?: Ailment | null;
   readonly raise?: WaitingRaise | null;
@@ -234,7 +234,7 @@ export function writeStatusAnswer(
   if (report.copyUnfinished !== undefined) {
     bytes[at.copy] = report.copyUnfinished ? Copy.unfinished : Copy.finished;
   }
-  if (report.addon !== undefined) bytes[at.addon] = report.addon ? Addon.loaded : Addon.missing;
+  bytes[at.addon] = report.addon ? Addon.loaded : Addon.missing;
   words[word.sessionsConnected] = report.sessions?.connected ?? 0;
   words[word.sessionsMax] = report.sessions?.max ?? 0;
   if (report.ailment) bytes[at.ailment] = 1 + ailments.indexOf(report.ailment);
@@ -246,7 +246,7 @@ export function writeStatusAnswer(
     bytes[at.handover] = report.handoverBegun ? Handover.begun : Handover.refused;
   }
   bytes.set(
-    report.version?.split(".", 3).map((part) => Number.parseInt(part, 10)) ?? [],
+    report.version.split(".", 3).map((part) => Number.parseInt(part, 10)),
     at.versionMajor,
   );
   sealHeader(bytes, words, 0);
@@ -255,6 +255,11 @@ export function writeStatusAnswer(
 /** For a message that obeys the rule below. */
 export function isStatusQuestion({ bytes }: Bytes): boolean {
   return bytes[statusHeader.at.kind] !== Kind.answer;
+}
+
+/** Whether an answer is of 0.5.0 or earlier, whose other fields must not be read. */
+export function isUnsupportedAnswer({ bytes }: Bytes): boolean {
+  return bytes[statusHeader.at.versionMajor] === 0 && bytes[statusHeader.at.versionMinor]! < 6;
 }
 
 /** For an answer that obeys the rule below. */
@@ -268,7 +273,6 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     chartsBytes: words[word.chartsBytes]!,
     chartsBytesMax: words[word.chartsBytesMax]!,
   };
-  const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
   const expiryMs = words[word.certificateExpiry]! * 1000;
   const ailment = ailments[bytes[at.ailment]! - 1];
   const sessions = { connected: words[word.sessionsConnected]!, max: words[word.sessionsMax]! };
@@ -283,12 +287,12 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
     ...(sessions.max !== 0 && { sessions }),
     ...(ailment !== undefined && { ailment }),
     ...(bytes[at.handover] !== 0 && { handoverBegun: bytes[at.handover] === Handover.begun }),
-    ...(bytes[at.addon] !== 0 && { addon: bytes[at.addon] !== Addon.missing }),
     ...(expiryMs !== 0 && { expiryMs }),
     ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
     ...(bytes[at.synced] !== 0 && { syncPercent: Math.min(100, bytes[at.synced]! - 1) }),
     ...(books.max !== 0 && { books }),
-    ...(version !== "0.0.0" && { version }),
+    version: bytes.subarray(at.versionMajor, at.versionPatch + 1).join("."),
+    addon: bytes[at.addon] !== Addon.missing,
     replica: bytes[frame.at.replica]!,
     replicaCount,
     role: roles[bytes[at.role]!] ?? null,

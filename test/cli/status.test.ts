@@ -1,24 +1,31 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { afterAll, expect, test } from "vitest";
+import { type AddressInfo, createServer } from "node:net";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { statusText } from "../../src/cli/status/status-text.ts";
 import { leaderOf, type ReplicaAnswer } from "../../src/tools/status/cluster-status.ts";
 import { type ClusterStatus, judge } from "../../src/tools/status/judge.ts";
-import type { StatusReport } from "../../src/wire/status-message.ts";
-import { releasedMain } from "../releases/released.ts";
+import { beginHeader, sealHeader } from "../../src/wire/build.ts";
+import { Command, frame } from "../../src/wire/header.ts";
+import { type StatusReport, writeStatusAnswer } from "../../src/wire/status-message.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { ClusterProcesses, until } from "../support/processes/cluster.ts";
 import { pacioliHere } from "../support/processes/command-here.ts";
 import { cleanUp, killAtCleanUp, mainScript, ServerProcess } from "../support/processes/server.ts";
+import { frameOf } from "../wire/bytes.ts";
 
 afterAll(cleanUp);
 
-const levels = { level: 2, levelMin: 1, supported: 2, max: 2 };
+const levels = { level: 8, levelMin: 1, supported: 8, max: 8 };
 
 /** Each replica's view, by the indexes of their addresses; null: it does not answer. */
 function answers(...views: (number | null)[]): ReplicaAnswer[] {
   return views.map((view, replica) => ({
     address: `10.0.0.${replica}:3001`,
-    answer: view === null ? null : { replica, view, release: 0x1109, levels, latencyMs: 1 },
+    answer:
+      view === null
+        ? null
+        : { replica, view, release: 0x1109, replicaCount: views.length, levels, latencyMs: 1 },
     trouble: view === null ? `10.0.0.${replica}:3001 closed the connection without replying` : "",
   }));
 }
@@ -48,7 +55,9 @@ function reporting(...changes: Partial<StatusReport>[]): ReplicaAnswer[] {
     commit: 90,
     lag: 0,
     checkpoint: 80,
-    level: 2,
+    level: 8,
+    version: "0.6.0",
+    addon: true,
   };
   return answers(1, 1, 1).map((one, replica) => {
     const role = replica === 1 ? "primary" : "follower";
@@ -64,17 +73,17 @@ test("a raise that waits gets a line for each cause, from the primary or else fr
     { replica: 1, cause: "level_max" },
     { replica: 3, cause: "backup" },
   ] as const;
-  const raise = { level: 3, waitsFor };
-  const other = { level: 4, waitsFor: waitsFor.slice(1) };
+  const raise = { level: 9, waitsFor };
+  const other = { level: 10, waitsFor: waitsFor.slice(1) };
   const { text, healthy } = clusterView(reporting({ raise: other }, { raise }));
   expect(healthy).toBe(true);
   expect(text).toContain(
-    "format level 3 waits for replicas 0 and 3 (a backup of an earlier release",
+    "format level 9 waits for replicas 0 and 3 (a backup of an earlier release",
   );
-  expect(text).toContain("format level 3 waits for replica 1 (--level-max)\n");
+  expect(text).toContain("format level 9 waits for replica 1 (--level-max)\n");
   expect(judge(reporting({ raise: other })).raise).toEqual(other);
   // A follower that lags has not seen the raise yet.
-  expect(judge(reporting({ raise }, { level: 3 })).raise).toBe(null);
+  expect(judge(reporting({ raise }, { level: 9 })).raise).toBe(null);
 });
 
 test("a refused file is named once, and its remedy depends on whether the replica is ready", () => {
@@ -96,10 +105,11 @@ test("the table has each replica's facts, and sentences follow it", () => {
   expect(healthy).toBe(true);
   expect(text.split("\n")).toEqual([
     "replica  address        role      view  op  lag  level  health      reaches  answered in",
-    "      0  10.0.0.0:3001  follower     1  70   20      2  no_primary        2      1.00 ms",
-    "      1  10.0.0.1:3001  primary      1  91    0      2  ready             2      1.00 ms",
-    "      2  10.0.0.2:3001  follower     1  90    0      2  ready          0, 1      1.00 ms",
-    "release 0.17.9, level max 2, supports 1 to 2",
+    "      0  10.0.0.0:3001  follower     1  70   20      8  no_primary        2      1.00 ms",
+    "      1  10.0.0.1:3001  primary      1  91    0      8  ready             2      1.00 ms",
+    "      2  10.0.0.2:3001  follower     1  90    0      8  ready          0, 1      1.00 ms",
+    "release 0.17.9, level max 8, supports 1 to 8",
+    "each replica: version 0.6.0",
     "10.0.0.0:3001: hears no primary that can commit",
     "10.0.0.0:3001: does not reach replica 1, although this command does; check the network between them,",
     "  and the --addresses of both",
@@ -147,26 +157,64 @@ test("a follower without room is said to be full itself", () => {
   expect(primary!.reason).toContain("or those of its followers");
 });
 
-test("replicas of the first release get their role from their views, and no health", () => {
-  const { text, healthy } = clusterView(answers(3, 8, 8, null, 8));
+test("a primary that has dropped the question about its health is not counted as ready", () => {
+  const { text, healthy, replicas } = clusterView(answers(1, 1, null));
   expect(healthy).toBe(false);
-  expect(text).toContain("no primary answers; 4 of 5 replicas answer");
-  const led = clusterView(answers(3, 6, 6, null, 6));
-  expect(led.healthy).toBe(true);
-  expect(led.replicas.map(({ role, view, health, op }) => [role, view, health, op])).toEqual([
-    [null, 3, "unknown", null],
-    ["primary", 6, "unknown", null],
-    ["follower", 6, "unknown", null],
-    [null, null, "unreachable", null],
-    ["follower", 6, "unknown", null],
+  expect(replicas.map(({ role, health }) => [role, health])).toEqual([
+    [null, "unknown"],
+    [null, "unknown"],
+    [null, "unreachable"],
   ]);
-  expect(led.text).toContain("10.0.0.3:3001: closed the connection without replying\n");
-  expect(led.text).toContain("replica 1 was elected last; 4 of 5 replicas answer\n");
-  const swapped = answers(1, 1, 1);
-  const [first, second, third] = swapped as [ReplicaAnswer, ReplicaAnswer, ReplicaAnswer];
-  expect(clusterView([second, first, third]).text).toContain(
+  expect(text).toContain("10.0.0.2:3001: closed the connection without replying\n");
+  expect(text).toContain("replica 1 was elected last, but is not ready; 2 of 3 replicas answer\n");
+});
+
+test("addresses in the wrong order are named", () => {
+  const [first, second, third] = reporting();
+  expect(clusterView([second!, first!, third!]).text).toContain(
     "is replica 1: --addresses is in the wrong order",
   );
+});
+
+/** TigerBeetle echoes the timestamp of the ping, which is 0 here. */
+function plainPong(): Uint8Array {
+  const { bytes, words } = frameOf(256);
+  beginHeader(bytes, words, 0, Command.pongClient, new Uint32Array(4), 0);
+  words[frame.word.release] = 0x1109;
+  sealHeader(bytes, words, 0);
+  return bytes;
+}
+
+function answerOfVersion(version: string): Uint8Array {
+  const message = frameOf(256);
+  const report = {
+    ...reporting()[0]!.report!,
+    role: "standby",
+    condition: "ready",
+    version,
+  } as const;
+  writeStatusAnswer(message, new Uint32Array(4), report);
+  return message.bytes;
+}
+
+test.each([
+  ["a pong without levels", plainPong()],
+  ["the status of 0.5.0", answerOfVersion("0.5.0")],
+])("a server that sends %s gets one line, and is not healthy", async (_, reply) => {
+  const server = createServer((socket) => {
+    socket.on("error", () => {}).once("data", () => socket.write(reply));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { status, stdout } = await pacioliHere(["status", `--addresses=${address}`]);
+  expect(stdout.replaceAll("\n  ", " ").split("\n").slice(-3)).toEqual([
+    `${address}: runs Pacioli 0.5.0 or earlier, or TigerBeetle; use that program's own tools, or upgrade it`,
+    "no replica of a supported release answers, so the cluster's state is unknown",
+    "",
+  ]);
+  expect(stdout).toMatch(/ unsupported$/m);
+  expect(status).toBe(1);
 });
 
 test("a refusal is shown whole, once and below the table, and a system error by its code", () => {
@@ -199,11 +247,11 @@ test("a refusal is shown whole, once and below the table, and a system error by 
 
 test("each replica shows its level, the highest that it raises to, and those that it supports", () => {
   const ranges = [
-    { level: 1, levelMin: 1, supported: 1, max: 1 },
-    { level: 1, levelMin: 1, supported: 2, max: 1 },
-    { level: 1, levelMin: 1, supported: 2, max: 2 },
+    { level: 8, levelMin: 1, supported: 8, max: 8 },
+    { level: 8, levelMin: 1, supported: 9, max: 8 },
+    { level: 8, levelMin: 1, supported: 9, max: 9 },
     // The option does not take a level back.
-    { level: 2, levelMin: 1, supported: 2, max: 1 },
+    { level: 9, levelMin: 1, supported: 9, max: 8 },
   ];
   const { text, replicas } = clusterView(
     answers(0, 0, 0, 0).map((one, at) => ({
@@ -212,13 +260,13 @@ test("each replica shows its level, the highest that it raises to, and those tha
     })),
   );
   expect(text.split("\n").slice(5, 8)).toEqual([
-    "10.0.0.0:3001: release 0.17.9, level max 1, supports 1",
-    "10.0.0.1:3001: release 0.17.9, level max 1, supports 1 to 2",
-    "10.0.0.2:3001, 10.0.0.3:3001: release 0.17.9, level max 2, supports 1 to 2",
+    "10.0.0.0:3001: release 0.17.9, level max 8, supports 1 to 8",
+    "10.0.0.1:3001: release 0.17.9, level max 8, supports 1 to 9",
+    "10.0.0.2:3001, 10.0.0.3:3001: release 0.17.9, level max 9, supports 1 to 9",
   ]);
-  expect(replicas.map(({ level }) => level)).toEqual([1, 1, 1, 2]);
+  expect(replicas.map(({ level }) => level)).toEqual([8, 8, 8, 9]);
   const shown = replicas.map(({ answer }) => answer!.levels);
-  expect(shown).toEqual([...ranges.slice(0, 3), { ...ranges[3], max: 2 }]);
+  expect(shown).toEqual([...ranges.slice(0, 3), { ...ranges[3], max: 9 }]);
 });
 
 /** What replicas of a cluster of `replicaCount` answer when only some of them are asked. */
@@ -239,26 +287,26 @@ test("nobody is called primary who is not, when only some replicas are asked", (
   expect(leaderOf(someOf(3, 2, 0, 1))).toBe(null);
   expect(leaderOf(someOf(3, 1, 0, 1))).toEqual({ replica: 1, view: 1 });
   expect(leaderOf(someOf(3, 1, 1, 1))).toBe(null);
-  // An older server does not tell how many there are.
-  expect(leaderOf(someOf(0, 2, 2))).toBe(null);
-  expect(clusterView(someOf(0, 2, 2)).text).toContain("1 of at least 3 replicas was asked");
 
   const { text, healthy } = clusterView(someOf(3, 1, 2));
   expect(healthy).toBe(false);
-  expect(text).toMatch(/^ +2 +10\.0\.0\.2:3001 +1 +2 +unknown /m);
+  expect(text).toMatch(/^ +2 +10\.0\.0\.2:3001 +1 +8 +unknown /m);
   expect(text).toContain(
     "1 of 3 replicas was asked; give every replica's address with --addresses",
   );
-  const seen = clusterView(someOf(3, 1, 2, 1));
+  const seen = clusterView(reporting().slice(1).reverse());
   expect(seen.healthy).toBe(true);
   expect(seen.text).toMatch(/^ +2 .* follower .*\n +1 .* primary /m);
   expect(seen.text).toContain("replica 1 was elected last; 2 of 3 replicas were");
 });
 
-test("a cluster with a replica of the first release tells its state, until too few are left", async () => {
+test("a cluster with a replica of the last release tells its state, until too few are left", async () => {
   const cluster = await ClusterProcesses.format(3);
   const { addresses, ports } = cluster;
-  const old = ServerProcess.start(cluster.files[2]!, { addresses, main: releasedMain("feb387d") });
+  const old = ServerProcess.start(cluster.files[2]!, {
+    addresses,
+    main: releasedMain(lastRelease),
+  });
   await Promise.all([cluster.startReplica(0), cluster.startReplica(1), old]);
   let last = { status: null as number | null, stdout: "" };
   /** Asks until the exit code and the replicas' health are these. */
@@ -274,9 +322,14 @@ test("a cluster with a replica of the first release tells its state, until too f
     );
     return shown();
   }
-  const { leader, replicas } = await untilShown(addresses, 0, "ready", "ready", "unknown");
+  const { leader, replicas } = await untilShown(addresses, 0, "ready", "ready", "ready");
   expect(replicas[leader!.replica]!.role).toBe("primary");
-  expect(replicas[2]).toMatchObject({ replica: 2, op: null, answer: { replica: 2 }, trouble: "" });
+  expect(replicas[2]).toMatchObject({
+    replica: 2,
+    version: "0.6.0",
+    answer: { replica: 2 },
+    trouble: "",
+  });
   await untilShown(`${ports[0]}`, 0, "ready");
   await untilShown(`${ports[1]}`, 0, "ready");
 
@@ -303,7 +356,7 @@ test("a cluster with a replica of the first release tells its state, until too f
   expect(JSON.parse(lines.split("\n")[0]!)).toMatchObject({ time: expect.any(String) });
   watcher.stdout.destroy();
 
-  const two = await untilShown(addresses, 0, "ready", "unreachable", "unknown");
+  const two = await untilShown(addresses, 0, "ready", "unreachable", "ready");
   expect(two.replicas[0]!.reaches).toEqual([2]);
   await (await old).kill();
   await untilShown(`${ports[0]}`, 1, "no_quorum");

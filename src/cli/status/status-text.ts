@@ -10,11 +10,7 @@ import { replicasText } from "../../core/log.ts";
 import { formatCount, formatMilliseconds, formatTable } from "../../formats/terminal/output.ts";
 import { addonCost, addonRemedy } from "../../native/addon-advice.ts";
 import { releaseText } from "../../protocol/release.ts";
-import {
-  clusterSize,
-  type ReplicaAnswer,
-  reportedSize,
-} from "../../tools/status/cluster-status.ts";
+import { clusterSize, type ReplicaAnswer } from "../../tools/status/cluster-status.ts";
 import {
   asksSome,
   type ClusterStatus,
@@ -163,13 +159,16 @@ function verdict(
   if (answering === 0 && replicas.some(({ health }) => health === "refused")) {
     return "the connection was refused, so the cluster's state is unknown";
   }
+  if (answering === 0 && replicas.some(({ health }) => health === "unsupported")) {
+    return "no replica of a supported release answers, so the cluster's state is unknown";
+  }
   const size = clusterSize(replies);
   const unready = healthy ? "" : ", but is not ready";
   const elected = leader && `replica ${leader.replica} was elected last${unready}`;
   if (!asksSome(replies)) {
     return `${elected ?? "no primary answers"}; ${answering} of ${size} replicas answer`;
   }
-  const of = `${voters.length} of ${reportedSize(replies) > 0 ? "" : "at least "}${size}`;
+  const of = `${voters.length} of ${size}`;
   const asked = `${of} replicas ${voters.length === 1 ? "was" : "were"} asked`;
   if (elected !== null || healthy) return `${elected ?? "ready"}; ${asked}`;
   return `${asked}; give every replica's address with --addresses`;

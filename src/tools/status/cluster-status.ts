@@ -2,9 +2,10 @@
  * What a client can learn about a cluster without a session. Each replica gets a ping, a `status` question and a second
  * ping. The pong has its index, its latest log view and its format levels; the status answer has its health.
  *
- * A replica answers in order, so two pongs without a status answer show early 0.1.0, with no need to wait. The
- * question is not first, because that release would log its sender as a replica if the cluster id is wrong. A standby,
- * and a replica that is opening, send the status answer alone.
+ * A replica answers in order, so the second pong ends the wait even if the question was dropped. A standby, and a
+ * replica that is opening, send the status answer alone.
+ *
+ * Invariant: nothing that TigerBeetle or a release before 0.6.0 says is passed on. Such a server is only `unsupported`.
  */
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../../client/connection.ts";
@@ -12,6 +13,7 @@ import { allocateMemory, type Memory } from "../../client/fields.ts";
 import type { LinkOwner } from "../../client/link.ts";
 import { securityOf } from "../../client/security.ts";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
+import { levelServed } from "../../core/format-level.ts";
 import { headerSize, replicasMax } from "../../core/limits.ts";
 import { firstLookups } from "../../dial/first-lookups.ts";
 import { ownRelease } from "../../protocol/release.ts";
@@ -23,6 +25,7 @@ import type { LevelRange } from "../../wire/levels-message.ts";
 import {
   type HandoverRequest,
   isStatusQuestion,
+  isUnsupportedAnswer,
   readStatusAnswer,
   type StatusReport,
   statusCommand,
@@ -36,6 +39,9 @@ export const patienceMs = 3000;
 const timedOutText =
   "does not answer: the connection timed out, so it is down or frozen, or the network drops packets, perhaps only large ones";
 
+const unsupportedText =
+  "runs Pacioli 0.5.0 or earlier, or TigerBeetle; use that program's own tools, or upgrade it";
+
 /** The result of asking one address. */
 export interface ReplicaAnswer {
   readonly address: string;
@@ -47,8 +53,7 @@ export interface ReplicaAnswer {
     readonly replica: number;
     readonly view: number;
     readonly release: number;
-    /** Number of replicas in the cluster; 0 from an older server, which does not report it. */
-    readonly replicaCount?: number;
+    readonly replicaCount: number;
     readonly levels: LevelRange;
     /** Round-trip time of the ping. */
     readonly latencyMs: number;
@@ -61,6 +66,8 @@ export interface ReplicaAnswer {
   refused?: boolean;
   /** It was the identity. */
   unidentified?: true;
+  /** The server has answered, but it is not Pacioli 0.6.0 or later. */
+  unsupported?: true;
 }
 
 /**
@@ -100,6 +107,7 @@ export function askCluster(
         const { address, cause, open } = links[index]!;
         links[index]!.close();
         if (!address.name.isNumeric) reply.resolved = address.hosts;
+        if (reply.unsupported) reply.trouble = unsupportedText;
         // A request for a handover is refused after the first pong.
         if (handover !== null && reply.report === undefined && reply.trouble !== "") continue;
         if (reply.answer !== null) reply.trouble = "";
@@ -121,21 +129,18 @@ export function askCluster(
         link.send(Buffer.concat([ping.bytes, question.bytes, ping.bytes]));
       },
       arrived({ index }, memory: Memory) {
-        const { bytes, words } = memory;
-        if (bytes[frame.at.command] === statusCommand && !isStatusQuestion(memory)) {
-          answers[index]!.report = readStatusAnswer(memory);
-          settle();
+        const { bytes } = memory;
+        const reply = answers[index]!;
+        const command = bytes[frame.at.command];
+        if (command === statusCommand && !isStatusQuestion(memory)) {
+          if (isUnsupportedAnswer(memory)) reply.unsupported = true;
+          else reply.report = readStatusAnswer(memory);
+        } else if (command === Command.pongClient) {
+          pongs[index]! += 1;
+          const pong = readPong(memory, performance.now() - askedAtMs[index]!);
+          if (pong.levels.supported < levelServed.number) reply.unsupported = true;
+          else reply.answer ??= pong;
         }
-        if (bytes[frame.at.command] !== Command.pongClient) return;
-        pongs[index]! += 1;
-        answers[index]!.answer ??= {
-          replica: bytes[frame.at.replica]!,
-          view: words[frame.word.view]!,
-          release: words[frame.word.release]!,
-          replicaCount: words[pongClientHeader.word.pingTimestampMonotonic]!,
-          levels: readPongLevels(words),
-          latencyMs: performance.now() - askedAtMs[index]!,
-        };
         settle();
       },
       lost({ index, attempts }) {
@@ -156,32 +161,35 @@ export function askCluster(
   });
 }
 
+function readPong({ bytes, words }: Memory, latencyMs: number) {
+  return {
+    replica: bytes[frame.at.replica]!,
+    view: words[frame.word.view]!,
+    release: words[frame.word.release]!,
+    replicaCount: words[pongClientHeader.word.pingTimestampMonotonic]!,
+    levels: readPongLevels(words),
+    latencyMs,
+  };
+}
+
 /** With TLS, a connection looks open before the server has received this side's certificate. */
 function silentText(isSecure: boolean): string {
   const text = "does not answer, or is still opening";
   return isSecure ? `${text}, or the network drops large packets (check the MTU)` : text;
 }
 
-function isComplete({ trouble, report }: ReplicaAnswer, pongs: number): boolean {
-  if (pongs >= 2 || trouble !== "") return true;
+function isComplete({ trouble, report, unsupported }: ReplicaAnswer, pongs: number): boolean {
+  if (pongs >= 2 || trouble !== "" || unsupported) return true;
   if (report === undefined) return false;
   const { role, condition } = report;
   const closed = condition === "opening" || condition === "syncing" || condition === "stopping";
   return closed || role === "standby";
 }
 
-/** The number of replicas in the cluster as they report it; 0 if none does. */
-export function reportedSize(replies: readonly ReplicaAnswer[]): number {
-  const counts = replies.map(({ answer, report }) => report?.replicaCount ?? answer?.replicaCount);
-  return Math.max(0, ...counts.map((count) => count ?? 0));
-}
-
-/** The number of replicas in the cluster: as they report it, or else inferred from those that answer. */
+/** The number of replicas in the cluster as they report it. If none does, the number of addresses stands in. */
 export function clusterSize(replies: readonly ReplicaAnswer[]): number {
-  const answers = replies.flatMap(({ answer }) => (answer === null ? [] : [answer]));
-  const told = reportedSize(replies);
-  if (told > 0) return told;
-  return Math.max(replies.length, ...answers.map(({ replica }) => replica + 1));
+  const counts = replies.map(({ answer, report }) => (report ?? answer)?.replicaCount ?? 0);
+  return Math.max(0, ...counts) || replies.length;
 }
 
 /** Index of the replica that was elected last, if it and enough others answer; otherwise null. */

@@ -2,8 +2,7 @@
  * Turns the replicas' answers into the facts that `status` shows. The result is its JSON, so a field is never renamed
  * or removed.
  *
- * Invariant: what no replica said is null, not a guess. Early 0.1.0 reports no health, and only its role is
- * inferred, from the views.
+ * Invariant: what no replica said is null, not a guess.
  */
 import { conditionText } from "../../consensus/health.ts";
 import type {
@@ -28,24 +27,23 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   /** Ops that any of the asked replicas knows to be committed, and that this one has not executed. */
   readonly lag: number | null;
   readonly level: number | null;
-  /** Versions before 0.5.0 do not report them. */
   readonly books: BookUsage | null;
-  /** Of the program. Version 0.1.0 does not report it. */
+  /** The version of Pacioli. */
   readonly version: string | null;
   /** The earliest of its chains and CAs, in ISO 8601. */
   readonly certificateExpiry: string | null;
-  /** A move or an import has not finished. Versions before 0.3.0 do not report it. */
+  /** A move or an import has not finished. */
   readonly copyUnfinished: boolean | null;
-  /** The native addon is loaded. Versions before 0.4.0 do not report it. */
+  /** The native addon is loaded. */
   readonly addon: boolean | null;
-  /** Those whose client is connected, and the limit. Versions before 0.5.0 do not report them. */
+  /** The sessions whose client is connected, and the limit. */
   readonly sessions: { readonly connected: number; readonly max: number } | null;
-  readonly health: Condition | "unknown" | "refused" | "unreachable";
+  readonly health: Condition | "unknown" | "unsupported" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
-  /** What has made it slow within the last 30 s. Versions before 0.4.0 report none. */
+  /** What has made it slow within the last 30 s. */
   readonly ailment: Ailment | null;
-  /** How much of the checkpoint a state sync has fetched. Versions before 0.5.0 do not report it. */
+  /** How much of the checkpoint a state sync has fetched. */
   readonly syncPercent: number | null;
   readonly reaches: readonly number[] | null;
 }
@@ -54,9 +52,9 @@ export interface ClusterStatus {
   /** The exit code is 0. */
   readonly healthy: boolean;
   readonly leader: ReturnType<typeof leaderOf>;
-  /** Null if no raise of the format level waits. Versions before 0.6.0 report none. */
+  /** Null if no raise of the format level waits. */
   readonly raise: WaitingRaise | null;
-  /** Within the last ten minutes. Versions before 0.6.0 report none. */
+  /** The files that replicas have refused within the last ten minutes. */
   readonly refusedFiles: readonly RefusedFile[];
   readonly replicas: readonly ReplicaStatus[];
 }
@@ -73,12 +71,10 @@ export function votersOf(replies: readonly ReplicaAnswer[]): readonly ReplicaAns
 export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
   const leader = leaderOf(replies);
   const known = replies.map(({ report }) => (report ? report.commit + report.lag : 0));
-  const replicas = replies.map((reply) => judgeReplica(reply, leader, Math.max(...known)));
+  const replicas = replies.map((reply) => judgeReplica(reply, Math.max(...known)));
   const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
-  // Early 0.1.0 has no report, and so no `op`. A condition of a later release is a reason not to be ready.
-  const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
   const allReady = replicas.every(({ health }) => health === "ready");
-  const healthy = led || (asksSome(replies) && allReady);
+  const healthy = primary?.health === "ready" || (asksSome(replies) && allReady);
   return {
     healthy,
     leader,
@@ -96,17 +92,13 @@ function raiseOf(replies: readonly ReplicaAnswer[]): WaitingRaise | null {
   return (waiting.find(({ role }) => role === "primary") ?? waiting[0])?.raise ?? null;
 }
 
-function judgeReplica(
-  reply: ReplicaAnswer,
-  leader: ClusterStatus["leader"],
-  committed: number,
-): ReplicaStatus {
+function judgeReplica(reply: ReplicaAnswer, committed: number): ReplicaStatus {
   const { address, answer, trouble, report } = reply;
   return {
     address,
     resolved: reply.resolved ?? null,
     replica: report?.replica ?? answer?.replica ?? null,
-    role: report === undefined ? inferredRole(reply, leader) : report.role,
+    role: report?.role ?? null,
     view: report?.view ?? answer?.view ?? null,
     op: report?.op ?? null,
     commit: report?.commit ?? null,
@@ -131,18 +123,14 @@ function judgeReplica(
   };
 }
 
-function inferredRole({ answer }: ReplicaAnswer, leader: ClusterStatus["leader"]): Role | null {
-  if (answer === null || leader === null || answer.view !== leader.view) return null;
-  return answer.replica === leader.replica ? "primary" : "follower";
-}
-
 function healthOf(reply: ReplicaAnswer): Pick<ReplicaStatus, "health" | "reason"> {
-  const { answer, report, refused } = reply;
+  const { answer, report, refused, unsupported, trouble } = reply;
+  if (unsupported) return { health: "unsupported", reason: trouble };
   if (report === undefined) {
     if (answer === null) {
       return { health: refused ? "refused" : "unreachable", reason: explainTrouble(reply) };
     }
-    return { health: "unknown", reason: "reports no health, as earlier releases do not" };
+    return { health: "unknown", reason: "was too busy to report its health; ask again" };
   }
   const { condition } = report;
   if (condition === null) {

@@ -5,7 +5,7 @@ import type { ReplicaAnswer } from "./cluster-status.ts";
 import { switchOver } from "./switchover.ts";
 
 const addresses = [0, 1, 2].map((port) => ({ host: "replica", port }));
-const levels = { level: 5, levelMin: 1, supported: 5, max: 5 };
+const levels = { level: 8, levelMin: 1, supported: 8, max: 8 };
 const patience = { beginMs: 20, endMs: 20, retryMs: 1 };
 
 function answerOf(replica: number, view: number, more: Partial<StatusReport> = {}): ReplicaAnswer {
@@ -13,15 +13,16 @@ function answerOf(replica: number, view: number, more: Partial<StatusReport> = {
   const role = view % 3 === replica ? "primary" : "follower";
   return {
     address: `replica:${replica}`,
-    answer: { replica, view, release: 1, levels, latencyMs: 1 },
+    answer: { replica, view, release: 1, replicaCount: 3, levels, latencyMs: 1 },
     trouble: "",
     report: {
       ...position,
-      level: 5,
+      level: 8,
       role,
       condition: "ready",
       reaches: [],
-      version: "0.4.0",
+      version: "0.6.0",
+      addon: true,
       ...more,
     },
   };
@@ -95,9 +96,10 @@ test("a follower that is still opening counts towards the primary's quorum", asy
   expect(await switchOver(addresses, ask, 1, patience)).toEqual({ from: 1, to: 1, view: 4 });
 });
 
-test("a primary of an earlier version is not asked", async () => {
-  const ask = async () => [0, 1, 2].map((replica) => answerOf(replica, 4, { version: "0.3.0" }));
-  await expect(switchOver(addresses, ask, 2, patience)).rejects.toThrow("a version before 0.4.0");
+test("a cluster with an unsupported server is not asked to hand over", async () => {
+  const old = { address: "replica:2", answer: null, trouble: "is old", unsupported: true } as const;
+  const ask = async () => [answerOf(0, 4), answerOf(1, 4), old];
+  await expect(switchOver(addresses, ask, 0, patience)).rejects.toThrow("replica:2 is old.");
 });
 
 test("needs the addresses of all replicas", async () => {

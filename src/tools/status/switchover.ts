@@ -26,7 +26,6 @@ interface Leader {
   readonly view: number;
   /** Its position among the addresses. */
   readonly at: number;
-  readonly version: string | null;
 }
 
 /** @param wanted - Default: the primary chooses. */
@@ -53,11 +52,6 @@ export async function switchOver(
   });
   if (old === null) throw new UserError(`no primary is ready, so none can hand over; ${look}.`);
   if (old.replica === wanted) return { from: wanted, to: wanted, view: old.view };
-  if (old.version === null || /^0\.[1-3]\./.test(old.version)) {
-    throw new UserError(
-      `the primary, replica ${old.replica}, runs a version before 0.4.0, which cannot hand over; restart it instead.`,
-    );
-  }
 
   const request = { view: old.view, successor: wanted ?? -1 };
   const begun = await within(beginMs, async () => {
@@ -77,8 +71,7 @@ export async function switchOver(
     }
     const who = wanted === undefined ? "no follower is" : `replica ${wanted} is not`;
     throw new UserError(
-      `${who} ready to take over: it must be up to date, reach a quorum, agree on the time, ` +
-        `and run version 0.4.0 or later; ${look}.`,
+      `${who} ready to take over: it must be up to date, reach a quorum and agree on the time; ${look}.`,
     );
   }
 
@@ -94,6 +87,8 @@ export async function switchOver(
 }
 
 function checkCluster(replies: readonly ReplicaAnswer[], wanted: number | undefined): void {
+  const unsupported = replies.find((reply) => reply.unsupported);
+  if (unsupported) throw new UserError(`${unsupported.address} ${unsupported.trouble}.`);
   if (replies.every(({ answer, report }) => answer === null && report === undefined)) {
     const { address, reason } = judge(replies).replicas[0]!;
     throw new UserError(`no replica answers (${address}: ${reason}); check the options.`);
@@ -113,9 +108,9 @@ function readyLeader(replies: readonly ReplicaAnswer[]): Leader | null {
   const { leader, replicas } = judge(replies);
   if (leader === null) return null;
   const at = replicas.findIndex(({ replica }) => replica === leader.replica);
-  const { role, view, health, version } = replicas[at]!;
+  const { role, view, health } = replicas[at]!;
   const serves = health === "ready" || health === "disk_full" || health === "unknown";
-  return role === "primary" && view === leader.view && serves ? { ...leader, at, version } : null;
+  return role === "primary" && view === leader.view && serves ? { ...leader, at } : null;
 }
 
 /** A view that has ended counts: an earlier request may have been granted, and its answer lost. */
