@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { IntegrityReport } from "../../src/storage/checkpoint/integrity-check.ts";
+import { raiseFacts } from "../../src/tools/inspect/levels.ts";
 import { integrityView, superblockView } from "../../src/tools/inspect/views.ts";
 import type { SuperblockContent } from "../../src/wal/inspect.ts";
 import { tinyFormat } from "../replica/harness.ts";
@@ -65,3 +66,28 @@ test("a history is shown only if the cluster was restored", () => {
   expect(shown("00000000000000ab")).toMatch(/^history +00000000000000ab, from a restore$/m);
   expect(shown(null)).not.toContain("history");
 });
+
+test.each([
+  [1, 3, null, "to level 9 at the next start"],
+  [1, 3, 8, "to level 8 at the next start"],
+  [1, 8, 8, undefined],
+  [1, 9, null, undefined],
+  [3, 3, null, "to level 8 once the cluster has a primary, and to level 9 once all members agree"],
+  [3, 3, 8, "to level 8 once the cluster has a primary"],
+  [3, 8, null, "to level 9 once all members agree"],
+])(
+  "a file of %i replicas at level %i, held at %s, names its next raise",
+  (replicaCount, level, levelMaxDefault, text) => {
+    const levels = {
+      level,
+      checkpointLevel: level,
+      levelNeeded: level,
+      levelMaxDefault,
+      raiseOp: null,
+      changedAccountsBytes: null,
+    };
+    const file = { ...superblock, format: { ...tinyFormat, replicaCount } };
+    expect(raiseFacts(levels, file)[0]?.[1]).toBe(text);
+    expect(raiseFacts(levels, { ...file, refusal: 1 })).toEqual([]);
+  },
+);

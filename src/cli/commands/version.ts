@@ -1,6 +1,6 @@
 /** `pacioli version`. */
 
-import { levelFirst, levelLatest } from "../../core/format-level.ts";
+import { levelFirst, levelLatest, levelServed } from "../../core/format-level.ts";
 import { version } from "../../core/version.ts";
 import { formatFacts, formatJson } from "../../formats/terminal/output.ts";
 import { addonAdvice } from "../../native/addon-advice.ts";
@@ -13,7 +13,7 @@ export const versionCommand = defineCommand({
   name: "version",
   summary: "Print versions",
   description:
-    "Prints the version of the program, the format levels that it supports and the clients it serves.",
+    "Prints the version of the program, the format levels that it opens and serves, and the clients that it serves.",
   options: { json: flag("One JSON object instead of text") },
   positionals: [],
   examples: ["pacioli version"],
@@ -23,6 +23,7 @@ export const versionCommand = defineCommand({
       max: releaseText(clientReleaseMax),
     };
     const levels = { min: levelFirst.number, max: levelLatest.number };
+    const levelsServed = { min: levelServed.number, max: levelLatest.number };
     const checksum = checksumImplementation();
     const advice = addonAdvice();
     // Each client's own zone data decides which day it is in a book's zone.
@@ -35,6 +36,7 @@ export const versionCommand = defineCommand({
           version,
           dataFileFormat: levelLatest.fileVersion,
           levels,
+          levelsServed,
           clients,
           checksum,
           addon: advice === null,
@@ -50,6 +52,10 @@ export const versionCommand = defineCommand({
           ["pacioli", version],
           ["data file format", String(levelLatest.fileVersion)],
           ["format levels", `${levels.min} to ${levels.max}`],
+          [
+            "served levels",
+            `${levelsServed.min} to ${levelsServed.max}; a start raises an older file`,
+          ],
           ["clients", `${clients.min} to ${clients.max}`],
           ["checksum", checksum],
           ["addon", advice ?? "loaded"],

@@ -2,12 +2,13 @@
  * The format levels of a file at rest. A raise reaches a file in three steps, and a replica may stop between any two:
  * the superblock's version shuts out earlier releases, the journal gets the `upgrade` op, and a checkpoint records it.
  */
-import { formatLevels, levelFirst } from "../../core/format-level.ts";
+import { formatLevels, levelFirst, levelLatest, levelServed } from "../../core/format-level.ts";
 import { pageSize } from "../../core/limits.ts";
 import { formatSize } from "../../formats/terminal/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { rootSettings } from "../../storage/checkpoint/root.ts";
 import type { JournalSummary, SuperblockContent } from "../../wal/inspect.ts";
+import { Refusal } from "../../wal/refusal.ts";
 
 export interface FileLevels {
   /** The level at the end of the log. */
@@ -19,7 +20,7 @@ export interface FileLevels {
   readonly levelNeeded: number;
   /** The checkpoint's budget for changed account pages; null at a level that has none. */
   readonly changedAccountsBytes: number | null;
-  /** The default of `start --level-max` that the file records, if any. */
+  /** The level at which the file holds its ledger back, unless a start gives another `--level-max`. */
   readonly levelMaxDefault: number | null;
 }
 
@@ -64,6 +65,23 @@ export function levelFacts(levels: FileLevels): [string, string][] {
     facts.push(["starts with", `--level-max=${levels.levelMaxDefault}, unless another is given`]);
   }
   return facts;
+}
+
+/** What a start without `--level-max` does to the level. A file that cannot start gets no such line. */
+export function raiseFacts(levels: FileLevels, superblock: SuperblockContent): [string, string][] {
+  const { level, levelMaxDefault } = levels;
+  const target = levelMaxDefault ?? levelLatest.number;
+  const canStart = superblock.retirement === null && superblock.refusal === Refusal.none;
+  if (level >= target || !canStart) return [];
+  const served = levelServed.number;
+  const steps: string[] = [];
+  if (superblock.format.replicaCount === 1) {
+    steps.push(`to level ${target} at the next start`);
+  } else {
+    if (level < served) steps.push(`to level ${served} once the cluster has a primary`);
+    if (target > served) steps.push(`to level ${target} once all members agree`);
+  }
+  return [["next raise", steps.join(", and ")]];
 }
 
 export function opensWithFact(levelNeeded: number): [string, string] {

@@ -29,7 +29,7 @@ import { Refusal, refusalText } from "../../wal/refusal.ts";
 import { retiredText } from "../../wal/retirement.ts";
 import { refusalCauses } from "../../wire/status-message.ts";
 import { type JournalContent, journalContentText, requestedText } from "./journal-content.ts";
-import { fileLevels, levelFacts, levelNeededFor, opensWithFact } from "./levels.ts";
+import { fileLevels, levelFacts, levelNeededFor, opensWithFact, raiseFacts } from "./levels.ts";
 import type { RepliesAtRest } from "./replies.ts";
 import { noCheckpoint } from "./tables.ts";
 
@@ -324,6 +324,7 @@ export function summaryView(all: Everything): View {
     ["file", `${all.path}, ${formatBytes(all.sizeBytes)}`],
     ...identityFacts(all.superblock),
     ...levelFacts(levels),
+    ...raiseFacts(levels, all.superblock),
     ...stateFacts(all.superblock),
     ...journalFacts(all.journal, refusalOf(all.superblock)),
     ["replies", `${used} of ${all.replies.slots.length} slots used`],
