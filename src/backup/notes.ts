@@ -39,7 +39,7 @@ export interface Witness {
 
 /** The last op of a backup's log, and what it takes to continue after a gap. */
 export interface Head extends Position {
-  /** Of this op or a later one. Null if the replicas' release does not send any. */
+  /** It is of this op or a later one. Null if no replica has sent one, as in a folder of 0.1.0. */
   readonly witness: Witness | null;
   /** A cluster has contradicted this log, so only the next op of its hash chain may continue it. */
   readonly isRefused: boolean;
@@ -71,13 +71,16 @@ async function readFields(folder: Folder, head: Stored): Promise<Record<string, 
   return Object(parseJson((await readStored(folder, head, 4096)).bytes));
 }
 
+/** Releases before 0.6.0 noted no level. The last of them read up to this one. */
+export const unnotedWriterLevel = 7;
+
 /**
- * The highest format level of the release that wrote this head, or 0 before 0.6.0.
+ * The highest format level of the release that wrote this head.
  * @throws {BackupError}
  */
 export async function readWriterLevel(folder: Folder, head: Stored): Promise<number> {
   const { writerLevel } = await readFields(folder, head);
-  return typeof writerLevel === "number" ? writerLevel : 0;
+  return typeof writerLevel === "number" ? writerLevel : unnotedWriterLevel;
 }
 
 /** Null if it is damaged. */

@@ -5,14 +5,13 @@
  * The evidence is the level of the folder's last op, and the level that the note of its head states for its writer.
  * Notes are optional, so a folder that has lost them gets no verdict.
  */
-import { backupLevelMax } from "../wire/backup-message.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Catalog } from "./catalog.ts";
 import { formatOf } from "./identity.ts";
 import { readSegmentOrJoined } from "./log-files.ts";
 import { noBackupId } from "./names.ts";
-import { readWriterLevel } from "./notes.ts";
+import { readWriterLevel, unnotedWriterLevel } from "./notes.ts";
 
 /** Has no full stop. */
 export function outdatedText(path: string, level: number): string {
@@ -28,7 +27,7 @@ export async function outdatedProblem(catalog: Catalog): Promise<string | null> 
   const last = runs.flatMap(({ segments }) => segments).at(-1);
   // Version 0.1.0 wrote neither notes nor an id.
   if (last === undefined || (heads.length === 0 && identity.backupId !== noBackupId)) return null;
-  let [stated, level] = [0, 0];
+  let [stated, level] = [unnotedWriterLevel, 0];
   try {
     // A copy of the folder may have kept earlier notes.
     for (const head of heads.filter(({ op }) => op === heads.at(-1)!.op))
@@ -40,5 +39,5 @@ export async function outdatedProblem(catalog: Catalog): Promise<string | null> 
     if (error instanceof BackupError) return null;
     throw error;
   }
-  return level > backupLevelMax(stated) ? `${outdatedText(folder.path, level)}.` : null;
+  return level > stated ? `${outdatedText(folder.path, level)}.` : null;
 }

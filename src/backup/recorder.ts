@@ -345,18 +345,24 @@ export class Recorder {
       this.answeredMs = this.nowMs;
       return;
     }
-    if (this.silent || this.nowMs - this.answeredMs < patienceMs) return;
+    const isHopeless = this.replicas.unsupported.size === links.length;
+    if (this.silent || (!isHopeless && this.nowMs - this.answeredMs < patienceMs)) return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
-    const advice = links.every(({ isUnreachable }) => isUnreachable)
-      ? "start the replicas, correct --addresses, or check the network and its name servers"
-      : 'check --addresses, --cluster and the --tls options, that its identity has "admin": "all", and that the replicas run a release with backups';
-    const text = `no replica answers the backup (${why}); ${advice}.`;
+    const text = `no replica answers the backup (${why}); ${this.silenceAdvice}.`;
     if (!follow) throw new BackupError(text);
     log("error", text, "backup_no_replica");
     this.silent = true;
   }
 
-  /** One that follows goes on for as long as it can read the log, which a later release can restore. */
+  private get silenceAdvice(): string {
+    if (this.replicas.unsupported.size > 0)
+      return "back up with the release of the replicas, or upgrade them first";
+    return this.options.links.every(({ isUnreachable }) => isUnreachable)
+      ? "start the replicas, correct --addresses, or check the network and its name servers"
+      : 'check --addresses, --cluster and the --tls options, that its identity has "admin": "all", and that the replicas run Pacioli 0.6.0 or later';
+  }
+
+  /** A backup that follows goes on for as long as it can read the log, which a later release can restore. */
   private checkLevel(): void {
     const { folder, follow, log } = this.options;
     const later = this.sources.find(({ level }) => level > levelLatest.number);

@@ -51,7 +51,7 @@ interface ReplicaState {
   readonly commitChecksum: Uint32Array;
   readonly checkpointOp: number;
   readonly levelMax: number;
-  /** The ledger's format level, or 0 if the replica does not tell. */
+  /** The ledger's format level. */
   readonly level: number;
   /** From a primary. */
   readonly claim: Moment | null;
@@ -95,6 +95,8 @@ export class Replicas {
   private readonly reports = new Map<BackupLink, ReplicaReport>();
   /** Each link's oldest claim that does not count yet. */
   private readonly claims = new Map<BackupLink, ReplicaReport>();
+  /** The links whose last answer was of a release before 0.6.0. Nothing is copied from them. */
+  readonly unsupported = new Set<BackupLink>();
   private events = 0;
   private readonly links: readonly PromptLink[];
 
@@ -119,7 +121,11 @@ export class Replicas {
 
   get troubles(): string {
     const silent = this.links.filter((link) => !this.reports.has(link));
-    return silent.map(({ trouble }) => trouble).join("; ");
+    return silent
+      .map((link) =>
+        this.unsupported.has(link) ? `${link.name} runs version 0.5.0 or earlier` : link.trouble,
+      )
+      .join("; ");
   }
 
   async askAll(): Promise<void> {
@@ -148,6 +154,8 @@ export class Replicas {
       restorable: words,
       level: levelLatest.number,
     });
+    if (answer !== null && isUnsupported(answer)) this.unsupported.add(link);
+    else this.unsupported.delete(link);
     const state = answer === null ? null : readState(answer, this.options.cluster);
     if (state === null) {
       this.reports.delete(link);
@@ -175,10 +183,15 @@ export class Replicas {
   }
 }
 
+/** Releases before 0.6.0 state no level. */
+function isUnsupported(answer: Memory): boolean {
+  return outcomeOf(answer) === Outcome.ok && !answer.words[stateBody.word.level];
+}
+
 function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const { bytes, words } = answer;
   const at = stateBody.word;
-  if (outcomeOf(answer) !== Outcome.ok || bytes.length < stateBody.at.isFirstFile) return null;
+  if (outcomeOf(answer) !== Outcome.ok || isUnsupported(answer)) return null;
   const replica = bytes[frame.at.replica]!;
   const fileId = readU64(words, at.fileId).toString(16);
   // A standby may be formatted again at any time, and so may a replica that has never taken part.
@@ -211,7 +224,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
     commitChecksum: words.slice(at.commitChecksum, at.commitChecksum + 4),
     checkpointOp,
     levelMax: formatLevel(levelMax) === null ? 0 : levelMax,
-    level: words[at.level] ?? 0,
+    level: words[at.level]!,
     claim: time === 0n ? null : { op, time },
   };
 }

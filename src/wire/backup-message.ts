@@ -2,8 +2,7 @@
  * The `backup` message (docs/protocol/wire.md §12): a backup asks, and one replica answers with the same tag. The
  * replica never sends unasked, so a slow backup holds nothing but its own answers.
  *
- * A frame with this command but without the signature is invalid like any undefined command. A release that does not
- * know the signature therefore closes the connection, as early 0.1.0 does.
+ * A frame with this command but without the signature is invalid like any undefined command.
  */
 import { assert } from "../core/assert.ts";
 import { defineLayout } from "../core/layout.ts";
@@ -30,7 +29,7 @@ export const backupHeader = defineLayout(
     ["outcome", 4],
     /** `log`: the position to read from, as an op and a byte offset into its prepare. */
     ["op", 8],
-    /** In a `state` question: the highest format level that the backup reads. Releases before 0.6.0 leave it 0. */
+    /** In a `state` question: the highest format level that the backup reads. A replica refuses 0. */
     ["offset", 4],
     ["padding", 4],
     /** `hold`, `blocks`, `release`: chosen by the backup. */
@@ -97,9 +96,9 @@ export const stateBody = defineLayout(
     /** Of the prepare of op `commit`. */
     ["commitChecksum", 16],
     ["fileId", 8],
-    /** 1: the file is no replacement from `recover`. Version 0.1.0 ends the body before this field. */
+    /** 1: the file is no replacement from `recover`. */
     ["isFirstFile", 4],
-    /** The format level of op `commit`. Releases before 0.6.0 send 0. */
+    /** The format level of op `commit`. A backup refuses 0, which releases before 0.6.0 send. */
     ["level", 4],
   ],
   headerSize,
@@ -127,11 +126,6 @@ export interface BackupQuestion {
 export const questionSizeMax = headerSize + 4 * blocksPerAnswer;
 
 const { word } = backupHeader;
-
-/** The highest level that a backup may be able to read. The last release that stated none had level 7. */
-export function backupLevelMax(stated: number): number {
-  return stated === 0 ? 7 : stated;
-}
 
 /** @returns The size of the message. */
 export function writeBackupQuestion(

@@ -1,4 +1,4 @@
-/** The way back to release 0.2.0: a moment before the raise to level 5, on books that were idle until the raise. */
+/** A restore can go back to a moment before a raise, even if the books were idle until that raise. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
@@ -7,7 +7,9 @@ import { backupDefaults } from "../../src/backup/defaults.ts";
 import { planRestore } from "../../src/backup/plan.ts";
 import { openBooks } from "../../src/books/index.ts";
 import { Primary } from "../../src/consensus/primary.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
+import { lastRelease, releasedLibrary } from "../releases/modules.ts";
 import { cleanUp, temporaryFolder } from "../support/processes/server.ts";
 
 afterEach(async () => {
@@ -30,7 +32,7 @@ const lines = [{ debit: "bank", credit: "wallets:ada", amount: "1 USD" }];
 async function idleBooks() {
   const home = temporaryFolder();
   const [file, folder] = [join(home, "books.pacioli"), join(home, "backup")];
-  const old = await openBooks(file, { levelMax: 4 });
+  const old = await releasedLibrary(lastRelease).openBooks(file, { levelMax: 4 });
   await old.define({
     zone: "UTC",
     currencies: { USD: 0 },
@@ -49,14 +51,14 @@ test.each(["with", "without"])(
   async (clock) => {
     const { file, folder, time } = await idleBooks();
     if (clock === "without") pulseWithoutClock();
-    const raised = await openBooks(file, { levelMax: 5 });
+    const raised = await openBooks(file);
     await raised.post("after", { lines });
     await raised.backup(folder);
     await raised.close();
 
     const catalog = await readCatalog(folder);
     expect((await planRestore(catalog, { time }, () => {})).level).toBe(4);
-    expect((await planRestore(catalog, null, () => {})).level).toBe(5);
+    expect((await planRestore(catalog, null, () => {})).level).toBe(levelLatest.number);
   },
 );
 
@@ -66,7 +68,7 @@ test("a moment before the raise has level 4, even if bases lie on pulses without
   const { mock } = pulseWithoutClock();
   // Requests wait meanwhile, because each of them would read the clock.
   const waiting = vi.spyOn(Primary.prototype, "flush").mockReturnValue();
-  const raised = await openLedger(file, { levelMax: 5 });
+  const raised = await openLedger(file);
   const primary = mock.contexts.at(-1) as Primary;
   const { superblock } = primary["state"];
   for (let bases = 0; bases < 2; bases += 1) {
@@ -87,7 +89,7 @@ test("a moment before the raise has level 4, even if bases lie on pulses without
   expect(run.bases.filter((base) => base.time <= time)).toHaveLength(3);
   expect((await planRestore(catalog, { time }, () => {})).level).toBe(4);
   expect(await planRestore(catalog, { time: last.time }, () => {})).toMatchObject({
-    level: 5,
+    level: levelLatest.number,
     last: { op: last.op },
   });
 });

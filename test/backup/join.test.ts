@@ -12,12 +12,13 @@ import type { RecorderOptions } from "../../src/backup/recorder.ts";
 import { folderAt, systemHost } from "../../src/backup/system-host.ts";
 import { verifyBackup } from "../../src/backup/verify.ts";
 import { Progress } from "../../src/cli/progress.ts";
+import { levelServed } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { recorderLink } from "../../src/embedded/backup.ts";
 import { backupAccess } from "../../src/embedded/engine.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { withBackupLedger } from "../../src/tools/restore/open-backup.ts";
-import { releasedMain } from "../releases/released.ts";
+import { lastRelease, releasedMain } from "../releases/released.ts";
 import { File, FileSystem, systemError } from "../simulator/backup/file-system.ts";
 import { Loop } from "../simulator/backup/loop.ts";
 import { Process } from "../simulator/backup/process.ts";
@@ -46,8 +47,10 @@ async function backUp(path: string, options: Partial<RecorderOptions> = {}): Pro
 beforeAll(async () => {
   const clock = { ms: Date.UTC(2020, 0, 1, 22) };
   await withClock(clock, async () => {
-    // The last level that 0.4.0 reads.
-    ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"), { levelMax: 6 });
+    // The last release verifies this backup.
+    ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"), {
+      levelMax: levelServed.number,
+    });
     await written.open(ledger);
     await backUp(split);
     // Enough ops for a second checkpoint.
@@ -107,7 +110,7 @@ test("each hour becomes one file, its parts stay for an hour, and the log is unc
     const { stdout, stderr } = pacioli(
       ["backup", "verify", path],
       undefined,
-      releasedMain("6217dd75"),
+      releasedMain(lastRelease),
     );
     expect(stdout, stderr).toContain("the backup is intact");
   }

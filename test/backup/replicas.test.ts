@@ -27,6 +27,7 @@ function answerOf({ replica, history = 0, ...fields }: NonNullable<State>) {
     replicaCount: 3,
     op: 9,
     normal: 1,
+    level: 8,
     ...fields,
   })) {
     if (name in stateBody.word)

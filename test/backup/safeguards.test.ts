@@ -17,6 +17,7 @@ import { storeText } from "../../src/backup/stored-files.ts";
 import { folderAt } from "../../src/backup/system-host.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { AccountFlags, createClient, TransferFlags } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { transferRecord } from "../../src/protocol/records.ts";
@@ -234,7 +235,7 @@ test("a damaged journal fails a single run instead of holding it up", async () =
     new Uint32Array(4),
     null,
   );
-  while ((await direct.ask({ topic: Topic.state })) === null)
+  while ((await direct.ask({ topic: Topic.state, level: levelLatest.number })) === null)
     await new Promise((resolve) => setTimeout(resolve, 10));
   await expect(record(temporaryFolder(), { links: [direct], patienceMs: 500 })).rejects.toThrow(
     /^no replica can read op 3 /,

@@ -1,15 +1,15 @@
 /**
  * Knows which format level the backups of this member can read, so that the automatic raise can wait for them. A backup
- * asks every replica for its state four times a second, and states its level there. Releases before 0.6.0 state none.
- * They cannot be told apart, so no raise is known to be safe for them.
+ * asks every replica for its state four times a second, and states its level there. A backup that cannot read a
+ * level that this release serves is refused: it gets no answer, and no raise waits for it.
  *
  * Invariants:
  * - A backup counts for `goneTicks` after its last question, whatever becomes of its connection.
  * - A member that has run before assumes for `returnTicks` that a backup is about to reconnect.
  */
 import type { ConnectedBackups } from "../../consensus/levels/levels.ts";
+import { levelServed } from "../../core/format-level.ts";
 import type { LogProblem } from "../../core/log.ts";
-import { backupLevelMax } from "../../wire/backup-message.ts";
 
 /** A backup gives a silent connection up after 10 s, and then connects again. Ticks of 10 ms. */
 export const goneTicks = 1500;
@@ -45,7 +45,7 @@ export class BackupLevels implements ConnectedBackups {
     return lowest;
   }
 
-  /** A backup cannot read the level that the ledger has already. */
+  /** A backup is refused, or cannot read the level that the ledger has already. */
   get hasLateOne(): boolean {
     return this.ticks < this.lateUntilTick;
   }
@@ -55,17 +55,30 @@ export class BackupLevels implements ConnectedBackups {
     this.ticks += 1;
   }
 
-  /** @param ledgerLevel - 0 while the replica opens. */
-  onQuestion(stated: number, ledgerLevel: number): void {
+  /**
+   * @param ledgerLevel - 0 while the replica opens.
+   * @returns Whether the backup may be answered.
+   */
+  onQuestion(stated: number, ledgerLevel: number): boolean {
+    if (stated < levelServed.number) {
+      this.noteLate("a backup of version 0.5.0 or earlier is refused, and copies nothing");
+      return false;
+    }
     this.untilTicks.set(stated, this.ticks + goneTicks);
-    if (ledgerLevel <= backupLevelMax(stated)) return;
+    if (ledgerLevel > stated) {
+      this.noteLate(
+        `a backup that reads up to level ${stated} is connected, and cannot read this ledger's format level ${ledgerLevel}`,
+      );
+    }
+    return true;
+  }
+
+  private noteLate(problem: string): void {
     this.lateUntilTick = this.ticks + goneTicks;
     if (this.ticks < this.nextWarningTick) return;
     this.nextWarningTick = this.ticks + warningTicks;
-    const which = stated === 0 ? "of version 0.5.0 or earlier" : `that reads up to level ${stated}`;
     this.warn(
-      `a backup ${which} is connected, and cannot read this ledger's format level ${ledgerLevel}; ` +
-        "restart it with the release of the replicas, on the same folder",
+      `${problem}; restart it with the release of the replicas, on the same folder`,
       "backup_outdated",
     );
   }

@@ -209,8 +209,10 @@ export class BackupSource {
     const { parts } = this;
     if (words[word.outcome] !== 0) return false;
     const topic = words[word.topic]!;
-    if (topic === Topic.state)
-      this.levels.onQuestion(Math.min(words[word.offset]!, 0xff), parts?.replica.levels.level ?? 0);
+    if (topic === Topic.state) {
+      const stated = Math.min(words[word.offset]!, 0xff);
+      if (!this.levels.onQuestion(stated, parts?.replica.levels.level ?? 0)) return false;
+    }
     if (parts === null || parts.replica.status === Status.stopped) return false;
     this.serving ??= this.allocate(parts);
     this.keepSpool();
