@@ -20,7 +20,7 @@
 import { assert } from "../core/assert.ts";
 import {
   type FormatSettings,
-  levelLatest,
+  levelServed,
   settingsFirst,
   settingsOf,
 } from "../core/format-level.ts";
@@ -124,7 +124,7 @@ export class StorageEngine {
     this.options = options;
     const runs = runOptions(options.cluster, options.runs);
     const { origin } = runs;
-    this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelLatest);
+    this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelServed);
     this.grid = new Grid(options);
     this.bursts = new WriteBursts(options.burstBlocks ?? 0);
     const { counters } = this.grid;

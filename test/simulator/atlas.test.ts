@@ -16,39 +16,34 @@ test("a place is damaged on fewer replicas than it takes to commit", () => {
     const atlas = atlasOf(replicas);
     let damaged = 0;
     for (let replica = 0; replica < replicas; replica += 1) {
-      if (!atlas.mayDamage(replica, Zone.grid, 5)) continue;
+      if (!atlas.fits(replica, Zone.grid, 5, 0)) continue;
       atlas.add(replica, Zone.grid, 5);
       damaged += 1;
     }
     expect(damaged).toBe(quorumsFor(replicas).replication - 1);
     // Nobody depends on a standby.
-    expect(atlas.mayDamage(replicas, Zone.grid, 5)).toBe(true);
+    expect(atlas.fits(replicas, Zone.grid, 5, 0)).toBe(true);
   }
 });
 
-test("a slot's prepare and header are not both damaged on one replica", () => {
+test("damage to a slot's prepare and to its header counts as damage to one place", () => {
   const atlas = atlasOf(5);
-  atlas.add(0, Zone.prepares, 17);
-  expect(atlas.mayDamage(0, Zone.headers, 1)).toBe(false);
-  expect(atlas.mayDamage(0, Zone.headers, 0)).toBe(true);
   atlas.add(0, Zone.headers, 0);
-  expect(atlas.mayDamage(0, Zone.prepares, 3)).toBe(false);
-  // Together they count as one replica's damage of the slot.
-  expect(atlas.mayDamage(1, Zone.prepares, 3)).toBe(true);
+  expect(atlas.fits(1, Zone.prepares, 3, 0)).toBe(true);
   atlas.add(1, Zone.prepares, 3);
-  expect(atlas.mayDamage(2, Zone.prepares, 3)).toBe(false);
+  expect(atlas.fits(2, Zone.prepares, 3, 0)).toBe(false);
 });
 
 test("damage ends when the place is written from its beginning", () => {
   const atlas = atlasOf(3);
   atlas.add(0, Zone.prepares, 4);
-  expect(atlas.mayDamage(1, Zone.prepares, 4)).toBe(false);
+  expect(atlas.fits(1, Zone.prepares, 4, 0)).toBe(false);
   atlas.rewritten(0, layout.prepareAt(4) + 4096);
-  expect(atlas.mayDamage(1, Zone.prepares, 4)).toBe(false);
+  expect(atlas.fits(1, Zone.prepares, 4, 0)).toBe(false);
   atlas.rewritten(1, layout.prepareAt(4));
-  expect(atlas.mayDamage(1, Zone.prepares, 4)).toBe(false);
+  expect(atlas.fits(1, Zone.prepares, 4, 0)).toBe(false);
   atlas.rewritten(0, layout.prepareAt(4));
-  expect(atlas.mayDamage(1, Zone.prepares, 4)).toBe(true);
+  expect(atlas.fits(1, Zone.prepares, 4, 0)).toBe(true);
   expect(atlas.damaged(0)).toBe(0);
 });
 
@@ -71,10 +66,10 @@ test("a lost disk counts as damage everywhere until it was found", () => {
   expect(atlas.mayLose(1)).toBe(true);
   atlas.lose(1);
   expect(atlas.damaged(1)).toBe(0);
-  expect(atlas.mayDamage(0, Zone.grid, 9)).toBe(false);
+  expect(atlas.hasDamageIn(1, Zone.grid)).toBe(true);
   expect(atlas.mayLose(0)).toBe(false);
   atlas.found(1);
-  expect(atlas.mayDamage(0, Zone.grid, 9)).toBe(true);
+  expect(atlas.hasDamageIn(1, Zone.grid)).toBe(false);
   expect(atlasOf(1).mayLose(0)).toBe(false);
 });
 

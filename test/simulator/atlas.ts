@@ -114,17 +114,6 @@ export class Atlas {
     return this.damage[zone]!.length;
   }
 
-  /**
-   * The narrow budget: the damage fits, and no slot has both its prepare and its header damaged on this replica.
-   * @param absent - Bit per replica that counts as damaged everywhere, as lost disks do.
-   */
-  mayDamage(replica: number, zone: number, index: number, absent = 0): boolean {
-    if (zone === Zone.superblock) return false;
-    const inJournal = zone === Zone.headers || zone === Zone.prepares;
-    if (inJournal && (this.otherCopies(zone, index) & (1 << replica)) !== 0) return false;
-    return this.fits(replica, zone, index, absent | this.lost);
-  }
-
   /** Whether enough replicas keep this place intact, without this one and the `absent` ones. */
   fits(replica: number, zone: number, index: number, absent: number): boolean {
     const bit = 1 << replica;

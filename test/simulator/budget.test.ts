@@ -1,4 +1,4 @@
-/** What each budget allows and refuses, asked of a cluster of three at rest. */
+/** What the budget allows and refuses, asked of a cluster of three at rest. */
 import { expect, test } from "vitest";
 import { Zone } from "./atlas.ts";
 import { Budget } from "./budget.ts";
@@ -15,7 +15,7 @@ interface Scene {
   readonly slot: number;
 }
 
-function scene(wide: boolean): Scene {
+function scene(): Scene {
   const overrides = {
     replicas: 3,
     standbys: 0,
@@ -31,24 +31,24 @@ function scene(wide: boolean): Scene {
   simulation.phases.begin();
   while (simulation.committedOps < 3 || !voters.every(atRest)) simulation.queue.runNext();
   const slot = simulation.layout.slotOf(simulation.committedOps);
-  return { simulation, budget: new Budget(simulation, wide), voters, slot };
+  return { simulation, budget: new Budget(simulation), voters, slot };
 }
 
-test.each([true, false])("both copies of a slot may be damaged: %s", (wide) => {
-  const { budget, voters, slot } = scene(wide);
+test("both copies of a slot may be damaged", () => {
+  const { budget, voters, slot } = scene();
   budget.spend(voters[0], Zone.prepares, slot);
-  expect(budget.mayDamage(voters[0], Zone.headers, sectorOf(slot))).toBe(wide);
+  expect(budget.mayDamage(voters[0], Zone.headers, sectorOf(slot))).toBe(true);
   expect(budget.mayDamage(voters[1], Zone.prepares, slot)).toBe(false);
 });
 
-test.each([true, false])("a disk may be lost while a peer syncs: %s", (wide) => {
-  const { budget, voters } = scene(wide);
+test("a disk may be lost while a peer syncs", () => {
+  const { budget, voters } = scene();
   voters[1].syncing = true;
-  expect(budget.mayLose(voters[0])).toBe(wide);
+  expect(budget.mayLose(voters[0])).toBe(true);
 });
 
 test("two of three replicas never lose their heads, not even by a torn write", () => {
-  const { simulation, budget, voters, slot } = scene(true);
+  const { simulation, budget, voters, slot } = scene();
   const other = simulation.layout.slotOf(slot + 16);
   const tears = () => budget.mayTear(voters[1], simulation.layout.prepareAt(other));
   budget.spend(voters[0], Zone.prepares, slot);
@@ -62,7 +62,7 @@ test("two of three replicas never lose their heads, not even by a torn write", (
 });
 
 test("a file may be lost beside damage, unless it is the last to have had what was damaged", () => {
-  const { simulation, voters, slot } = scene(true);
+  const { simulation, voters, slot } = scene();
   const { budget } = simulation.faults;
   const mayLose = () => voters.map((voter) => budget.mayLose(voter));
   budget.spend(voters[0], Zone.prepares, slot);
@@ -75,7 +75,7 @@ test("a file may be lost beside damage, unless it is the last to have had what w
 });
 
 test("the header of a misplaced prepare stays intact", () => {
-  const { simulation, budget, voters, slot } = scene(true);
+  const { simulation, budget, voters, slot } = scene();
   expect(budget.mayMisplace(voters[0], Zone.prepares, slot)).toBe(true);
   budget.spend(voters[0], Zone.prepares, slot);
   simulation.atlas.misplace(0, Zone.prepares, slot);
@@ -84,10 +84,10 @@ test("the header of a misplaced prepare stays intact", () => {
   expect(budget.mayTear(voters[0], simulation.layout.headerSectorAt(slot))).toBe(false);
 });
 
-test.each([true, false])("beside a lost disk, a second may lose what the third has: %s", (wide) => {
-  const { simulation, budget, voters, slot } = scene(wide);
+test("beside a lost disk, a second may lose what the third has", () => {
+  const { simulation, budget, voters, slot } = scene();
   simulation.loseDisk(voters[2], 1);
-  expect(budget.mayDamage(voters[0], Zone.prepares, slot)).toBe(wide);
+  expect(budget.mayDamage(voters[0], Zone.prepares, slot)).toBe(true);
   expect(budget.mayMisplace(voters[0], Zone.prepares, slot)).toBe(false);
   // As if the third replica lagged.
   simulation.faults["damage"].ruin(voters[1], simulation.layout.prepareAt(slot), 256, "zeroed");

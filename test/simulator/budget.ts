@@ -1,8 +1,6 @@
 /**
  * The fault budget: decides whether a disk may suffer one more fault (docs/testing/simulator.md).
- *
- * The *wide* budget is the fault model of docs/safety.md. Seeds with a release before 0.4.0 have the *narrow* one,
- * because those releases lose writes under the wide one.
+ * It follows the fault model of docs/safety.md.
  *
  * A voter is *absent* while it cannot be counted on in an election: its file is lost or about to be, or it is *blind*.
  * A blind replica has a journal slot whose two copies are both bad, so it may not know its head.
@@ -12,9 +10,8 @@
  * - Something intact is left of everything: atlas.ts counts the damage per place, and last-copy.ts looks at contents.
  * - While one of an op's two journal writes is misplaced, its other copy on that disk stays intact. Otherwise the disk
  *   looks exactly as after a power cut before the acknowledgement.
- * - With three or more replicas, the wide budget has no other limit for the only disk that has damage.
- * - If they all run 0.5.0 or later, it spares no disk because a replica syncs or has overwritten a copy
- *   (had-copies.ts). Release 0.4.0 gives up a damaged checkpoint too early for that.
+ * - With three or more replicas, there is no other limit for the only disk that has damage. Nor is a disk spared
+ *   because a replica syncs or has overwritten a copy (had-copies.ts).
  */
 import { type Quorums, quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { Status } from "../../src/consensus/replica-state.ts";
@@ -51,10 +48,7 @@ export class Budget {
   /** Places that were damaged, each with the op that its checkpoint must reach before the damage is history. */
   private readonly scars = new Map<Place, number>();
 
-  constructor(
-    private readonly world: FaultsOwner,
-    readonly wide: boolean,
-  ) {
+  constructor(private readonly world: FaultsOwner) {
     const { layout, places, atlas, replicaCount } = world;
     this.copies = new SlotCopies(layout);
     this.had = new HadCopies(atlas);
@@ -71,21 +65,11 @@ export class Budget {
     if (zone === Zone.superblock || !atlas.fits(place.index, zone, index, 0)) return false;
     const slots = zone === Zone.headers ? slotsOf(index) : zone === Zone.prepares ? [index] : [];
     if (slots.some((slot) => this.erasesOp(place, zone, slot))) return false;
-    const allowed = this.wide
-      ? this.wideAllows(place, zone, index, slots)
-      : this.narrowAllows(place, zone, index, slots);
-    if (!allowed) return false;
+    if (!this.leavesCopy(place, zone, index, slots)) return false;
     return !slots.some((slot) => this.isOtherBad(place, zone, slot)) || this.mayBlind(place);
   }
 
-  private narrowAllows(place: Place, zone: number, index: number, slots: number[]): boolean {
-    if (!this.world.atlas.mayDamage(place.index, zone, index, this.absent)) return false;
-    // Releases before 0.4.0 take damage to an unsettled slot for a torn write.
-    if (!slots.every((slot) => this.copies.isSettled(place.disk, slot))) return false;
-    return !this.isBlind(place) && !this.isLast(place, zone, index);
-  }
-
-  private wideAllows(place: Place, zone: number, index: number, slots: number[]): boolean {
+  private leavesCopy(place: Place, zone: number, index: number, slots: number[]): boolean {
     if (place.standby || this.isOnlyBadDisk(place)) return true;
     if (this.isLast(place, zone, index)) return false;
     if (this.world.atlas.fits(place.index, zone, index, this.absent)) return true;
@@ -127,7 +111,6 @@ export class Budget {
     // What is lost is the new content. That a peer has the old one does not help.
     if (!this.world.atlas.fits(place.index, zone, index, this.absent)) return false;
     if (zone === Zone.replies) return true;
-    if (!this.wide) return false;
     if (zone === Zone.headers) {
       return !slotsOf(index).some((slot) => this.isOtherBad(place, zone, slot));
     }
@@ -145,7 +128,7 @@ export class Budget {
     if (zone === Zone.prepares) {
       return !atlas.isDamaged(place.index, Zone.headers, sectorOf(index)) || this.mayBlind(place);
     }
-    if (zone !== Zone.headers || !place.disk.garbles) return true;
+    if (zone !== Zone.headers) return true;
     this.suspects.add(place);
     const damaged = slotsOf(index).filter((slot) =>
       atlas.isDamaged(place.index, Zone.prepares, slot),
@@ -157,7 +140,7 @@ export class Budget {
   /** Whether the replica may lose its whole file: the others have a copy of everything. */
   mayLose(place: Place): boolean {
     const { atlas, places } = this.world;
-    if (this.wide && !place.standby && this.isOnlyBadDisk(place)) return true;
+    if (!place.standby && this.isOnlyBadDisk(place)) return true;
     if (place.standby || this.absent !== 0) return false;
     if (!this.keepsLastCopies)
       return atlas.mayLose(place.index) && !places.some(({ syncing }) => syncing);
@@ -182,12 +165,9 @@ export class Budget {
     const { atlas, replicaCount } = this.world;
     if (place.standby) return true;
     if (!this.hasSpare) return false;
-    if (!this.wide) return this.isBlind(place) || this.mayLose(place);
     if (this.isAbsent(place) || this.isOnlyBadDisk(place)) return true;
     const absent = this.absent | (1 << place.index);
-    const impaired = this.maskOf(
-      ({ syncing, index }) => (syncing && !this.keepsLastCopies) || atlas.damaged(index) > 0,
-    );
+    const impaired = this.maskOf(({ index }) => atlas.damaged(index) > 0);
     return (
       bitCount(absent) <= replicaCount - this.quorums.viewChange &&
       bitCount(absent | impaired) < this.quorums.replication
@@ -196,7 +176,7 @@ export class Budget {
 
   /** Whether the replica has nothing that needs repair, so that a core can do without any one of its peers. */
   isSound(place: Place): boolean {
-    const syncs = place.syncing && !(this.wide && this.hasSpare);
+    const syncs = place.syncing && !this.hasSpare;
     return this.world.atlas.damaged(place.index) === 0 && !this.isAbsent(place) && !syncs;
   }
 
@@ -284,7 +264,7 @@ export class Budget {
 
   /** The replicas promise to give up no last copy. One of two cannot, because it syncs without a third. */
   private get keepsLastCopies(): boolean {
-    return this.wide && this.hasSpare && this.world.rollout.keepsLastCopies;
+    return this.hasSpare;
   }
 
   private isOnlyBadDisk(place: Place): boolean {

@@ -122,10 +122,9 @@ export class DiskDamage {
     this.owner.happened("rot at a start", place, () => this.describe(fileAt), index);
   }
 
-  /** The slot of the newest prepare. In the narrow budget, its header must be in place. −1 if there is none. */
+  /** The slot of the newest prepare, or −1 if there is none. */
   newestSlot({ disk }: Place): number {
     const { layout } = this.world;
-    const { wide, copies } = this.budget;
     let newest = -1;
     let newestOp = -1;
     for (let slot = 0; slot < layout.slotCount; slot += 1) {
@@ -133,7 +132,7 @@ export class DiskDamage {
       const fault = checkSlotHeader(one, 0, layout.options.cluster, slot, layout.slotCount);
       if (fault !== Fault.none || isReserved(one.bytes, 0)) continue;
       const op = headerOp(one.words, 0);
-      if (op <= newestOp || !(wide || copies.isSettled(disk, slot))) continue;
+      if (op <= newestOp) continue;
       newest = slot;
       newestOp = op;
     }
@@ -147,14 +146,11 @@ export class DiskDamage {
   /** Damages both the prepare and the header of a dead process's newest op, if the budget allows it. */
   hideHead(place: Place): void {
     const { budget } = this;
-    const { atlas, layout } = this.world;
+    const { layout } = this.world;
     const slot = this.newestSlot(place);
     if (slot === -1 || !budget.mayBlind(place)) return;
     if (!budget.mayDamage(place, Zone.prepares, slot)) return;
-    const mayDamageHeader = budget.wide
-      ? budget.mayDamage(place, Zone.headers, sectorOf(slot))
-      : atlas.damaged(place.index) === 0;
-    if (!mayDamageHeader) return;
+    if (!budget.mayDamage(place, Zone.headers, sectorOf(slot))) return;
     this.ruin(place, layout.prepareAt(slot), headerSize, "flipped");
     this.ruin(place, this.headerAt(slot), headerSize, "flipped");
     budget.spend(place, Zone.prepares, slot);
@@ -244,7 +240,6 @@ export class DiskDamage {
   strikeSuperblock(place: Place): void {
     const copy = this.random.below(superblockCopies);
     const latent = this.random.chance(0.5);
-    if (!this.budget.wide && this.world.atlas.damaged(place.index) > 0) return;
     if (!this.budget.isSuperblockSound(place)) return;
     const sector =
       (copy * superblockCopySpacing) / sectorSize +

@@ -48,7 +48,6 @@ export interface FaultsOwner {
   readonly atlas: Atlas;
   readonly layout: DataFileLayout;
   readonly rollout: Rollout;
-  readonly wideBudget: boolean;
   readonly committedOps: number;
   crash(place: Place, power: boolean, downUs: number): void;
   loseDisk(place: Place, downUs: number): void;
@@ -98,7 +97,7 @@ export class Faults {
     readonly random: Prng,
     readonly moments: Moments,
   ) {
-    this.budget = new Budget(owner, owner.wideBudget);
+    this.budget = new Budget(owner);
     this.ambush = new Ambush(this);
     this.raiseAmbush = new RaiseAmbush(this, this.ambush);
     this.damage = new DiskDamage(this);

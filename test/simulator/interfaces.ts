@@ -69,8 +69,8 @@ export interface World {
   /** Voting replicas; those from here to `replicaTotal` − 1 are standbys. */
   readonly replicaCount: number;
   readonly replicaTotal: number;
-  /** Some members may run a release before 0.4.0. */
-  readonly hasEarlyRelease?: boolean;
+  /** Members may run the last release, which can stay below the level that this one serves. */
+  readonly hasOldRelease?: boolean;
   /** Microseconds since the start; never goes back. */
   readonly nowUs: number;
   /**

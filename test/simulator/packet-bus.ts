@@ -6,7 +6,7 @@
 
 import type { Connection } from "../../src/bus/connection.ts";
 import { type Message, type MessagePool, smallMessageSize } from "../../src/bus/message-pool.ts";
-import { type Replica, Status } from "../../src/consensus/replica.ts";
+import type { Replica } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
@@ -71,13 +71,7 @@ export class PacketBus implements ReplicaBus {
     const sound =
       verdict === FrameVerdict.ok && words[frame.word.size] === size && checkBody(bytes, 0, size);
     if (!sound) {
-      // After a raise, an earlier release can run only on a file that replaces a lost one, and can never join.
-      const outdated =
-        verdict === FrameVerdict.command &&
-        bytes[frame.at.command] === Command.readIndex &&
-        replica().status === Status.recoveringHead;
-      if (!packet.corrupted && !outdated)
-        fail(`end ${this.options.end} was sent a message that is not sound`);
+      if (!packet.corrupted) fail(`end ${this.options.end} was sent a message that is not sound`);
       // As the bus does: the stream cannot be trusted any more.
       this.breakConnection(packet.from);
       return 0;

@@ -11,6 +11,7 @@
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Fillings } from "./fillings.ts";
+import { isPlainRollout } from "./levels/rollout.ts";
 import type { Outages } from "./outages.ts";
 import { type Place, PlaceState } from "./place.ts";
 import { exitUs, type Replicas } from "./replicas.ts";
@@ -258,9 +259,9 @@ export class Phases {
     }
   }
 
-  /** A sick primary of an old release may keep its role, and one that the operator restarts must come back. */
+  /** Only seeds without a rollout, because a member that the operator restarts must come back. */
   private get maySicken(): boolean {
-    return this.script === null && this.simulation.swarm.rollout.beginShare === 0;
+    return this.script === null && isPlainRollout(this.simulation.swarm.rollout);
   }
 
   /** A replica outside of the core: gone, cut off in one way or another, there by chance, or sick. */

@@ -9,7 +9,6 @@
  * What a sick replica does never counts as an excuse.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
-import { givesUpLastCopies } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -46,14 +45,6 @@ export class Service {
   check(coreIndexes: readonly number[], elapsedUs: number): void {
     const { world } = this;
     const core = coreIndexes.map((index) => world.places[index]!).filter(({ standby }) => !standby);
-    // Releases before 0.5.0 made no such promise.
-    const isMixed = world.places.some(
-      ({ parts, launch }) => parts !== null && givesUpLastCopies(launch.release.name),
-    );
-    if (isMixed) {
-      this.outageUs = 0;
-      return;
-    }
     const isExcused = core.filter((place) => this.worksOnItself(place)).length > 0;
     if (this.serves()) this.outageUs = 0;
     else if (!isExcused) this.outageUs += elapsedUs;

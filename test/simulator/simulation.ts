@@ -24,7 +24,6 @@ import { Fillings } from "./fillings.ts";
 import { type DiskImage, formattedImage, simulatedCluster } from "./formatted.ts";
 import type { CreateLoad, Load, LoadOptions, ReplicaView, World } from "./interfaces.ts";
 import { crowdFilters } from "./kernels.ts";
-import { isEarlyRelease } from "./levels/release.ts";
 import { Rollout } from "./levels/rollout.ts";
 import { Listeners } from "./listeners.ts";
 import { PlaceMemory, SharedMemory } from "./memory.ts";
@@ -42,7 +41,6 @@ import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } from "./swarm.ts";
 import { addCounts, type Counts, Kind, type LogEvent, Trace } from "./trace.ts";
 import { Trials } from "./trials.ts";
-import { hasWideBudget } from "./wide-faults.ts";
 import { Acquaintances } from "./words.ts";
 
 /** The failure of a seed. */
@@ -95,7 +93,6 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   readonly cluster: Uint32Array;
   readonly replicaCount: number;
   readonly replicaTotal: number;
-  readonly hasEarlyRelease: boolean;
   readonly clientCount: number;
   readonly queue = new EventQueue();
   readonly callbacks = new Callbacks(this.queue);
@@ -133,7 +130,6 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     this.options = swarm.load;
     this.replicaCount = swarm.replicaCount;
     this.replicaTotal = swarm.replicaCount + swarm.standbys;
-    this.hasEarlyRelease = isEarlyRelease(swarm.rollout.oldRelease);
     this.clientCount = swarm.load.clients;
     this.cluster = simulatedCluster;
     this.trace = new Trace(this.queue);
@@ -221,7 +217,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     );
     disk.timing = drawn.timing;
     disk.pageCache = drawn.pageCache;
-    disk.garbles = this.wideBudget;
+    disk.garbles = true;
     const format = this.formatOf(index);
     disk.load(this.imageOf(index, 0));
     const wallClocks = drawClocks(this.seed, this.swarm.load.clocks);
@@ -412,8 +408,9 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     return this.replicas.committedMax;
   }
 
-  get wideBudget(): boolean {
-    return hasWideBudget(this.swarm.rollout);
+  get hasOldRelease(): boolean {
+    const { oldLog, oldShare } = this.swarm.rollout;
+    return oldLog !== null || oldShare > 0;
   }
 
   /** See levels/large-rows.ts. */

@@ -1,6 +1,6 @@
 /**
  * The fault `slow-sync`: a state sync takes long, as that of a large ledger does, and the primary dies meanwhile.
- * Sometimes it loses its disk too. Only the wide budget has it.
+ * Sometimes it loses its disk too.
  *
  * The syncing replica gets few of the blocks that are sent to it. They are dropped as they arrive, so that packets and
  * byte streams lose them alike. All other messages pass.

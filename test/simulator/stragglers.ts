@@ -1,6 +1,6 @@
 /**
  * The fault `straggler`: messages between replicas stay in the network for any length of time. They outlive their
- * connection, the processes at both ends, and the sender's file. Only the wide budget has it, and only with packets.
+ * connection, the processes at both ends, and the sender's file. Only seeds with packets have it.
  *
  * A sample of everything sent is kept, whether or not it arrived. Some of it is delivered at random moments, and when
  * a replica starts or joins a view, because a replica is then waiting for answers.

@@ -41,7 +41,7 @@ export const Stream = {
   amnesia: "amnesia",
   /** Which old messages they get then. */
   echoes: "echoes",
-  /** Which faults of the wide budget a seed has. */
+  /** Which faults of wide-faults.ts a seed has. */
   wide: "wide",
   /** Which messages stay in the network. */
   stragglers: "stragglers",

@@ -3,7 +3,6 @@
  * quorum has any more, so it can only go on by a state sync. That costs it its own checkpoint, which it gives up only
  * when enough others have shown one (src/consensus/repair/peer-checkpoints.ts).
  */
-import { isEarlyRelease } from "./levels/release.ts";
 import type { Place } from "./place.ts";
 import { hit, situation } from "./reach/hits.ts";
 
@@ -13,8 +12,8 @@ const waited = situation("a quorum lacks a prepare, and waits for the other repl
 const stuckTicksMin = 1000;
 
 export function waitsForOthers(quorum: readonly Place[]): boolean {
-  const waits = quorum.some(({ parts, launch, standby }) => {
-    if (parts === null || standby || isEarlyRelease(launch.release.name)) return false;
+  const waits = quorum.some(({ parts, standby }) => {
+    if (parts === null || standby) return false;
     const { stateSync, commitMin, commitMax } = parts.replica;
     if (stateSync.ticksStuck < stuckTicksMin || commitMin === commitMax) return false;
     return !quorum.some((peer) => !peer.standby && peer.parts?.journal.hasPrepare(commitMin + 1));

@@ -19,13 +19,13 @@ import type { DiskTiming } from "./disk.ts";
 import { drawFillings, withFillings } from "./fillings.ts";
 import type { LoadOptions } from "./interfaces.ts";
 import { drawOrigin } from "./levels/large-rows.ts";
-import { drawRollout, type RolloutPlan, towardsBooks } from "./levels/rollout.ts";
+import { drawRollout, isPlainRollout, type RolloutPlan } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
 import { drawSickFaults } from "./sickness.ts";
 import { drawStaleReadUs } from "./stale-reads.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { drawTrials, type Trial, withTrials } from "./trial-plans.ts";
-import { drawWideFaults, hasWideBudget, noWideFaults, type WideFaults } from "./wide-faults.ts";
+import { drawWideFaults, noWideFaults, type WideFaults } from "./wide-faults.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
 /** Mean time between faults of a kind, over the whole cluster. Microseconds; 0: never. */
@@ -466,16 +466,16 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       pageCache,
     });
   }
-  const trial = calm || without.includes("rollout") ? "none" : "drawn";
-  const drawnRollout = drawRollout(stream(seed, Stream.rollout), overrides.mixed ? "mixed" : trial);
+  const isPlainStart = calm || without.includes("rollout");
+  const rolloutKind = overrides.mixed ? "mixed" : isPlainStart ? "none" : "drawn";
   const rollout = {
-    ...(bookShare > 0 || copies ? towardsBooks(drawnRollout) : drawnRollout),
+    ...drawRollout(stream(seed, Stream.rollout), rolloutKind, bookShare > 0 || copies),
     ...overrides.rollout,
   };
   const safetyUs = random.range(60, 600) * second;
   const network = drawNetwork(random, calm);
   const origin =
-    calm || rollout.beginShare > 0
+    calm || !isPlainRollout(rollout)
       ? positionZero
       : drawOrigin(stream(seed, Stream.rollout, 2), network.loss);
   return {
@@ -499,9 +499,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(
-      calm
-        ? { ...noFaults, ...overrides.faults }
-        : drawFaults(seed, random, replicaCount, hasWideBudget(rollout)),
+      calm ? { ...noFaults, ...overrides.faults } : drawFaults(seed, random, replicaCount),
       without,
     ),
     trials,
@@ -636,7 +634,7 @@ const noFaults: FaultOptions = {
   ...noWideFaults,
 };
 
-function drawFaults(seed: bigint, random: Prng, replicaCount: number, wide: boolean): FaultOptions {
+function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOptions {
   /** Mean time between two, or never. */
   const every = (probability: number, minSeconds: number, maxSeconds: number): number => {
     const drawn = logarithmicRange(random, minSeconds * second, maxSeconds * second);
@@ -679,6 +677,6 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number, wide: bool
     ...drawSickFaults(seed, replicaCount),
     ...drawAmnesia(seed, replicaCount),
     staleReadUs: drawStaleReadUs(seed, replicaCount),
-    ...(wide ? drawWideFaults(seed, replicaCount) : noWideFaults),
+    ...drawWideFaults(seed, replicaCount),
   };
 }

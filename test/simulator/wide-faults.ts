@@ -1,6 +1,4 @@
-/** The faults that only seeds with the wide budget have (budget.ts), and how often they strike. */
-import { isEarlyRelease } from "./levels/release.ts";
-import type { RolloutPlan } from "./levels/rollout.ts";
+/** The faults at the edge of the fault model (budget.ts), and how often they strike. */
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 
 const second = 1_000_000;
@@ -35,11 +33,6 @@ export const noWideFaults: WideFaults = {
   rebootShare: 0,
   slowSyncShare: 0,
 };
-
-/** Releases before 0.4.0 lose writes under the wide budget. */
-export function hasWideBudget({ oldRelease }: RolloutPlan): boolean {
-  return !isEarlyRelease(oldRelease);
-}
 
 export function drawWideFaults(seed: bigint, replicaCount: number): WideFaults {
   const random = stream(seed, Stream.wide);

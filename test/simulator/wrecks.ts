@@ -1,5 +1,5 @@
 /**
- * Damage of any extent to one disk. Only the wide budget has it.
+ * Damage of any extent to one disk.
  *
  *   slot-rot   A run of journal slots, often at the head, loses its prepares, its headers or both.
  *   zone-rot   Whole zones go bad. If the superblock no longer opens, the operator runs `recover` (replicas.ts).

@@ -2,7 +2,6 @@
  * How a seed draws a storm. `mixed` has all moves in any order. It rarely brings five faults together, so the other
  * families each keep to the faults that one part of the protocol has to survive, and draw them much more often.
  */
-import { levelOfSides } from "../../../src/core/format-level.ts";
 import { Prng } from "../../../src/core/prng.ts";
 import type { Zone } from "../delays.ts";
 import type { Kind, Move, Storm, Traffic, Who } from "./moves.ts";
@@ -117,9 +116,7 @@ const pairs: Family = (dice) => {
   ];
   const beginning: Move[] = [...dice.maybe(0.5, hang(), wait(0.5), { do: "free disks" }), write(2)];
   const moves = [...beginning, loseFile(dice.below(2)), wait(5), ...dice.several(4, 8, episode)];
-  // Where files count their starts, a peer turns most old pings away for their mark, before they can mislead it.
-  const level = dice.chance(0.75) ? { levelMax: levelOfSides.number } : {};
-  return { replicas: 2, checkpointInterval: 6, ...level, moves };
+  return { replicas: 2, checkpointInterval: 6, moves };
 };
 
 /** One replica loses its file again and again, while superblocks hang and the messages of elections go astray. */

@@ -46,7 +46,5 @@ export interface Storm {
   readonly checkpointInterval: number;
   /** These replicas finish a checkpoint as early as they can. */
   readonly eager: readonly number[];
-  /** The highest format level that the cluster rises to. Default: the latest. */
-  readonly levelMax?: number;
   readonly moves: readonly Move[];
 }

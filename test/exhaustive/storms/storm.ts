@@ -63,10 +63,9 @@ class Run {
     private readonly canary: Canary | undefined,
   ) {
     reuseMemory();
-    const { replicas, checkpointInterval, levelMax } = storm;
+    const { replicas, checkpointInterval } = storm;
     const format = { checkpointInterval, slotCount: checkpointInterval > 6 ? 64 : 32 };
-    const levels = levelMax === undefined ? {} : { levels: { max: levelMax } };
-    this.cluster = new Cluster(replicas, { format, ...levels, stopped: true });
+    this.cluster = new Cluster(replicas, { format, stopped: true });
     this.nodes = this.cluster.nodes;
     this.rot = new Rot(this.nodes);
     this.judge = new Judge(this.nodes[0]!.format, canary);

@@ -229,7 +229,10 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {
-    Object.defineProperty(books["parts"], "extendsEntries", { value: true });
-  }),
+  {
+    ...bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {
+      Object.defineProperty(books["parts"], "extendsEntries", { value: true });
+    }),
+    overrides: directed.entriesAtLevel4,
+  },
 ];

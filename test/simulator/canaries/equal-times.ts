@@ -18,7 +18,7 @@ const pulseSkipsEqual: Canary = {
   },
 };
 
-/** `pulse-skips-equal` is usually found at level 2, where a pulse walks the expiry index instead of the queue. */
+/** `pulse-skips-equal` is found at later levels, where a pulse walks the expiry index instead of the queue. */
 const queueSkipsEqual: Canary = {
   name: "queue-skips-equal",
   what: "at level 1 alone, a pulse skips a transfer that expires at the pulse's timestamp",

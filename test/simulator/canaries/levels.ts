@@ -3,6 +3,7 @@
 import {
   levelFirst,
   levelLatest,
+  levelServed,
   settingsFirst,
   settingsOf,
 } from "../../../src/core/format-level.ts";
@@ -19,6 +20,7 @@ const layoutWithoutLevel: Canary = {
   name: "layout-without-level",
   what: "the ledger's snapshot gains a field without a new level",
   replicasMin: 3,
+  overrides: directed.exactExpiriesAtLevel1,
   install({ stateMachine, storage }) {
     const { snapshot, restore } = stateMachine;
     stateMachine.snapshot = (target, at) => {
@@ -82,6 +84,64 @@ const raiseBeforeDurable: Canary = {
   },
 };
 
+const servesOldLog: Canary = {
+  name: "serves-old-log",
+  what: "a replica takes requests before its log has reached the level that it serves",
+  objection: /(prepares op \d+|answers a request) at level/,
+  replicasMin: 3,
+  overrides: directed.requestsAtRaise,
+  install({ replica }) {
+    replica.requests["awaitsRaise"] = () => false;
+  },
+};
+
+const raiseWaitsForAll: Canary = {
+  name: "raise-waits-for-all",
+  what: "the raise of an old log waits for absent members",
+  objection: /no progress|has waited|no answer/,
+  replicasMin: 3,
+  overrides: directed.raiseByCore,
+  install({ replica: { levels } }) {
+    const own = Object.getPrototypeOf(levels);
+    Object.defineProperty(levels, "due", {
+      get: () => (levels["poll"].agreed === null ? null : Reflect.get(own, "due", levels)),
+    });
+  },
+};
+
+const raiseWaitsForNobody: Canary = {
+  name: "raise-waits-for-nobody",
+  what: "the raise to the latest level is logged without the agreement of the other members",
+  objection: /nobody has asked for it|is not ready for it/,
+  replicasMin: 3,
+  install({ replica }) {
+    const { levels } = replica;
+    Object.defineProperty(levels["poll"], "agreed", {
+      get() {
+        if (levels.level < levelServed.number || levels.max < levelLatest.number) return null;
+        levels.guard.prepareFor(levelLatest.number);
+        return replica.superblock.isReadyFor(levelLatest.number) ? levelLatest : null;
+      },
+    });
+  },
+};
+
+const marksFileAlone: Canary = {
+  name: "marks-file-alone",
+  what: "a member raises the version of its file before any peer is known to follow",
+  objection: /nobody has asked for it/,
+  replicasMin: 3,
+  overrides: directed.upgradeOfOne,
+  install({ replica }) {
+    const { levels } = replica;
+    const { tick } = levels;
+    levels.tick = () => {
+      if (replica.stateOpen) levels.guard.prepareFor(levelServed.number);
+      tick.call(levels);
+    };
+  },
+};
+
 const syncKeepsVersion: Canary = {
   name: "sync-keeps-version",
   what: "a replacement syncs to a raised cluster without raising the version of its file",
@@ -93,7 +153,7 @@ const syncKeepsVersion: Canary = {
 
 const raiseUnasked: Canary = {
   name: "raise-unasked",
-  what: "a single server is raised without a request",
+  what: "a single server is raised although its file holds it back",
   replicasMin: 1,
   install({ replica }, { place }) {
     if (place.launch.levelMax !== undefined) return;
@@ -188,6 +248,10 @@ export const levelCanaries: readonly Canary[] = [
   raiseWithoutStandbys,
   staleLevelReport,
   raiseBeforeDurable,
+  servesOldLog,
+  raiseWaitsForAll,
+  raiseWaitsForNobody,
+  marksFileAlone,
   syncKeepsVersion,
   raiseUnasked,
   forgetLevel,

@@ -30,8 +30,6 @@ export interface CheckersOptions {
   readonly waitMaxUs: number;
   /** Default: that of format level 2. */
   readonly pulseEntriesMax?: number | undefined;
-  /** A primary may run a release before 0.4.0, which lets requests meet overdue holds. */
-  readonly hasEarlyRelease?: boolean | undefined;
   readonly fail: Fail;
   /** The range of clock readings at this time of the simulation, or null if it is unknown. */
   readonly clocks: ((nowUs: number) => ClockRange) | null;
@@ -56,7 +54,7 @@ export class Checkers {
   readonly timestamps: Timestamps;
   readonly checkpoints: Checkpoints;
   readonly liveness: Liveness;
-  readonly deadlines: Deadlines | null;
+  readonly deadlines: Deadlines;
   private readonly fail: Fail;
   /** Accounts and changes of the reference that `money` has seen. */
   private changesSeen = 0;
@@ -67,7 +65,7 @@ export class Checkers {
     this.history = new History(fail);
     const windows = new Windows((client) => this.sessions.knows(client));
     this.replay = new Replay(fail, options.pulseEntriesMax, windows);
-    this.deadlines = options.hasEarlyRelease ? null : new Deadlines(this.ledger.books, fail);
+    this.deadlines = new Deadlines(this.ledger.books, fail);
     this.replies = new Replies(this.replay, fail, this.deadlines);
     this.sessions = new Sessions(options.clientsMax, fail);
     this.money = new Money(fail);
@@ -97,7 +95,7 @@ export class Checkers {
     this.checkTimestamps(prepare, nowUs);
     this.sessions.execute(this.replay.execute(prepare));
     this.followMoney(op);
-    this.deadlines?.executed(prepare);
+    this.deadlines.executed(prepare);
     this.replies.executed(prepare);
   }
 

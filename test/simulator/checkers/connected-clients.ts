@@ -10,7 +10,7 @@ export interface ConnectedClients {
   readonly checksum: string;
   /** The sessions in the primary's table, by number. */
   readonly sessions: ReadonlyMap<number, { readonly connected: boolean; readonly replyOp: number }>;
-  /** No other member can have a client's connection, and the level can say so. A later op then saves no session. */
+  /** No other member can have a client's connection. A later op then saves no session. */
   readonly isFinal: boolean;
 }
 
@@ -22,9 +22,8 @@ export function watchConnectedClients(
   const { bus } = primary["options"];
   primary["replicate"] = watched(primary["replicate"], {
     before: ({ bytes }) => {
-      const level = bytes[prepareHeader.at.level]!;
       // A network of packets has no connections.
-      if (bus.isClientConnected === undefined || level < 4) return;
+      if (bus.isClientConnected === undefined) return;
       if (bytes[prepareHeader.at.operation] !== Operation.register) return;
       const sessions = new Map<number, { connected: boolean; replyOp: number }>();
       for (let slot = 0; slot < table.clientsMax; slot += 1) {
@@ -33,7 +32,7 @@ export function watchConnectedClients(
         const connected = bus.isClientConnected(table.headerWordsOf, clientAt);
         sessions.set(table.session(slot), { connected, replyOp: table.replyOp(slot) });
       }
-      const isFinal = level >= 7 && replica.replicaCount === 1;
+      const isFinal = replica.replicaCount === 1;
       onRegister({ checksum: hex(bytes, frame.at.checksum), sessions, isFinal });
     },
   });

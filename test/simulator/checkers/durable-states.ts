@@ -30,7 +30,7 @@ import { Command, frame } from "../../../src/wire/header.ts";
 import { pingHeader, pongHeader, viewHeader } from "../../../src/wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../../src/wire/replica-messages.ts";
 import type { Canary } from "../canaries/canary.ts";
-import { givesUpLastCopies, thisRelease } from "../levels/release.ts";
+import { thisRelease } from "../levels/release.ts";
 import type { Place } from "../place.ts";
 import { uncounted } from "../reach/hits.ts";
 import { watched } from "../watched.ts";
@@ -97,8 +97,6 @@ export class DurableStates {
   private changes = 0;
   private roundDue = false;
   private rounds = 0;
-  /** A release before 0.5.0 has run as a voter. */
-  private hadOld = false;
   /** What this event has given cause to imagine or to check. */
   private readonly due: (() => void)[] = [];
   /** Damage to a journal or a lost disk may have taken a copy of the ops up to here; −1 if none has struck. */
@@ -148,7 +146,6 @@ export class DurableStates {
     const voter = this.voters[index];
     if (voter === undefined) return;
     voter.old ||= launch.release !== thisRelease;
-    this.hadOld ||= givesUpLastCopies(launch.release.name);
     voter.replacing.clear();
     voter.order.started();
     voter.messages.started();
@@ -178,9 +175,9 @@ export class DurableStates {
     if (voter?.old === false) voter.order.writes(fileAt);
   }
 
-  follow({ index, launch }: Place, parts: ReplicaParts): void {
+  follow({ index }: Place, parts: ReplicaParts): void {
     const { replica, journal } = parts;
-    if (!givesUpLastCopies(launch.release.name)) this.replies.follow(parts);
+    this.replies.follow(parts);
     const voter = this.voters[index];
     if (voter === undefined) return;
     const { tree } = this;
@@ -223,7 +220,7 @@ export class DurableStates {
     replica.commitNext = watched(replica.commitNext, {
       before: () => {
         const op = replica.commitMax + 1;
-        if (!this.hadOld) this.due.push(() => this.syncs.commits(place.index, op));
+        this.due.push(() => this.syncs.commits(place.index, op));
       },
     });
     const fail = (reason: string): never => this.fail(`${place.name} ${reason}`);
@@ -302,16 +299,13 @@ export class DurableStates {
         this.roundDue = true;
       }
       voter.damaged = damaged;
-      if (damaged > this.harmless(index) || atlas.isLost(index)) this.harmedOp = witness.acks.opMax;
+      // Damaged blocks and replies take no op.
+      const isHarmed = damaged > atlas.damagedOutsideJournal(index) || atlas.isLost(index);
+      if (isHarmed) this.harmedOp = witness.acks.opMax;
     }
     for (const voter of voters) if (voter.superblockChanged) this.afterSuperblockWrite(voter);
     while (this.due.length > 0) this.due.pop()!();
     if (this.roundDue || this.changes > changesPerRound * voters.length) this.round();
-  }
-
-  /** Damaged blocks and replies take no op. Beside release 0.4.0 they do, because it gives up such a checkpoint. */
-  private harmless(voter: number): number {
-    return this.hadOld ? 0 : this.witness.options.atlas.damagedOutsideJournal(voter);
   }
 
   private afterSuperblockWrite(voter: Voter): void {
@@ -321,8 +315,7 @@ export class DurableStates {
     if (stored.sequence === voter.sequence) return;
     voter.sequence = stored.sequence;
     if (!stored.syncing) this.syncs.hasComplete(index, stored.checkpointOp);
-    else if (!voter.old && !(voter.scarred && this.hadOld))
-      this.syncs.givesUp(index, voter.completeOp);
+    else if (!voter.old) this.syncs.givesUp(index, voter.completeOp);
     voter.completeOp = stored.syncing ? -1 : stored.checkpointOp;
     if (voter.old) return;
     const before = voter.restarted;

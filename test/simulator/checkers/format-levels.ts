@@ -2,28 +2,39 @@
  * The rules of a raise of the format level (docs/internals/replication.md), checked on disk writes and executed ops.
  *
  *   a primary asks members to get ready    each has run a release that allows it since that primary's last question
- *   a file gets a later version            a primary has asked for that, or a single server was told to
- *   an upgrade op is journaled             every member's file has been ready for it
+ *   a file gets a later version            a primary has asked for that, or a single server was told to; for level 8,
+ *                                          it is enough that another voter has allowed that level
+ *   an upgrade op is journaled             every member's file has been ready for it, unless this release has prepared
+ *                                          it for level 8
+ *   this release extends an older log      only by its raise to level 8 or later
+ *   this release answers below level 8     only a request of the log, once, as it executes that
  *   a later level reaches a disk           earlier releases refuse that disk, even if the power fails now
  *   an old release refuses a disk          a raise has begun on it, and the release has written nothing
  *   an op executes                         with the settings that the log has set, on every replica
+ *
+ * That the raise to level 8 waits for no absent member follows from liveness: no request is answered before it.
  */
 import type { FormatSettings } from "../../../src/core/format-level.ts";
 import { headerSize, headerWords, sectorSize } from "../../../src/core/limits.ts";
+import { isRead } from "../../../src/protocol/operations.ts";
 import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
 import { superblockCopies, superblockCopySpacing } from "../../../src/wal/data-file.ts";
 import { headerIntact, headerOp } from "../../../src/wal/headers.ts";
 import { checkpointLayout, superblockLayout } from "../../../src/wal/superblock-layout.ts";
-import { prepareHeader } from "../../../src/wire/header.ts";
+import { Command, frame, prepareHeader, replyHeader } from "../../../src/wire/header.ts";
 import { prepareLevel } from "../../../src/wire/upgrade.ts";
 import { Zone } from "../atlas.ts";
-import type { Machine } from "./disk-facts.ts";
+import { checksumNumber, type Machine } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
 import { operationUpgrade } from "./prepare.ts";
 
-/** The level and the file version of early 0.1.0. */
+/** The level at which every log begins, and the version of a new file. */
 const first = 1;
-/** That release opens a file if this many copies of the superblock have its version. */
+/** From this level on, no read is in the log. */
+const readsSkipLog = 4;
+/** The lowest level at which this release takes requests. */
+const served = 8;
+/** A release opens a file if this many copies of the superblock have its version. */
 const openQuorum = 2;
 
 const { word } = superblockLayout;
@@ -46,6 +57,8 @@ class Member {
   wasReadyFor = first;
   /** Writes since its process started. */
   writes = 0;
+  /** Checksums of the replies that its process has sent below the level that it serves. */
+  readonly oldReplies = new Set<number>();
 }
 
 export class FormatLevels {
@@ -53,6 +66,8 @@ export class FormatLevels {
   logged = first;
   /** The highest level that a primary has asked members to get ready for. */
   private agreed = first;
+  /** A primary of this release has prepared the raise to the level that it serves. */
+  private isForced = false;
   private readonly members: Member[] = [];
   /** Newest first. */
   private readonly history: Settings[] = [{ op: 0, level: first, changedPagesMax: 0 }];
@@ -60,6 +75,7 @@ export class FormatLevels {
 
   constructor(
     private readonly machines: readonly Pick<Machine, "disk">[],
+    private readonly replicaCount: number,
     private readonly fail: Fail,
   ) {}
 
@@ -78,6 +94,7 @@ export class FormatLevels {
   started(replica: number, levelAllowed: number): void {
     const member = this.member(replica);
     member.writes = 0;
+    member.oldReplies.clear();
     for (let level = 0; level <= levelAllowed; level += 1) {
       member.willingUntilUs[level] = Number.POSITIVE_INFINITY;
     }
@@ -138,6 +155,30 @@ export class FormatLevels {
     }
   }
 
+  // ── Old logs ─────────────────────────────────────────────────────────────────────────────────
+
+  /** A primary of this release has made this prepare. */
+  prepares(replica: number, words: Uint32Array): void {
+    const level = prepareLevel(words, 0);
+    const operation = words[prepareHeader.word.operation]! & 0xff;
+    if (level < served)
+      this.fail(`r${replica} prepares op ${headerOp(words, 0)} at level ${level}`);
+    this.isForced ||= operation === operationUpgrade && level === served;
+  }
+
+  /** A replica of this release, whose state is at this level, sends a message to a client. */
+  answers(replica: number, level: number, words: Uint32Array): void {
+    const bytes = new Uint8Array(words.buffer, words.byteOffset, headerSize);
+    if (level >= served || bytes[frame.at.command] !== Command.reply) return;
+    const { oldReplies } = this.member(replica);
+    const checksum = checksumNumber(words, 0);
+    const isUnlogged = level >= readsSkipLog && isRead(bytes[replyHeader.at.operation]!);
+    if (isUnlogged || oldReplies.has(checksum)) {
+      this.fail(`r${replica} answers a request at level ${level}`);
+    }
+    oldReplies.add(checksum);
+  }
+
   // ── Disks ────────────────────────────────────────────────────────────────────────────────────
 
   /** Whether releases without this level would refuse the disk after a power cut. Versions equal levels. */
@@ -174,7 +215,7 @@ export class FormatLevels {
       member.version = version;
       const alone = this.machines.length === 1;
       const willing = member.willingUntilUs[version] === Number.POSITIVE_INFINITY;
-      if (alone ? !willing : version > this.agreed) {
+      if (alone ? !willing : version > this.agreed && !this.hasFollower(replica, version)) {
         this.fail(`r${replica} raises the version of its file, but nobody has asked for it`);
       }
     }
@@ -187,12 +228,20 @@ export class FormatLevels {
     );
   }
 
+  /** Whether a replica may get ready for this level unasked, because another voter has allowed it. */
+  private hasFollower(replica: number, level: number): boolean {
+    const allows = (member: Member, index: number): boolean =>
+      index !== replica && member.willingUntilUs[level] !== undefined;
+    return level === served && this.members.slice(0, this.replicaCount).some(allows);
+  }
+
   private writesPrepare(replica: number, words: Uint32Array, at: number): void {
     const level = prepareLevel(words, at);
     const op = headerOp(words, at);
     this.mustBeReady(replica, level, `journals op ${op}`);
     if (level <= this.logged) return;
     this.logged = level;
+    if (level === served && this.isForced) return;
     for (let index = 0; index < this.machines.length; index += 1) {
       if (this.member(index).wasReadyFor >= level || this.isReady(index, level)) continue;
       this.fail(

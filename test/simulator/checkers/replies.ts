@@ -65,7 +65,7 @@ export class Replies {
   constructor(
     private readonly replay: Replay,
     private readonly fail: Fail,
-    private readonly deadlines: Deadlines | null,
+    private readonly deadlines: Deadlines,
   ) {}
 
   /** A client sends this request for the first time. */
@@ -194,7 +194,7 @@ export class Replies {
       mayBeLater ? replay.op : op,
     );
     if (typeof shown === "string") this.fail(`${name}: ${shown}`);
-    this.deadlines?.read(sent.after, shown);
+    this.deadlines.read(sent.after, shown);
     this.acknowledged = Math.max(this.acknowledged, shown);
   }
 

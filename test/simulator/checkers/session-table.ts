@@ -16,7 +16,7 @@ export interface SessionTable {
   readonly count: number;
   /** Stored replies, `replySlotSize` bytes each. */
   readonly replies: { readonly bytes: Uint8Array };
-  /** Releases up to 0.4.0 have none. */
+  /** The ideal replica has none. */
   readonly windows?: { of(slot: number): Uint32Array };
   /** The slot of the client in four words at `at`, or −1. */
   find(words: Uint32Array, at: number): number;

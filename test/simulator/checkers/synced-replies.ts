@@ -58,7 +58,7 @@ export class LatestReplies {
     private readonly fail: Fail,
   ) {}
 
-  /** For each start of 0.5.0 or later: any of them may be the first to execute an op. */
+  /** Call it for each start, because any of them may be the first to execute an op. */
   follow({ replica, journal, sessions, superblock }: ReplicaParts): void {
     sessions.setReply = watched(sessions.setReply, {
       after: (_, slot) => {

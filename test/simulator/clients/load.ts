@@ -48,7 +48,6 @@ class SimulatedLoad implements Load {
       clientsMax,
       waitMaxUs,
       pulseEntriesMax: world.options.pulseEntriesMax,
-      hasEarlyRelease: world.hasEarlyRelease,
       fail: (reason) => world.fail(reason),
       clocks: createClockRange(wallClocks),
     });
@@ -82,7 +81,7 @@ class SimulatedLoad implements Load {
       // Seeds that time their clients judge today's code.
       const choice = world.random(`load.library.${endpoint}`);
       const isOld = !world.options.patient && choice.chance(0.25);
-      const library = isOld ? releasedClient(choice) : currentClient;
+      const library = isOld ? releasedClient() : currentClient;
       this.programs.push(new Program(endpoint, programHouse, random, library));
     }
   }
@@ -164,7 +163,7 @@ class SimulatedLoad implements Load {
   }
 
   onPausedOp(op: number): void {
-    this.checkers.deadlines?.pausedOps.add(op);
+    this.checkers.deadlines.pausedOps.add(op);
   }
 
   onCheckpoint(replica: number, op: number, id: Uint32Array): void {

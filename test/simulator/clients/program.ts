@@ -503,7 +503,9 @@ export class Program {
     const { code, outcome } = error;
     world.digest(digestEnded, this.endpoint, 1, outcome === "none" ? 0 : 1);
     world.note(this.name, "call failed", () => `${code}, outcome ${outcome}`);
-    if (!expected.has(code)) world.fail(`${this.name}: a call failed: ${code}, ${error.message}`);
+    const meetsOldLevel = code === ErrorCodes.ERR_FORMAT_LEVEL && world.hasOldRelease === true;
+    if (!expected.has(code) && !meetsOldLevel)
+      world.fail(`${this.name}: a call failed: ${code}, ${error.message}`);
     const closed = code === ErrorCodes.ERR_CLIENT_EVICTED || code === ErrorCodes.ERR_CLIENT_CLOSED;
     // Another one may have been made meanwhile, which does no harm either.
     if (closed) this.endClient();

@@ -1,7 +1,7 @@
 /**
  * Some seeds number their rows from just below 2^31, 2^32 or the limits, so that every fault meets wide row numbers.
  *
- * Such a storage is at the latest level before its log is, which no real one can be. So clients and faults wait for the
+ * Such a storage is at level 8 before its log is, which no real one can be. So clients and faults wait for the
  * raise (phases.ts), and the ops before it are exempt from the check of settings.
  */
 import { levelLatest } from "../../../src/core/format-level.ts";

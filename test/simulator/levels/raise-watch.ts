@@ -3,7 +3,7 @@
  * tells the faults about each step of a raise, and counts the situations that seeds reach.
  */
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
-import { levelFirst } from "../../../src/core/format-level.ts";
+import { levelFirst, levelServed } from "../../../src/core/format-level.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
 import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
 import type { StorageEngine } from "../../../src/storage/engine.ts";
@@ -13,10 +13,11 @@ import { prepareHeader } from "../../../src/wire/header.ts";
 import { Zone } from "../atlas.ts";
 import { checksumNumber } from "../checkers/disk-facts.ts";
 import { FormatLevels } from "../checkers/format-levels.ts";
-import type { Place } from "../place.ts";
+import { type Place, PlaceState } from "../place.ts";
 import { hit, situation } from "../reach/hits.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Counts } from "../trace.ts";
+import { watched } from "../watched.ts";
 import { largeRowsSituation } from "./large-rows.ts";
 import { thisRelease } from "./release.ts";
 
@@ -34,6 +35,9 @@ const reached = {
   budget: situation("levels: an upgrade op changes only the budget"),
   syncedAcross: situation("levels: a state sync crosses the raise"),
   lateFile: situation("levels: a file is raised after its cluster"),
+  heldBack: situation("levels: this release stops beside a voter that holds an old log"),
+  oldOp: situation("levels: this release executes a request of an old log"),
+  withoutMember: situation("levels: an old log is raised while a member is down"),
 };
 
 const earlyPages = situation("levels: pages are written before their checkpoint");
@@ -62,14 +66,16 @@ export class RaiseWatch {
   private readonly undecided = new Map<number, number>();
   /** Checksums of the prepares that old primaries have written. */
   private readonly byOldPrimary = new Set<number>();
-  /** Members that have begun to raise their file in this process. */
-  private readonly raising = new Set<Place>();
+  /** The version to which a member has begun to raise its file in this process. */
+  private readonly raising = new Map<Place, number>();
 
   constructor(
     private readonly simulation: Simulation,
     private readonly counts: Counts,
   ) {
-    this.checker = new FormatLevels(simulation.places, (reason) => simulation.fail(reason));
+    this.checker = new FormatLevels(simulation.places, simulation.replicaCount, (reason) =>
+      simulation.fail(reason),
+    );
   }
 
   private count(name: string): void {
@@ -78,24 +84,28 @@ export class RaiseWatch {
 
   onStart(place: Place): void {
     this.checker.started(place.index, this.simulation.rollout.levelAllowed(place.index));
-    const { release } = place.launch;
-    if (release === thisRelease) return;
-    this.count("starts of the old release");
-    this.count(`starts of ${release.name}`);
+    const { oldLog, oldShare } = this.simulation.swarm.rollout;
+    if (place.index === 0 && place.starts === 0) {
+      if (oldLog !== null) this.count("seeds from an old log");
+      if (oldShare > 0) this.count("seeds mixed with the old release");
+    }
+    if (place.launch.release !== thisRelease) this.count("starts of the old release");
   }
 
   onCrash(place: Place): void {
     this.checker.stopped(place.index, this.simulation.nowUs);
-    if (this.raising.delete(place) && place.parts?.superblock.fileVersion === 1) {
+    const version = this.raising.get(place);
+    this.raising.delete(place);
+    if (version !== undefined && place.parts!.superblock.fileVersion < version) {
       hit(reached.interrupted);
     }
   }
 
-  /** @returns Whether the process has given up because it is too old for its file, or for the one that it replaces. */
+  /** @returns Whether the process has given up because its release does not suit its file or its cluster. */
   isRefusal(place: Place, text: string): boolean {
     const { checker } = this;
     const { release } = place.launch;
-    if (release === thisRelease) return false;
+    if (release === thisRelease) return this.isHeldBack(place, text);
     const refuses =
       place.parts === null
         ? checker.refused(place.index, release.levelMax, place.disk.failing)
@@ -106,25 +116,50 @@ export class RaiseWatch {
     return true;
   }
 
-  onComposed(place: Place, { replica, storage }: ReplicaParts): void {
+  private isHeldBack(place: Place, text: string): boolean {
+    const { rollout, replicaCount } = this.simulation;
+    const peer = Number(/^replica (\d) keeps the cluster below/.exec(text)?.[1]);
+    if (!(peer < replicaCount && rollout.holdsOldLog(peer))) return false;
+    // The message promises that the earlier release can open the file again.
+    if (this.checker.isReady(place.index, levelServed.number)) return false;
+    hit(reached.heldBack);
+    rollout.onHeldBack(place);
+    return true;
+  }
+
+  onComposed(place: Place, parts: ReplicaParts): void {
     const { checker, simulation, upgraded } = this;
+    const { replica, storage } = parts;
     const { index } = place;
     const { release } = place.launch;
     if (release === thisRelease) {
       watchStorage(storage);
+      this.watchOldLog(index, parts);
     } else {
       if (upgraded[index]) hit(reached.returned);
       checker.openedByOldRelease(index, release.levelMax);
     }
     upgraded[index] = release === thisRelease;
-    // Early 0.1.0 knows nothing of levels.
-    if (release.levelMax === levelFirst.number) return;
     const { peers } = replica;
     const { levels } = peers;
     peers.levels = (to, fields) => {
       if (!fields.answer) checker.asks(index, fields.ready, simulation.nowUs);
       levels.call(peers, to, fields);
     };
+  }
+
+  /** Shows the checker what this release does on its own below the level that it serves. */
+  private watchOldLog(index: number, { replica, storage }: ReplicaParts): void {
+    const { checker } = this;
+    const { primary } = replica;
+    const { bus } = primary["options"];
+    primary["replicate"] = watched(primary["replicate"], {
+      before: ({ words }) => checker.prepares(index, words),
+    });
+    bus.sendToClient = watched(bus.sendToClient, {
+      before: (_client, _at, message) =>
+        checker.answers(index, storage.settings.level.number, message.words),
+    });
   }
 
   /** A write of words[at … at + count) is submitted. */
@@ -152,7 +187,7 @@ export class RaiseWatch {
     if (place.launch.release !== thisRelease || fileAt !== 0) return;
     const { raiseAmbush } = this.simulation.faults;
     if (words[at + word.formatVersion]! > superblock.fileVersion) {
-      this.raising.add(place);
+      this.raising.set(place, words[at + word.formatVersion]!);
       if (this.checker.logged > superblock.fileVersion) hit(reached.lateFile);
       raiseAmbush.onStep(place, "raising its file version");
     }
@@ -184,6 +219,8 @@ export class RaiseWatch {
     if (isOld !== this.byOldPrimary.has(checksum)) {
       hit(isOld ? reached.followedNew : reached.followedOld);
     }
+    const isRequest = prepare[prepareHeader.at.operation]! >= 128;
+    if (!isOld && isRequest && level < levelServed.number) hit(reached.oldOp);
     if (isNew) {
       this.count(`ops at level ${level}`);
       this.decide(op, checksum);
@@ -192,6 +229,10 @@ export class RaiseWatch {
     const before = checker.settingsAt(op - 1).level;
     if (level === before) hit(reached.budget);
     else this.onRaise(parts, replayed);
+    const isAnyDown = this.simulation.places.some(({ state }) => state === PlaceState.down);
+    if (isNew && isAnyDown && before < level && level === levelServed.number) {
+      hit(reached.withoutMember);
+    }
     if (levelFirst.number < before && before < level) hit(secondRaise);
     this.simulation.faults.raiseAmbush.onStep(place, "executing an upgrade op");
   }

@@ -1,4 +1,4 @@
-/** The code that a simulated replica runs: today's, or that of an earlier release (frozen.ts). */
+/** The code that a simulated replica runs: today's, or that of the last release (frozen.ts). */
 import { MessageBus } from "../../../src/bus/message-bus.ts";
 import { openReplica } from "../../../src/consensus/open-replica.ts";
 import { levelLatest } from "../../../src/core/format-level.ts";
@@ -32,19 +32,6 @@ export const thisRelease: Release = {
   headerRule,
 };
 
-/**
- * Whether the release of this name is from before 0.4.0. Those lose writes under the wide fault budget, give up a
- * checkpoint without waiting for their peers, and let requests meet overdue holds.
- */
-export function isEarlyRelease(name: string | null): boolean {
-  return name === "feb387d" || name === "0514db22";
-}
-
-/** Whether the release of this name is from before 0.5.0. Those give up a damaged checkpoint, even if it is the last. */
-export function givesUpLastCopies(name: string | null): boolean {
-  return isEarlyRelease(name) || name === "6217dd75";
-}
-
 /** A release and the flags of its `start`. */
 export interface Launch {
   readonly release: Release;
@@ -52,7 +39,7 @@ export interface Launch {
   readonly changedPagesMax: number | undefined;
 }
 
-/** `this release --level-max=1`. */
+/** `this release --level-max=8`. */
 export function launchText({ release, levelMax, changedPagesMax }: Launch): string {
   const level = levelMax === undefined ? "" : ` --level-max=${levelMax}`;
   const pages = changedPagesMax === undefined ? "" : `, ${changedPagesMax} changed pages`;

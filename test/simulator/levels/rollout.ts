@@ -1,43 +1,47 @@
 /**
  * The operator of a seed: decides which release each start of a replica runs, and with which flags.
  *
- *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
+ *   old log    All members run the last release, and `--level-max` holds them at a level from 1 to 7. They are then
+ *              restarted without that flag, all at once or one by one, so this release replays that log and raises it.
+ *              If there are standbys, only they have the flag, and this release may follow a primary at that level.
+ *              Otherwise it stops beside a held voter. The operator then takes it back, and restarts all at once.
+ *   trial      Members restart now and then, forwards and back. One of them always holds the cluster at level 8.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
  *              A start may still try the old release or `--level-max`, before, during and after the raise.
- *              In some seeds, members first allow only a level from 2 to 5. A second round of restarts raises it again.
  *   healed     Every member runs this release without a limit, unless the seed stays in its trial.
  *
- * A seed has at most one old release. A trial holds the cluster at that release's highest level, or at level 1 if there
- * is none. With 0514db22, books and copies thus begin at level 5, before the rollout. If the old release has today's
- * level, the rollout only replaces the members.
- *
- * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
+ * A seed may have an old log, a trial, both or neither. If the old release refuses a file, the next start is of this
+ * release. All draws come from the rollout's own stream.
  */
-import { formatLevel, levelFirst, levelLatest } from "../../../src/core/format-level.ts";
+import {
+  levelFirst,
+  levelLatest,
+  levelOfBooks,
+  levelServed,
+} from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
-import { lastRelease, releasedLevel } from "../../releases/modules.ts";
 import { type Place, PlaceState } from "../place.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
-import { feb387d } from "./feb387d.ts";
-import { frozenRelease } from "./frozen.ts";
-import { givesUpLastCopies, type Launch, type Release, thisRelease } from "./release.ts";
+import { oldRelease } from "./frozen.ts";
+import { type Launch, type Release, thisRelease } from "./release.ts";
 
-const oldReleases = {
-  feb387d,
-  "0514db22": frozenRelease("0514db22"),
-  "6217dd75": frozenRelease("6217dd75"),
-  "9fd79128": frozenRelease("9fd79128"),
-  [lastRelease]: frozenRelease(lastRelease),
-};
-
-/** `held` is this release, but not allowed to raise the level beyond that of the trial. */
+/** `held` is this release, but not allowed to raise the level beyond `levelServed`. */
 type Stance = "old" | "held" | "willing";
 
+/** How the last release writes the beginning of a seed's log. */
+export interface OldLog {
+  /** It is below `levelServed`. */
+  readonly level: number;
+  /** Members begin to leave that level at this share of the seed's ops or time. From 1 on, they do when faults end. */
+  readonly endShare: number;
+  /** Ops between the restarts of two members. 0: all restart at once. */
+  readonly gapOps: number;
+}
+
 export interface RolloutPlan {
+  readonly oldLog: OldLog | null;
   /** Share of the members that hold the level down by running the old release. The others use `--level-max`. */
   readonly oldShare: number;
-  /** The release that those members run. Null exactly if `oldShare` is 0. */
-  readonly oldRelease: keyof typeof oldReleases | null;
   /** The rollout begins at this share of the seed's ops or time. 0: there is no trial. Infinity: it never begins. */
   readonly beginShare: number;
   /** Mean ops between two restarts of the trial. */
@@ -46,64 +50,46 @@ export interface RolloutPlan {
   readonly returnShare: number;
   /** Budget of changed pages: the default, the same tiny one for all, or a new one at each start. */
   readonly budget: "default" | "shared" | "changing";
-  /** Ops that the cluster spends at `halfwayLevel` on its way to the latest level. 0: it skips that level. */
-  readonly halfwayOps: number;
-  readonly halfwayLevel: number;
 }
 
-/** All members run this release from the start, so the raise is among the first ops. */
-const noTrial = {
-  oldShare: 0,
-  oldRelease: null,
-  beginShare: 0,
-  restartOps: 0,
-  returnShare: 0,
-  halfwayOps: 0,
-  halfwayLevel: 2,
-} as const;
+const noTrial = { oldShare: 0, beginShare: 0, restartOps: 0, returnShare: 0 } as const;
 
-/** @param trial - "mixed": always one with the old release. */
-export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): RolloutPlan {
+/**
+ * @param kind - "none": neither an old log nor a trial. "mixed": always a trial with the old release.
+ * @param needsBooks - The seed has books or copies, so its old log mostly has a level with those.
+ */
+export function drawRollout(
+  random: Prng,
+  kind: "none" | "drawn" | "mixed",
+  needsBooks: boolean,
+): RolloutPlan {
   const budget = random.chance(0.1) ? "default" : random.chance(0.7) ? "shared" : "changing";
-  const tries = random.chance(0.6);
-  const old = random.chance(0.6) || trial === "mixed";
-  const stays = random.chance(0.2);
-  let plan: RolloutPlan = {
+  if (kind === "none") return { ...noTrial, oldLog: null, budget };
+  const oldLog = random.chance(0.25) ? drawOldLog(random, needsBooks) : null;
+  if (!random.chance(0.45) && kind !== "mixed") return { ...noTrial, oldLog, budget };
+  const old = random.chance(0.6) || kind === "mixed";
+  return {
+    oldLog,
     oldShare: old ? random.range(2, 4) / 4 : 0,
-    oldRelease: old ? "feb387d" : null,
-    beginShare: stays ? Number.POSITIVE_INFINITY : random.range(2, 50) / 100,
+    beginShare: random.chance(0.2) ? Number.POSITIVE_INFINITY : random.range(2, 50) / 100,
     restartOps: logarithmicRange(random, 4, 60),
     returnShare: random.below(3) / 10,
     budget,
-    halfwayOps: random.chance(0.4) ? logarithmicRange(random, 1, 60) : 0,
-    halfwayLevel: 2,
   };
-  // The later releases are beyond every halfway level.
-  if (old && random.chance(0.5)) plan = { ...plan, oldRelease: "0514db22", halfwayOps: 0 };
-  if (old && random.chance(1 / 3)) plan = { ...plan, oldRelease: lastRelease, halfwayOps: 0 };
-  if (plan.oldRelease === "0514db22" && random.chance(0.5))
-    plan = { ...plan, oldRelease: "6217dd75" };
-  if (plan.oldRelease === "6217dd75" && random.chance(0.5))
-    plan = { ...plan, oldRelease: "9fd79128" };
-  return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 
-/** The level at which a trial holds the cluster. */
-function trialLevel({ oldRelease }: RolloutPlan): number {
-  return oldRelease === null ? levelFirst.number : releasedLevel[oldRelease];
-}
-
-/** A seed with books or copies reaches their level early. After a trial below it, it comes from level 3, 4 or 5. */
-export function towardsBooks(plan: RolloutPlan): RolloutPlan {
-  if (plan.beginShare === 0 || formatLevel(trialLevel(plan))!.keepsBooks) return plan;
-  // Most of these seeds keep books at a lower level for a while, so that the raise finds entries and open holds.
-  const halfwayLevel = [5, 4, 3, 4][plan.restartOps % 4]!;
+function drawOldLog(random: Prng, needsBooks: boolean): OldLog {
+  const levelMin = needsBooks ? levelOfBooks.number - 1 : levelFirst.number;
   return {
-    ...plan,
-    beginShare: Math.min(plan.beginShare, 0.1),
-    halfwayLevel,
-    halfwayOps: (halfwayLevel > 3 ? 40 : 5) + (plan.halfwayOps % 16),
+    level: random.range(levelMin, levelServed.number - 1),
+    endShare: random.chance(0.15) ? 1 : random.range(2, 50) / 100,
+    gapOps: random.chance(0.5) ? 0 : logarithmicRange(random, 1, 20),
   };
+}
+
+/** Whether all members run this release without a limit from the start, so that the raise is among the first ops. */
+export function isPlainRollout({ oldLog, beginShare }: RolloutPlan): boolean {
+  return oldLog === null && beginShare === 0;
 }
 
 export interface RolloutOwner {
@@ -129,12 +115,17 @@ export class Rollout {
   /** The member that never agrees to the raise, or −1. */
   private readonly holdout: number;
   private readonly sharedBudget: number;
+  /** This release has formatted a single server with `--level-max`. It ignores what the old release records there. */
+  private readonly isHeldByFile: boolean;
   private phase: "trial" | "rollout" | "healed";
   private restartAtOp: number;
-  /** Until this op, willing members allow only `halfwayLevel`. */
-  private halfwayUntilOp: number;
-  /** The members whose latest start has that flag. */
-  private readonly halfway = new Set<number>();
+  /** The members whose latest start is held at the level of the old log. */
+  private readonly behind = new Set<number>();
+  /** The members whose next start is held there too. */
+  private readonly stayBehind = new Set<number>();
+  /** The next member leaves the old log at this op or later. */
+  private leaveAtOp = 0;
+  private leavesAtOnce: boolean;
   /** The member that was restarted last. The next one waits for it. */
   private restarted: Place | null = null;
 
@@ -152,10 +143,14 @@ export class Rollout {
     for (let index = 0; index < members; index += 1) {
       const holds = this.phase === "trial" && (index === first || random.chance(0.7));
       this.stances.push(holds ? this.holdingStance() : "willing");
+      if (plan.oldLog === null) continue;
+      this.behind.add(index);
+      this.stayBehind.add(index);
     }
     if (plan.oldShare > 0) this.stances[first] = "old";
+    this.isHeldByFile = this.formatLevelMax !== undefined && this.formatter(0) === thisRelease;
+    this.leavesAtOnce = plan.oldLog?.gapOps === 0;
     this.sharedBudget = this.drawBudget();
-    this.halfwayUntilOp = plan.halfwayOps === 0 ? 0 : Number.POSITIVE_INFINITY;
     this.restartAtOp = exponential(random, plan.restartOps);
   }
 
@@ -163,60 +158,57 @@ export class Rollout {
     return this.plan.beginShare === Number.POSITIVE_INFINITY;
   }
 
-  /** No member ever runs a release that gives up a last copy. */
-  get keepsLastCopies(): boolean {
-    return !givesUpLastCopies(this.plan.oldRelease);
-  }
-
   /** The level that the healed cluster must reach. */
   get finalLevel(): number {
-    return this.staysInTrial ? trialLevel(this.plan) : levelLatest.number;
-  }
-
-  private get oldRelease(): Release {
-    return oldReleases[this.plan.oldRelease!]();
+    return (this.staysInTrial ? levelServed : levelLatest).number;
   }
 
   /** The release that formats, or recovers, a member's file. */
   formatter(member: number): Release {
-    return this.stances[member] === "old" ? this.oldRelease : thisRelease;
+    return this.behind.has(member) || this.stances[member] === "old" ? oldRelease() : thisRelease;
   }
 
-  /** `format --level-max`. Without it, this release raises a single server at its first start. */
+  /** `format --level-max`. Without it, a single server is raised at its first start. */
   get formatLevelMax(): number | undefined {
-    const postponed = this.owner.replicaCount === 1 && this.plan.beginShare > 0;
-    return postponed ? trialLevel(this.plan) : undefined;
+    const { oldLog, beginShare } = this.plan;
+    if (this.owner.replicaCount > 1) return undefined;
+    return oldLog?.level ?? (beginShare > 0 ? levelServed.number : undefined);
   }
 
-  /** Whether the member's latest start is of this release, and is not held at the level of the trial. */
-  isWilling(member: number): boolean {
-    return this.stances[member] === "willing";
+  /** Whether the member's latest start is of this release, and is not held back. */
+  private isWilling(member: number): boolean {
+    return this.stances[member] === "willing" && !this.behind.has(member);
   }
 
   /** The highest level that the member's latest start allows. */
   levelAllowed(member: number): number {
-    if (!this.isWilling(member)) return trialLevel(this.plan);
-    return this.halfway.has(member) ? this.plan.halfwayLevel : levelLatest.number;
+    if (this.behind.has(member) && this.holdsOldLog(member)) return this.plan.oldLog!.level;
+    return (this.isWilling(member) ? levelLatest : levelServed).number;
+  }
+
+  /** Whether this member has the flag while the old log is written. */
+  holdsOldLog(member: number): boolean {
+    const { places, replicaCount } = this.owner;
+    return this.plan.oldLog !== null && (places.length === replicaCount || member >= replicaCount);
   }
 
   /** Decides what the process that is about to start runs. */
   launch(place: Place): Launch {
-    const stance = place.starts === 0 ? this.stances[place.index]! : this.nextStance(place);
-    this.stances[place.index] = stance;
-    const halfway = stance === "willing" && this.owner.committedOps < this.halfwayUntilOp;
-    if (halfway) this.halfway.add(place.index);
-    else this.halfway.delete(place.index);
-    if (stance === "old") {
-      const release = this.oldRelease;
-      const hasBudget = formatLevel(release.levelMax)!.writesPagesEarly;
-      return {
-        release,
-        levelMax: undefined,
-        changedPagesMax: hasBudget ? this.budget() : undefined,
-      };
+    const { index } = place;
+    const changedPagesMax = this.budget();
+    if (this.stayBehind.has(index)) {
+      this.behind.add(index);
+      return { release: oldRelease(), levelMax: this.levelAllowed(index), changedPagesMax };
     }
-    const levelMax = halfway ? this.plan.halfwayLevel : this.levelMaxOf(stance);
-    return { release: thisRelease, levelMax, changedPagesMax: this.budget() };
+    this.behind.delete(index);
+    const stance = place.starts === 0 ? this.stances[index]! : this.nextStance(place);
+    this.stances[index] = stance;
+    if (stance !== "old") {
+      return { release: thisRelease, levelMax: this.levelMaxOf(stance), changedPagesMax };
+    }
+    // To the old release, the file of a single server still names the level of the old log.
+    const levelMax = this.plan.oldLog === null ? undefined : levelServed.number;
+    return { release: oldRelease(), levelMax, changedPagesMax };
   }
 
   private nextStance(place: Place): Stance {
@@ -250,12 +242,11 @@ export class Rollout {
     return this.phase === "trial" && othersWilling;
   }
 
-  /** A cluster needs a flag to stay at its level, and a single server needs one to leave the level of its format. */
+  /** A start needs a flag unless its file has the same effect. */
   private levelMaxOf(stance: Stance): number | undefined {
     const explicit = this.random.chance(0.3);
-    const staysByDefault = this.formatLevelMax !== undefined;
-    if (stance === "held") return explicit || !staysByDefault ? trialLevel(this.plan) : undefined;
-    return explicit || staysByDefault ? levelLatest.number : undefined;
+    if (stance === "held") return explicit || !this.isHeldByFile ? levelServed.number : undefined;
+    return explicit || this.isHeldByFile ? levelLatest.number : undefined;
   }
 
   private budget(): number | undefined {
@@ -271,12 +262,21 @@ export class Rollout {
 
   /** The member's next start tries to go back. */
   wishReturn(place: Place): void {
-    this.wishes.set(place, this.plan.oldShare > 0 ? "old" : "held");
+    const { oldShare, oldLog } = this.plan;
+    this.wishes.set(place, oldShare > 0 || oldLog !== null ? "old" : "held");
   }
 
   /** The old release has refused the member's file. */
   onRefused(place: Place): void {
     this.wishes.set(place, "not old");
+  }
+
+  /** This release has stopped, because a voter holds the cluster at the level of the old log. */
+  onHeldBack({ index }: Place): void {
+    // A late message may have come from a process that has ended.
+    if (this.stayBehind.size === 0) return;
+    this.stayBehind.add(index);
+    this.leavesAtOnce = true;
   }
 
   /** Call often while faults strike. */
@@ -288,15 +288,13 @@ export class Rollout {
     if (this.restarted !== null && this.restarted.state !== PlaceState.up) return;
     this.restarted = null;
     const running = places.filter(({ state }) => state !== PlaceState.down);
-    if (this.phase === "rollout") {
+    if (this.stayBehind.size > 0) {
+      if (progress >= plan.oldLog!.endShare) this.leaveOldLog(running);
+    } else if (this.phase === "rollout") {
       // A member that went back stays there for a second or so.
-      if (places.every(({ index }) => this.isWilling(index))) {
-        this.halfwayUntilOp = Math.min(this.halfwayUntilOp, committedOps + plan.halfwayOps);
-      }
-      const level = committedOps < this.halfwayUntilOp ? plan.halfwayLevel : levelLatest.number;
-      const behind = running.filter(({ index }) => this.isBehind(index, level));
-      if (behind.length === 0 || !random.chance(0.2)) return;
-      this.restart(behind[random.below(behind.length)]!, "willing");
+      const unwilling = running.filter(({ index }) => !this.isWilling(index));
+      if (unwilling.length === 0 || !random.chance(0.2)) return;
+      this.restart(unwilling[random.below(unwilling.length)]!, "willing");
     } else if (committedOps >= this.restartAtOp && running.length > 0) {
       this.restartAtOp = committedOps + 1 + exponential(random, plan.restartOps);
       const place = running[random.below(running.length)]!;
@@ -304,21 +302,35 @@ export class Rollout {
     }
   }
 
+  /** Voters leave first, and the first primary is the last of them, so that this release also follows it. */
+  private leaveOldLog(running: readonly Place[]): void {
+    const { committedOps, replicaCount } = this.owner;
+    if (committedOps < this.leaveAtOp) return;
+    this.leaveAtOp = committedOps + this.plan.oldLog!.gapOps;
+    const staying = [...this.stayBehind];
+    const next = staying.findLast((member) => member < replicaCount) ?? staying[0]!;
+    const leaving = this.leavesAtOnce ? staying : [next];
+    for (const member of leaving) this.stayBehind.delete(member);
+    for (const place of running) {
+      if (leaving.includes(place.index)) this.restart(place, this.stances[place.index]!);
+    }
+  }
+
   /** Faults have ended. */
   heal(): void {
     this.phase = "healed";
-    this.halfwayUntilOp = 0;
+    this.stayBehind.clear();
+    // A held voter would stop this release, even from outside the core.
+    for (const place of this.owner.places) {
+      const isHeld = this.behind.has(place.index) && place.state !== PlaceState.down;
+      if (isHeld) this.owner.crash(place, false, restartUs);
+    }
     this.wishes.clear();
   }
 
   /** Whether the running process of a healed cluster's member still has to be replaced. */
   isOverdue({ index }: Place): boolean {
-    return !this.staysInTrial && this.isBehind(index, levelLatest.number);
-  }
-
-  /** An old release is replaced even if it allows the level. */
-  private isBehind(member: number, level: number): boolean {
-    return !this.isWilling(member) || this.levelAllowed(member) < level;
+    return !this.staysInTrial && !this.isWilling(index);
   }
 
   private restart(place: Place, stance: Stance): void {

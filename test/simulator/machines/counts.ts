@@ -26,7 +26,6 @@ const limits = [
   "a copy that no peer in reach knew to be behind",
   "a clone that no peer in reach knew to be behind",
   "a replaced file that only a newer peer heard",
-  "a copy below level 8",
   "a stray that a peer could not tell from its original",
 ] as const;
 
@@ -42,7 +41,7 @@ export type RefusalLimit = (typeof refusalLimits)[number];
 
 const others = [
   "seeds",
-  "seeds below level 8",
+  "seeds held at level 8",
   "seeds of names",
   ...refusalLimits.map((limit) => `refusals excused: ${limit}` as const),
   "pings excused: a copy had earned marks of its own",

@@ -516,7 +516,6 @@ export class Judge {
       return "a replaced file that only a newer peer heard";
     const rival = this.rivalsOf(file).find(({ voted }) => file.lacks(voted));
     if (rival === undefined) return null;
-    if (!countsStarts(file)) return "a copy below level 8";
     return this.site.running.some((machine) => machine.file === rival)
       ? "a clone that no peer in reach knew to be behind"
       : "a copy that no peer in reach knew to be behind";
@@ -528,6 +527,7 @@ function keepsCommitted({ name, file }: Machine, op: number, checksum: string): 
     fail(`${name} discards op ${op}, which its journal showed as committed`);
 }
 
+/** A new or rebuilt file is at level 1 until it has executed the raise. */
 function countsStarts({ level }: FileRecord): boolean {
   return formatLevel(level)?.countsStarts === true;
 }

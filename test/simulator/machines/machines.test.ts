@@ -14,7 +14,9 @@ test("a seed passes twice with one digest, and reports its starts and excuses", 
   expect(failure).toBeNull();
   expect(secondDigest).toBe(result!.digest);
   expect(result!.load["machines: correct starts"]).toBeGreaterThan(0);
-  expect(result!.load).toHaveProperty(["machines: losses excused: a copy below level 8"]);
+  expect(result!.load).toHaveProperty([
+    "machines: losses excused: a replaced file that only a newer peer heard",
+  ]);
 });
 
 test("a seed of names keeps the promise after every fault, twice with one digest", async () => {

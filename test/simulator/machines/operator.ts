@@ -8,7 +8,7 @@
  * `judge.ts` checks safety. This file checks that the cluster serves again, and has every op in the end.
  */
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
-import { levelOfSides } from "../../../src/core/format-level.ts";
+import { levelServed } from "../../../src/core/format-level.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { fail, second } from "../backup/loop.ts";
 import { FinalState } from "../checkers/final-state.ts";
@@ -67,8 +67,8 @@ export class Operator {
     const { site } = this;
     site.judge.counts.add("seeds");
     if (this.random.chance(0.2)) {
-      site.levelMax = levelOfSides.number;
-      site.judge.counts.add("seeds below level 8");
+      site.levelMax = levelServed.number;
+      site.judge.counts.add("seeds held at level 8");
     }
     await createCluster(site);
     for (const machine of site.members) site.boot(machine);
@@ -151,8 +151,7 @@ export class Operator {
   /** A machine of a drill is often forgotten, and boots again later. */
   private async meetStrays(replica: number): Promise<void> {
     const { site, random } = this;
-    // Below level 8, nothing tells a clone from its original.
-    const realm = site.levelMax === undefined && random.chance(0.7) ? "drill" : "second";
+    const realm = random.chance(0.7) ? "drill" : "second";
     for (const stray of await this.strays.visit(realm, replica))
       if (random.chance(0.3)) this.returnLater(stray, () => site.boot(stray));
   }

@@ -28,9 +28,10 @@ function events(mix: GivenMix, load: Partial<LoadOptions> = {}): SwarmOverrides 
   return only({}, { programs: 0, eventsMax: 40, thinkUs: second / 10, mix: given, ...load });
 }
 
-/** Until the faults would end. From level 4 on, an op begins at least a microsecond after the last one, not a nanosecond. */
-function atLevel(halfwayLevel: number, kind: SwarmOverrides): SwarmOverrides {
-  return { ...kind, rollout: { halfwayLevel, halfwayOps: 1000 } };
+/** The last release leads at this level until the faults would end, and the third replica follows with this one. */
+function atLevel(level: number, kind: SwarmOverrides): SwarmOverrides {
+  const oldLog = { level, endShare: 0, gapOps: 1000 };
+  return { ...kind, replicas: 3, standbys: 1, rollout: { oldLog } };
 }
 
 const writes = [
@@ -74,7 +75,10 @@ export const wrongAccounts = events(
   { accounts: 200 },
 );
 
-/** Requests within one step of a clock get consecutive timestamps, so an import can guess that of its batch. */
+/**
+ * Requests within one step of a clock get consecutive timestamps, so an import can guess that of its batch. From level 4
+ * on, an op begins at least a microsecond after the last one.
+ */
 export const importsAtOneTime = atLevel(
   3,
   events(
@@ -137,7 +141,7 @@ export const holdsAtRaise: SwarmOverrides = {
     { transferKinds, timeoutShare: 0.9, timeoutMax: 10 },
     { eventsMax: 10, thinkUs: 2 * second, burst: 0 },
   ),
-  rollout: { halfwayLevel: 1, halfwayOps: 20 },
+  rollout: { oldLog: { level: 1, endShare: 0.3, gapOps: 0 } },
 };
 
 const queryOperations = [
@@ -196,6 +200,7 @@ export const entries: SwarmOverrides = {
   ops: 250,
 };
 
+export const entriesAtLevel4 = atLevel(4, entries);
 export const entriesAtLevel5 = atLevel(5, entries);
 
 export const entriesWithRestarts: SwarmOverrides = {
@@ -260,6 +265,26 @@ export const misdirectedBlocks = only(
 export const cleanStops = only({ stopUs: second }, { ...idleClients, thinkUs: 4 * second });
 
 export const damagedStops = only({ stopUs: 2 * second, stopRotShare: 1 }, idleClients);
+
+// ── Old logs ───────────────────────────────────────────────────────────────────────────────────
+
+/** This release meets requests before it has raised a log of level 5, because clients repeat them often. */
+export const requestsAtRaise: SwarmOverrides = {
+  ...only({}, { ...busyClients, thinkUs: second / 100, retryUs: second / 100 }),
+  rollout: { oldLog: { level: 5, endShare: 0.2, gapOps: 0 } },
+};
+
+/** One member is upgraded while the others hold the cluster back. */
+export const upgradeOfOne: SwarmOverrides = {
+  ...only({}, busyClients),
+  rollout: { oldLog: { level: 5, endShare: 0.1, gapOps: 20 } },
+};
+
+/** The old log lasts until the core is healed, so the other members are often absent from its raise. */
+export const raiseByCore: SwarmOverrides = {
+  ...only({}, busyClients),
+  rollout: { oldLog: { level: 7, endShare: 1, gapOps: 0 } },
+};
 
 // ── Backups ────────────────────────────────────────────────────────────────────────────────────
 
