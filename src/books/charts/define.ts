@@ -180,10 +180,11 @@ async function store(
   const { booksMax, chartsBytesMax } = levelLatest;
   if (status === BookStatus.tooLarge)
     throw tooLarge("the charts of all books together", chartsBytesMax);
-  if (status === BookStatus.tooManyBooks) {
-    const remedy = "keep further tenants as branches of one book, or in another ledger";
-    throw new Refused("too_many_books", `this ledger holds at most ${booksMax} books; ${remedy}`);
-  }
+  if (status === BookStatus.tooManyBooks)
+    throw new Refused(
+      "too_many_books",
+      `this ledger holds at most ${booksMax} books; keep further tenants as branches of one book, or in another ledger`,
+    );
   checkReply(status === BookStatus.ok);
   // Without it, the next entry reads the chart itself. The error would claim that nothing was changed.
   await channel.readChart().catch(() => {});

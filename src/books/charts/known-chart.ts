@@ -1,7 +1,7 @@
 /**
  * A book's chart as the library last read it. Within one history, charts only grow, and a currency keeps its position and
  * decimals. So an old chart can only lack a currency, and the caller then reads the chart again. For restores, see
- * channel.ts.
+ * ../transport/channel.ts.
  */
 
 import { shown } from "../../client/fields.ts";

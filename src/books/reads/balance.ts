@@ -181,7 +181,6 @@ export class BalanceReader {
   }
 
   private async totalsAt(then: bigint, selection: Selection): Promise<Totals> {
-    // The answer to the tag shows the level of this history, which a restore may have lowered.
     const query = { currency: this.currency.number, through: dayMax, tags: [incomingTag] };
     return (await this.list(selection, then, query)).totals;
   }

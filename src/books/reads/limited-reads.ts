@@ -1,10 +1,10 @@
 /**
  * Gives every read of a book the options `signal` and `timeoutMs`. A call that has one in its last argument runs over a
- * channel of its own (stoppable-channel.ts), so no read knows about them. Other calls go straight to the shared channel.
+ * channel of its own (../transport/stoppable-channel.ts), so no read knows about them. Other calls go straight to the shared channel.
  *
  * Each page of a list is a call. It has the options of the list and its own.
  *
- * Filters are judged here (ambiguous.ts), because the reads get them without their nulls.
+ * Filters are judged here (../ambiguous.ts), because the reads get them without their nulls.
  */
 import { isObject } from "../../protocol/books/chart.ts";
 import { judge, type Place } from "../ambiguous.ts";

@@ -1,5 +1,5 @@
 /**
- * What `account` and `accounts` show of a name: its settings, with the limits in force. writes/shown-settings.ts takes that
+ * What `account` and `accounts` show of a name: its settings, with the limits in force. ../writes/shown-settings.ts takes that
  * back.
  */
 import { type AccountType, sideOf } from "../../protocol/books/account-types.ts";

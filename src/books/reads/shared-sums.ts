@@ -33,7 +33,6 @@ function figureAt(words: Uint32Array, at: number): bigint {
  */
 export async function readSums(channel: ReadChannel, branch: string): Promise<BranchSum[]> {
   const { rules } = channel.chart ?? (await channel.readChart());
-  // Below format level 8, the ledger would not understand the question.
   if (rules.shared.sideOf(branch) === null) return [];
   const query = { kind: ItemKind.readSums, text: branch, limit: bookLimits.currencies };
   const page = await channel.read(query);

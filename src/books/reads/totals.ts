@@ -83,7 +83,7 @@ export function statedSide(given: unknown): Side | undefined {
 
 /**
  * The type whose sign a name has, with all below it: its own, or else that of its first account. No later account changes
- * it, and writes/turned-groups.ts keeps a later chart from doing so.
+ * it, and ../charts/turned-groups.ts keeps a later chart from doing so.
  * @param first - Of the first item of the name's totals. The ledger lists accounts, and sums, as they were opened.
  */
 export function leadingType(
@@ -144,7 +144,7 @@ export async function forEachIn(
 
 /**
  * The present is the time of the newest record. Databases keep microseconds, and cutting that time would drop the record.
- * So it is rounded up, if the reply shows that no later record can fall in between. Those of 0.2.0 may not.
+ * So it is rounded up, if the reply shows that no later record can fall in between.
  */
 export function momentOfFirst(
   { next: { knownAt }, reply }: Page,

@@ -79,7 +79,7 @@ interface Place {
   readonly key: string;
 }
 
-/** As in ../cursor.ts, it ends with a check of its question and one of its history. */
+/** As in ../reads/cursor.ts, it ends with a check of its question and one of its history. */
 const cursorPattern = /^(\d{1,19})\.([\w-]{1,300})\.([\da-f]{24})$/;
 
 function parseCursor(after: unknown): Place & { checks: string } {

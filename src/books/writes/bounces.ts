@@ -1,7 +1,7 @@
 /**
  * A *bounce* takes a reversal back, as when a bank returns a refund. The original stays reversed, so the ledger refuses
  * to reverse it again. Reversing the bounce moves the same money, and this finds the bounces for the refusal to name.
- * If the original has enough left, the ledger books the refund instead, and a warning names them (traps/watch.ts).
+ * If the original has enough left, the ledger books the refund instead, and a warning names them (../traps/watch.ts).
  *
  *     order ◀─ refund ◀─ bounce ◀─ second refund ◀─ second bounce …
  *
@@ -51,7 +51,7 @@ export async function refusalWithWay(
   result: Result,
   item: EntryItem,
 ): Promise<Refused> {
-  const refusal = refusalOf(result, item, item.chart);
+  const refusal = refusalOf(result, item);
   if (refusal.code !== "already_reversed" && refusal.code !== "exceeds_original") return refusal;
   try {
     const { bounces } = await sharedSearch(channel, result.memory, item.link);
@@ -59,7 +59,7 @@ export async function refusalWithWay(
     const way = wayOf(channel, bounces, (pair) => pairs.size === 0 || pairs.has(pair));
     if (way === undefined) return refusal;
     const advice = `; to reverse again what was taken back, reverse ${way} instead`;
-    return refusalOf(result, item, item.chart, advice);
+    return refusalOf(result, item, advice);
   } catch {
     return refusal;
   }

@@ -1,6 +1,7 @@
 // @module-tag quick
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
+import { EntryView } from "../../protocol/books/entry.ts";
 import type { NewEntry } from "../../protocol/books/values.ts";
 import { KnownChart } from "../charts/known-chart.ts";
 import { encodeEntry } from "./encode-entry.ts";
@@ -12,8 +13,12 @@ const chart = new KnownChart({
   ledgers: new Uint32Array(2),
 });
 
+/** Returns the bytes that the ledger stores and compares, which have no marks. */
 function hexOf(entry: unknown): string {
   const { memory, at, end } = encodeEntry("k", entry as NewEntry, chart).content;
+  const view = new EntryView();
+  expect(view.open(memory, at, end)).toBe(true);
+  view.unmark(memory.words, at);
   return Buffer.from(memory.bytes.subarray(4 * at, 4 * end)).toString("hex");
 }
 

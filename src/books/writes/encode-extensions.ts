@@ -1,6 +1,6 @@
 /**
- * Checks the fields of an entry that need format level 5, and writes its extensions (protocol/books/extensions.ts). An
- * entry without them has none, so it keeps the bytes that it had in earlier releases.
+ * Checks the fields of an entry that are stored as extensions, and writes those (protocol/books/extensions.ts). An entry
+ * without such fields has no extensions, so its retry still matches a record that was booked before they existed.
  */
 import {
   Action,

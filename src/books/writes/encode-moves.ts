@@ -66,8 +66,6 @@ export class Moves {
   lines = 0;
   /** A line or expectation needs an extension. */
   isExtended = false;
-  /** An expectation is to be judged on a given side. */
-  hasSides = false;
   /** No name so far can have a character that names.ts looks for. */
   private hasPlainNames = true;
   private chart!: KnownChart;
@@ -89,7 +87,7 @@ export class Moves {
     this.booked = booked;
     this.guards = this.oddNames = this.expectations = none;
     this.accounts = this.named = this.lines = 0;
-    this.isExtended = this.hasSides = false;
+    this.isExtended = false;
     this.hasPlainNames = true;
     return this;
   }
@@ -215,7 +213,6 @@ export class Moves {
     const judgedSide = statedSide || sideCodeOf(expectation.hadSide);
     const hasSide = judgedSide !== SideCode.none;
     this.isExtended ||= statedSide !== SideCode.none;
-    this.hasSides ||= hasSide;
     if (!isExact) {
       const named = this.namesOfLines.filter((_, at) => this.currencies[at] === currency);
       const index = this.expectations.length;
@@ -253,8 +250,8 @@ export class Moves {
     return accounts;
   }
 
-  /** @param marks - Gives the expectations their marks: a branch unless they are `exact`, and their side. */
-  write(writer: WordWriter, marks: boolean): void {
+  /** @param isJudged - The ledger will judge the expectations, so each gets its marks: its side, and `branch` unless it is `exact`. */
+  write(writer: WordWriter, isJudged: boolean): void {
     writer.word(this.accounts);
     for (let place = 0; place < this.accounts; place += 1) {
       writer.word(this.currencies[place]!.number);
@@ -272,7 +269,7 @@ export class Moves {
       const side =
         (judgedSide * ExpectFlag.debit) | (judgedSide === statedSide ? 0 : ExpectFlag.guessed);
       const own = (isExact ? 0 : ExpectFlag.branch) | side;
-      writer.word(marks ? flags | own : flags);
+      writer.word(isJudged ? flags | own : flags);
       writeInteger(writer, version, 2);
       writeInteger(writer, min, 4);
       writeInteger(writer, max, 4);

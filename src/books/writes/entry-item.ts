@@ -13,10 +13,17 @@ import {
 } from "../../protocol/books/envelope.ts";
 import { bookLimits, cellWords, EntryFlag, ItemKind } from "../../protocol/books/format.ts";
 import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
+import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
 import type { Item } from "../transport/lane.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
+import type { Guard } from "./encode-moves.ts";
+
+export interface PreparedEntry extends EncodedEntry {
+  /** A copy of the caller's entry. It is there whenever a refusal or a retry may need it: see prepare-entry.ts. */
+  readonly source?: { readonly entry: NewEntry; readonly booked: readonly Line[] | undefined };
+}
 
 /** The most cells that an account needs when it is opened or backdated. */
 const accountCells = 6;
@@ -41,17 +48,17 @@ export class EntryItem implements Item {
   readonly flags: number;
   readonly accounts: number;
   readonly lines: number;
-  /** Null unless it has marks. */
-  readonly marked: EncodedEntry | null;
+  readonly guards: readonly Guard[];
+  readonly source: PreparedEntry["source"];
 
   /** @param by - Its poster, in place of the request's. */
-  constructor(entry: EncodedEntry, dryRun: boolean, by?: string) {
+  constructor(entry: PreparedEntry, dryRun: boolean, by?: string) {
     const { content, link, flags, accounts, lines } = entry;
     const padding = by === undefined ? undefined : posterPadding(by, flags);
     const cells = 1 + Math.ceil(((padding?.length ?? 0) + content.end - content.at) / cellWords);
     const moved = accounts + (link === "" ? 0 : linkedAccounts);
     const resultCells = (itemHeadWords + bookedHead.words + movedAccount.words * moved) / cellWords;
-    const branches = entry.isMarked ? entry.guards.length + entry.branchLines : 0;
+    const branches = entry.guards.length + entry.branchLines;
     this.kind = padding ? ItemKind.entryBy : dryRun ? ItemKind.dryRun : ItemKind.entry;
     this.padding = padding;
     this.content = content;
@@ -64,6 +71,7 @@ export class EntryItem implements Item {
     this.flags = flags;
     this.accounts = accounts;
     this.lines = lines;
-    this.marked = entry.isMarked ? entry : null;
+    this.guards = entry.guards;
+    this.source = entry.source;
   }
 }

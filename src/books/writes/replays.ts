@@ -6,8 +6,8 @@
 import { repeatsCopy, repeatsStored, repeatsUndone } from "../reads/entries.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 import type { EntryItem } from "./entry-item.ts";
-import { spreadAsBooked } from "./guards.ts";
 import { withOlderData } from "./older-data.ts";
+import { spreadAsBooked } from "./spread-versions.ts";
 
 /** @param data - The caller's object, for older-data.ts. */
 export async function isReplay(
@@ -18,8 +18,7 @@ export async function isReplay(
   const { key } = item;
   const spread = await spreadAsBooked(channel, item);
   const content = spread ?? item.content;
-  // Below level 7, the ledger compares the sides too, which a copy or an `upTo` may have even there.
-  if (await repeatsStored(channel, key, content)) return true;
+  if (spread !== null && (await repeatsStored(channel, key, spread))) return true;
   const older = data === undefined ? null : await withOlderData(channel, key, content, data);
   if (older !== null && (await repeatsStored(channel, key, older))) return true;
   return (await repeatsCopy(channel, key, content)) || repeatsUndone(channel, key, content);

@@ -1,5 +1,5 @@
 /**
- * Turns what `account` has returned back into settings (../named-account.ts).
+ * Turns what `account` has returned back into settings (../reads/named-account.ts).
  *
  * Invariant: a limit that it only showed for the chart does not become the name's own, so it still follows the chart.
  */

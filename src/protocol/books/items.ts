@@ -41,14 +41,11 @@ export const accountTotals = defineWords({
   through: 8,
 });
 
-/**
- * From level 5 on, `listTotals` with this tag also asks what holds may still add. Level 4 ignores tags there. The answer
- * is a bit in each item's `type`.
- */
+/** `listTotals` with this tag also asks what holds may still add. The answer is a bit in each item's `type`. */
 export const incomingTag = "incoming";
 /**
- * With this tag, followed by a depth, the caller needs names only down to that depth, or to that of the query's name. From
- * level 5 on, the ledger may then answer with sums of accounts.
+ * With this tag, followed by a depth, the caller needs names only down to that depth, or to that of the query's name. The
+ * ledger may then answer with sums of accounts.
  */
 export const sumsTag = "sums:";
 export const TotalsFlag = {
