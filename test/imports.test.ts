@@ -153,6 +153,23 @@ test("src/ follows its layers", () => {
   expect(checkLayers(root)).toMatchObject({ stderr: "", status: 0 });
 });
 
+test.each([
+  [5, 0],
+  [6, 1],
+])("a circle of %i files in books/ that import only types gets %i messages", (count, messages) => {
+  const cwd = join(folder, `circle-${count}`);
+  mkdirSync(join(cwd, "src/books"), { recursive: true });
+  for (let at = 0; at < count; at += 1) {
+    const verb = at % 2 === 0 ? "import" : "export";
+    const text = `${verb} type { T } from "./${(at + 1) % count}.ts";\n`;
+    writeFileSync(join(cwd, `src/books/${at}.ts`), text);
+  }
+  writeFileSync(join(cwd, "src/books/outside.ts"), 'import type { T } from "./0.ts";\n');
+  const { status, stderr } = checkLayers(cwd);
+  expect(stderr.match(/books\/5\.ts form a circle/g) ?? []).toHaveLength(messages);
+  expect(status).toBe(messages);
+});
+
 test.each(Object.entries(tree))("the lint rejects exactly the violations in %s", (path, lines) => {
   const misjudged = lines.filter(
     ([, isRejected], index) =>

@@ -1,5 +1,6 @@
 // The layers of src/, declared once, and the check that imports follow them. `node scripts/lint/layers.mjs [FOLDER]`
 // prints each violation in FOLDER (default: src) and exits with 1 if there is one. Tests may import anything.
+// It also limits the circles of imports in books/. Biome forbids those at run time, but does not count imports of types.
 import { readdirSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { join, posix, sep } from "node:path";
@@ -55,6 +56,10 @@ layers.cli = Object.keys(layers);
 /** The simulator runs these, so they reach the system only through what they are given. */
 const withoutNode = ["core", "wal", "storage", "ledger", "consensus"];
 
+/** A reader must take in the files of a circle together. So this limits how many files can all reach each other. */
+const circleFilesMax = 5;
+const withSmallCircles = "books/";
+
 const reach = new Map();
 for (const [layer, below] of Object.entries(layers)) {
   reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
@@ -87,6 +92,9 @@ function report(file, line, fault) {
   process.exitCode = 1;
 }
 
+/** The files that each file of `withSmallCircles` imports. */
+const imported = new Map();
+
 for (const path of readdirSync(folder, { recursive: true })) {
   if (!path.endsWith(".ts") || path.endsWith(".test.ts")) continue;
   const file = path.replaceAll(sep, "/");
@@ -96,8 +104,33 @@ for (const path of readdirSync(folder, { recursive: true })) {
     continue;
   }
   const text = readFileSync(join(folder, path), "utf8");
-  for (const { start, name } of importsOf(file, text)) {
+  const imports = importsOf(file, text);
+  if (file.startsWith(withSmallCircles))
+    imported.set(
+      file,
+      imports.map(({ name }) => posix.join(posix.dirname(file), name)),
+    );
+  for (const { start, name } of imports) {
     const fault = faultOf(file, layer, name);
     if (fault !== null) report(file, text.slice(0, start).split("\n").length, fault);
+  }
+}
+
+function reachedFrom(file) {
+  const files = new Set([file]);
+  for (const each of files) for (const other of imported.get(each) ?? []) files.add(other);
+  return files;
+}
+
+const reached = new Map([...imported.keys()].map((file) => [file, reachedFrom(file)]));
+for (const [file, others] of reached) {
+  const circle = [...others].filter((other) => reached.get(other)?.has(file)).sort();
+  if (circle.length > circleFilesMax && circle[0] === file) {
+    const advice = "give the types that they share a file of their own";
+    report(
+      file,
+      1,
+      `${circle.join(", ")} form a circle of more than ${circleFilesMax} files; ${advice}`,
+    );
   }
 }

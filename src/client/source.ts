@@ -3,7 +3,7 @@
  *
  * A source keeps each call until it has ended, and does not know which of its requests are in flight. The queue knows
  * that. When it has no request of the source, it asks for the oldest calls. So a call that was not executed is sent
- * again without being handed back.
+ * again without being handed back. A source numbers its calls from 1, and knows no turns.
  */
 import type { Request } from "./forms.ts";
 
@@ -16,18 +16,26 @@ export interface Source {
   /**
    * Returns null if it has nothing to send now. It then offers its calls again later, unless `follows`.
    * @param follows - Its earlier requests are in flight, so this one continues behind them.
-   * @param turn - Of its request that was answered just now. Writes that the ledger has skipped take it again.
+   * @param cut - The calls up to this number share no request with later ones.
    */
-  pack(follows: boolean, turn?: number): Packed | null;
+  pack(follows: boolean, cut: number): Packed | null;
 }
+
+/**
+ * Which calls of an answered request must be sent again. With "skipped", they are the source's oldest writes, and the
+ * ledger has left out their whole section, as when an op has met overdue holds.
+ */
+export type Rest = "none" | "some" | "skipped";
 
 /** A request of a source. It gets `fail` or at most one `answer`. Neither throws, nor calls the queue at once. */
 export interface Packed<Reply = unknown> {
   readonly request: Request<Reply>;
+  /** The number of its last call. */
+  readonly lastCall: number;
   /** Null until a client has the request. */
   ticket: Ticket | null;
-  /** Returns whether some of its calls must be sent again. The reply to a write that follows may be empty. */
-  answer(reply: Reply): boolean;
+  /** The reply to a write that follows may be empty. */
+  answer(reply: Reply): Rest;
   /** The source offers its remaining calls afterwards. */
   fail(error: unknown): void;
 }

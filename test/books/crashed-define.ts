@@ -3,7 +3,7 @@
 import { define } from "../../src/books/charts/define.ts";
 import type { ChartPart } from "../../src/books/index.ts";
 import { Channel } from "../../src/books/transport/channel.ts";
-import { contentOf } from "../../src/books/transport/lane.ts";
+import { contentOf } from "../../src/books/transport/item.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { writeCount } from "../../src/protocol/books/items.ts";

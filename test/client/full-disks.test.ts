@@ -1,7 +1,7 @@
 // @module-tag quick
 /** A write that waits for disk space: what its error says, and how reads pass it (docs/protocol/wire.md §7.5). */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { withOutcome } from "../../src/books/transport/lane.ts";
+import { withOutcome } from "../../src/books/transport/outcome.ts";
 import { timedOut } from "../../src/books/transport/timeouts.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { problemOf } from "../../src/edges/gateway/problem.ts";

@@ -62,7 +62,7 @@ async function setUp(level: number) {
     transfer: () => void client.createTransfers([transfer(2n)]).catch(ignore),
     lookup: () => void client.lookupAccounts([1n]).catch(ignore),
     /** A lane that waits for an answer, and so cannot pack its next call. */
-    lane: () => send.schedule!({ writes: true, hasCalls: true, pack: () => step() ?? null }),
+    lane: () => send.offerSource!({ writes: true, hasCalls: true, pack: () => step() ?? null }),
   };
   return { replica, kinds };
 }

@@ -17,10 +17,10 @@ import { Operation } from "../../protocol/operations.ts";
 import { textOf } from "../input.ts";
 import { trimLimits } from "../money.ts";
 import type { WriteChannel } from "../transport/channel.ts";
-import { contentOf } from "../transport/lane.ts";
+import { contentOf } from "../transport/item.ts";
+import { isRequestError } from "../transport/outcome.ts";
 import type { ChartPart } from "../types.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "../writes/names.ts";
-import { isRequestError } from "../writes/refusals.ts";
 import { mergedSharedLimit } from "./merge-limits.ts";
 
 type Shared = Chart["shared"];

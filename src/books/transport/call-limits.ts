@@ -9,13 +9,13 @@
 import { onStop } from "../../client/abort.ts";
 import { aborted, checkTimeout } from "../../client/call.ts";
 import { nodePlatform } from "../../client/platform.ts";
+import type { SendRequest } from "../../client/raw-requests.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { malformed, unsetNulls, type WithoutNull } from "../input.ts";
 import type { CallOptions } from "../types.ts";
-import type { Channel } from "./channel.ts";
-import type { Waiter } from "./lane.ts";
 import { Calls } from "./open-calls.ts";
 import { isTimeout, Timeout, timedOut } from "./timeouts.ts";
+import type { Waiter } from "./waiter.ts";
 
 export const hasLimits = (options: unknown): options is CallOptions =>
   typeof options === "object" &&
@@ -42,6 +42,13 @@ export function plainOptions<T>(options: T): WithoutNull<T> {
   return own as WithoutNull<T>;
 }
 
+/** What the limits need of the channel that all calls to a book share. */
+interface SharedChannel {
+  readonly send: SendRequest;
+  readonly calls: Calls;
+  withdrawShared(): void;
+}
+
 export class CallLimits extends Calls {
   /** Replaces the client's default. Infinity: none. */
   timeoutMs: number | undefined;
@@ -58,7 +65,7 @@ export class CallLimits extends Calls {
    * @param throwsReason - An abort throws the signal's reason itself.
    */
   constructor(
-    private readonly channel: Channel,
+    private readonly channel: SharedChannel,
     private readonly given: readonly CallOptions[],
     private readonly throwsReason = false,
   ) {

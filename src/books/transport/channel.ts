@@ -39,23 +39,16 @@ import { Refused } from "../../protocol/books/refused.ts";
 import { noWords, type WordReader } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { KnownChart } from "../charts/known-chart.ts";
-import type { Watch } from "../traps/watch.ts";
+import type { Watcher } from "../traps/doubts.ts";
 import { Strictness } from "../warnings.ts";
 import type { CallLimits } from "./call-limits.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
-import {
-  contentOf,
-  type Item,
-  Lane,
-  type LaneOwner,
-  PromiseWaiter,
-  type RequestHead,
-  type Result,
-  type Waiter,
-  withOutcome,
-} from "./lane.ts";
+import { contentOf, type Item, type RequestHead, type Result } from "./item.ts";
+import { Lane, type LaneOwner } from "./lane.ts";
 import { type Calls, OpenCalls } from "./open-calls.ts";
+import { withOutcome } from "./outcome.ts";
 import { timedOut } from "./timeouts.ts";
+import { PromiseWaiter, type Waiter } from "./waiter.ts";
 
 export interface Page {
   readonly next: Position;
@@ -111,7 +104,7 @@ export class Channel implements LaneOwner {
   /** A call that can be stopped has its own view of the channel. It finds here what takes no waiting. */
   readonly shared: Channel = this;
   /** Null for our own tools, whose user cannot change their calls. */
-  watch: Watch | null = null;
+  watch: Watcher | null = null;
   readonly calls = new OpenCalls();
   scopeName: string;
   private readonly writes: Lane;
@@ -366,8 +359,8 @@ export class Channel implements LaneOwner {
   }
 
   /**
-   * Keeps a write from overtaking one that waits for a read. It must enter its lane as soon as it has the result: at
-   * once, unless that is a promise.
+   * Keeps a write from overtaking one that waits for a read, and so has no item for the lane yet. The caller must enter
+   * the lane as soon as it has the result: at once, unless that is a promise.
    */
   inTurn<T>(ready: T | Promise<T>): T | Promise<T> {
     if (this.waiting === null && !(ready instanceof Promise)) return ready;

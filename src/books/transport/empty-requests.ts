@@ -5,7 +5,8 @@ import { noPoster, type Poster, posterCells } from "../../protocol/books/envelop
 import { bookLimits, posterVerified } from "../../protocol/books/format.ts";
 import { textAt } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
-import { type RequestHead, withOutcome } from "./lane.ts";
+import type { RequestHead } from "./item.ts";
+import { withOutcome } from "./outcome.ts";
 import { ItemSection, type Reply, requestOf } from "./sections.ts";
 
 function sendEmpty(send: SendRequest, operation: number, head: RequestHead): Promise<Reply> {

@@ -6,7 +6,7 @@
 import { EntryView } from "../../protocol/books/entry.ts";
 import { linkFlags } from "../../protocol/books/format.ts";
 import { textAt } from "../../protocol/books/words.ts";
-import type { Item } from "./lane.ts";
+import type { Item } from "./item.ts";
 
 /** Names are compared in pairs. A larger request is likely to be related anyway. */
 const namesMax = 64;

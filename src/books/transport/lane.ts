@@ -1,166 +1,33 @@
 /**
- * The items of a book that have no result yet, in the order of their calls. The client's queue asks for requests
- * (client/source.ts). The lane packs them (sections.ts), and gives each item its result. It knows nothing about the book,
- * and asks its owner.
+ * A *lane* has a book's reads or writes that have no result yet, in the order of their calls. When the client's queue asks
+ * for a request (client/source.ts), the lane packs the next items (sections.ts), and later gives each its result. Only the
+ * queue knows turns, and what is in flight. The lane knows nothing about the book, and asks its owner.
  *
  *     oldest ─▶ … items in the queue's requests … ─▶ unpacked ─▶ … ─▶ newest
  *
  * Invariants:
  * - An item stays in its place until it ends, so items execute in the order of their calls. The exception is an entry
  *   whose refusal was lost in an eviction: it is judged again, after those that were booked behind it.
- * - Writes that the ledger has skipped keep the turn of their request, so no later call of the client passes them. No
- *   other item joins them there. They give it up if they need a read first.
- * - An item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it never
- *   changes the book.
  * - An item with `parts` is one item until its request is written. So its parts are sent, and fail, together.
  * - A server rejects whole requests. If one had items that need different rights, they are sent again apart, so that only
  *   those fail which are not allowed.
- *
- * Thousands of items wait here together, so each has one object, and the lane makes no promise or function for it.
+ * - The lane makes no promise or function for an item (waiter.ts).
  */
 
-import { type LastReply, offer, type SendRequest } from "../../client/raw-requests.ts";
-import type { Packed, Source } from "../../client/source.ts";
-import { ErrorCodes, type Outcome, RequestError } from "../../core/request-error.ts";
+import { offer, type SendRequest } from "../../client/raw-requests.ts";
+import type { Packed, Rest, Source } from "../../client/source.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { sectionsMax, tableCells } from "../../protocol/books/bundle.ts";
-import { type Content, checkReply } from "../../protocol/books/content.ts";
-import {
-  type EnvelopeHead,
-  envelopeHeadWordsMax,
-  itemHeadWords,
-  itemsMax,
-  roomMax,
-} from "../../protocol/books/envelope.ts";
-import { BookStatus, cellWords, ItemKind } from "../../protocol/books/format.ts";
-import { allocateWords, type Words, WordWriter } from "../../protocol/books/words.ts";
+import { checkReply } from "../../protocol/books/content.ts";
+import { itemHeadWords, itemsMax, roomMax } from "../../protocol/books/envelope.ts";
+import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
 import { Operation } from "../../protocol/operations.ts";
-import type { KnownChart } from "../charts/known-chart.ts";
-import { isRequestError } from "../writes/refusals.ts";
-import type { CallLimits } from "./call-limits.ts";
+import { type Item, itemWordsMax, type RequestHead, type Result } from "./item.ts";
 import { accountsOf } from "./item-scope.ts";
-import { type Reply, requestOf, resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
+import { isRequestError } from "./outcome.ts";
+import { requestOf, resultsOf, sectionsOf, shareSection, wordsOf } from "./sections.ts";
 import { isTimeout, Timeout, timedOut } from "./timeouts.ts";
-
-export interface Result extends Content {
-  readonly status: number;
-  /** Undefined if the sender is no real client. */
-  readonly reply: LastReply | undefined;
-  /** For an item with `parts`. The other fields are then those of the first. */
-  readonly parts?: readonly Result[];
-}
-
-export interface Item {
-  readonly operation: number;
-  readonly kind: number;
-  /** Precedes the content. */
-  readonly padding?: Uint32Array | undefined;
-  readonly content: Content;
-  /** The rows that it will probably add, which fill a request, and those that it may need. */
-  readonly rows: number;
-  readonly rowsMax: number;
-  /** It depends on today's date, and so on the chart's zone. */
-  readonly dated: boolean;
-  /** It needs the right `force`. */
-  readonly forces?: boolean;
-  /** Of an entry: the chart in which its content finds its currencies. */
-  chart?: KnownChart;
-  /** Of the reply that showed the version which it expects. */
-  readonly epoch?: number | undefined;
-  /** Of a read whose caller learns nothing but the balances at and below this name. */
-  readonly balanceOf?: string | undefined;
-  /** The entries of a list, which are sent in its place. The ledger executes all or none of them. */
-  readonly parts?: readonly Item[];
-}
-
-/** Items that must not execute after one of them has failed, because that would change their order. */
-export interface Series {
-  /** What the items fail with that are not sent yet. */
-  readonly stoppedBy: Error | null;
-}
-
-/** The start of a request, apart from what the lane counts itself. */
-export type RequestHead = Omit<EnvelopeHead, "rows" | "items">;
-
-/** Waits in a lane for the result of one item. It gets `answer` or `fail`, once. Neither may throw. */
-export abstract class Waiter {
-  abstract readonly item: Item;
-  /** By the client's default. */
-  timeout: Timeout | null = null;
-  lane: Lane | null = null;
-  limits: CallLimits | null = null;
-  ended = false;
-  /** Its neighbours in the lane. */
-  earlier: Waiter | null = null;
-  later: Waiter | null = null;
-  /** Its last request, until the lane has dealt with the reply or the error. */
-  packed: PackedItems | null = null;
-  /** The ledger has skipped its section, as when an op has met overdue holds. */
-  wasSkipped = false;
-  /** Set if an evicted session has sent the entry. It may be booked, so only a result says more than "unknown". */
-  eviction: { readonly error: unknown; readonly lineage: number } | null = null;
-
-  constructor(readonly series: Series | null = null) {}
-
-  abstract answer(result: Result): void;
-  abstract fail(error: unknown): void;
-
-  /** Returns false if it had ended already. */
-  end(): boolean {
-    if (this.ended) return false;
-    this.ended = true;
-    this.packed = null;
-    this.lane?.remove(this);
-    this.limits?.remove(this);
-    return true;
-  }
-
-  /** Fails it, unless it has ended. */
-  abort(error: unknown): void {
-    if (!this.end()) return;
-    const { operation, kind } = this.item;
-    const onlyAsks = operation === Operation.readBook || kind === ItemKind.dryRun;
-    if (onlyAsks) this.fail(withOutcome(error, "none"));
-    else if (this.eviction === null) this.fail(error);
-    else this.fail(withOutcome(isRequestError(error) ? error : this.eviction.error, "unknown"));
-  }
-
-  /**
-   * Ends it early. A request of writes that was not sent yet is taken back, and its other items go into a new one.
-   * @param error - With the outcome "none".
-   */
-  withdraw(error: unknown): void {
-    const { packed } = this;
-    const mayExecute = packed !== null && (packed.ticket?.mayExecute?.() ?? true);
-    this.abort(mayExecute ? (packed.failure ?? withOutcome(error, "unknown")) : error);
-    // Other reads would lose their turn in a new request, and one read too many does no harm.
-    const mustChange = !mayExecute && this.lane?.writes;
-    if (mustChange || !packed?.waiters.some(isOpen)) packed?.ticket?.abandon();
-  }
-}
-
-export class PromiseWaiter extends Waiter {
-  constructor(
-    readonly item: Item,
-    readonly answer: (result: Result) => void,
-    readonly fail: (error: unknown) => void,
-  ) {
-    super();
-  }
-}
-
-/** A call may take several requests, and its outcome says whether any of them may have changed the book. */
-export function withOutcome(error: unknown, outcome: Outcome): unknown {
-  if (!isRequestError(error) || error.outcome === outcome) return error;
-  const { code, message, reason } = error;
-  const options = "cause" in error ? { cause: error.cause, reason } : { reason };
-  return Object.assign(new RequestError(code, outcome, "", options), { message });
-}
-
-interface PackedItems extends Packed<Reply> {
-  readonly waiters: readonly Waiter[];
-  /** Its error, until the waiters have heard of it. */
-  failure: unknown;
-}
+import { isOpen, type PackedItems, type Waiter } from "./waiter.ts";
 
 /** What a lane must know about its book. */
 export interface LaneOwner {
@@ -176,11 +43,9 @@ export interface LaneOwner {
   admits(waiter: Waiter): boolean;
   readonly headFor: (item: Item) => RequestHead;
   readChart(): Promise<unknown>;
-  onFailure(error: unknown): void;
+  onFailure(): void;
 }
 
-/** What a request has for its items and their heads. */
-export const itemWordsMax = roomMax * cellWords - envelopeHeadWordsMax;
 const sizeOf = (item: Item): number =>
   item.parts?.reduce((sum, part) => sum + sizeOf(part), 0) ?? itemHeadWords + wordsOf(item);
 const needSameRight = (a: Item, b: Item): boolean =>
@@ -189,13 +54,12 @@ const needSameRight = (a: Item, b: Item): boolean =>
 const isChart = ({ kind }: Item): boolean => kind === ItemKind.chart;
 /** For the sections of one request. An item's `rowsMax` exceeds its cells and a head, so this bounds the size too. */
 const sectionRowsMax = roomMax - tableCells(sectionsMax);
-const isOpen = ({ ended }: Waiter): boolean => !ended;
 const isWanted = ({ series }: Waiter): boolean => !series?.stoppedBy;
 
 const isEviction = (error: unknown): error is RequestError =>
   isRequestError(error) && error.code === ErrorCodes.ERR_CLIENT_EVICTED;
 
-/** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
+/** So many requests in a row may execute nothing. The first lacked room, and for the others an id was taken. */
 const idleRequestsMax = 100;
 /** Results that are decoded before their callers run. They then are still in the processor's cache, and die young. */
 const answersAtOnce = 32;
@@ -203,16 +67,16 @@ const answersAtOnce = 32;
 export class Lane implements Source {
   private oldest: Waiter | null = null;
   private newest: Waiter | null = null;
-  /** The first one behind the last request. */
+  /** The first waiter behind those of the last request. */
   private unpacked: Waiter | null = null;
   /** How many steps or failures the lane is waiting for. It packs nothing meanwhile. */
   private pauses = 0;
+  private entered = 0;
+  /** How many requests in a row have executed nothing. The next one then gets all the room, and no other follows it. */
   private idleRequests = 0;
-  /** Of the last answered request. Skipped writes still need it if the request before theirs is abandoned. */
-  private turn: number | undefined;
-  /** An item had an outdated chart, or a restore has lowered the level. */
+  /** The ledger has refused an item because its request named an outdated chart. */
   private needsChart = false;
-  /** More calls of this turn may come, and share a request. */
+  /** The caller's synchronous code is still running, so more calls may come and share a request. */
   private gathers = false;
   /** False for good once the client has lacked one of the rights that a request needed. */
   private mixesRights = true;
@@ -227,7 +91,7 @@ export class Lane implements Source {
     kind: "reads" | "writes",
   ) {
     this.send = owner.send;
-    this.writes = kind !== "reads";
+    this.writes = kind === "writes";
   }
 
   get hasCalls(): boolean {
@@ -236,6 +100,7 @@ export class Lane implements Source {
 
   enter(waiter: Waiter): void {
     waiter.lane = this;
+    waiter.number = ++this.entered;
     if (waiter.limits?.timeoutMs === undefined)
       waiter.timeout = Timeout.add(this, this.send.timeoutMs);
     waiter.earlier = this.newest;
@@ -275,17 +140,15 @@ export class Lane implements Source {
     while (this.oldest !== null) this.oldest.withdraw(error);
   }
 
-  pack(follows: boolean, turn?: number): Packed | null {
+  pack(follows: boolean, cut: number): Packed | null {
     const { owner } = this;
-    this.turn = turn ?? this.turn;
-    const waitsForReply = this.idleRequests > 0 || this.wasRejected || this.unpacked?.wasSkipped;
+    const waitsForReply = this.idleRequests > 0 || this.wasRejected;
     if (this.pauses > 0 || (follows && (waitsForReply || this.gathers))) return null;
     if (!follows) this.unpacked = this.oldest;
     while (this.unpacked !== null) {
-      const next = this.companyOf(this.unpacked);
+      const next = this.companyOf(this.unpacked, cut);
       const step = this.stepBefore(next);
       if (step !== null) {
-        this.turn = undefined;
         if (!follows) void this.pauseFor(step, next);
         return null;
       }
@@ -335,7 +198,7 @@ export class Lane implements Source {
     lineage: number | undefined,
   ): void {
     for (const waiter of waiters) waiter.packed = null;
-    this.owner.onFailure(error);
+    this.owner.onFailure();
     this.idleRequests = 0;
     if (reconnects && (error as RequestError).outcome === "none") return;
     for (const waiter of waiters) {
@@ -347,8 +210,8 @@ export class Lane implements Source {
     }
   }
 
-  /** The waiter, and those behind it that can share its request now. */
-  private companyOf(first: Waiter): Waiter[] {
+  /** Returns the waiter, and those behind it that can share its request now. @param cut - See `Source.pack`. */
+  private companyOf(first: Waiter, cut: number): Waiter[] {
     const waiters: Waiter[] = [];
     let [words, rows, rowsMax, items, sections, hasChart] = [0, 0, 0, 0, 1, false];
     for (let waiter: Waiter | null = first; waiter !== null; waiter = waiter.later) {
@@ -362,7 +225,7 @@ export class Lane implements Source {
       const fits = words <= itemWordsMax && rows <= roomMax && items <= itemsMax;
       const fitsBundle = sections <= sectionsMax && rowsMax <= sectionRowsMax && !hasChart;
       const mayJoin =
-        waiter.wasSkipped === first.wasSkipped &&
+        (waiter.number <= cut || first.number > cut) &&
         (this.mixesRights || needSameRight(item, first.item)) &&
         (sections === 1 || (fitsBundle && this.idleRequests === 0 && this.send.takesBundles?.()));
       if (waiter !== first && !(mayJoin && fits)) break;
@@ -383,11 +246,10 @@ export class Lane implements Source {
       sections.length === 1 &&
       (this.wasRejected || items.some(isChart) || sections[0]!.head.book === "");
     this.unpacked = waiters.at(-1)!.later;
-    const oldTurn = waiters[0]!.wasSkipped ? this.turn : undefined;
-    const keepsTurn = oldTurn !== undefined && this.unpacked?.wasSkipped === true;
-    const scope = { book, follows, turn: oldTurn, keepsTurn, accounts: accountsOf(items) };
+    const scope = { book, follows, accounts: accountsOf(items) };
     const packed: PackedItems = {
       waiters,
+      lastCall: waiters.at(-1)!.number,
       ticket: null,
       failure: null,
       request: requestOf(this.send, sections, travelsAlone, scope),
@@ -397,11 +259,11 @@ export class Lane implements Source {
           const isDropped = follows && reply.words.length === 0;
           const results = isDropped ? [] : resultsOf(reply, sections);
           if (!isDropped) this.checkProgress(results);
-          this.settle(waiters, hasLists ? byWaiter(waiters, results) : results);
+          return this.settle(waiters, hasLists ? byWaiter(waiters, results) : results);
         } catch (error) {
           packed.fail(error);
+          return waiters.some(isOpen) ? "some" : "none";
         }
-        return waiters.some(isOpen);
       },
       // The queue is in the middle of its work, so the callers hear of the error later.
       fail: (error) => {
@@ -431,24 +293,21 @@ export class Lane implements Source {
   }
 
   /** Ends the waiters that have their answer. The ledger has executed only the first ones, which have a result. */
-  private settle(waiters: readonly Waiter[], results: readonly Result[]): void {
+  private settle(waiters: readonly Waiter[], results: readonly Result[]): Rest {
     const [last, next] = [waiters[results.length - 1], waiters[results.length]];
-    const skipsSection = !last || !next || !shareSection(last.item, next.item);
-    const keepsTurn = this.writes && skipsSection && waiters.find(isOpen) === this.oldest;
+    const skipsSection = next !== undefined && !(last && shareSection(last.item, next.item));
+    const skipsOldest = this.writes && skipsSection && waiters.find(isOpen) === this.oldest;
     const answered: number[] = [];
     for (let index = 0; index < waiters.length; index += 1) {
       const waiter = waiters[index]!;
       const status = results[index]?.status;
       waiter.packed = null;
-      if (status === undefined) {
-        waiter.wasSkipped ||= keepsTurn;
-      } else if (status === BookStatus.outdated && waiter.item.dated) {
-        this.needsChart = true;
-      } else if (waiter.end()) {
-        answered.push(index);
-      }
+      if (status === BookStatus.outdated && waiter.item.dated) this.needsChart = true;
+      else if (status !== undefined && waiter.end()) answered.push(index);
     }
     void this.answer(waiters, results, answered);
+    if (!waiters.some(isOpen)) return "none";
+    return skipsOldest ? "skipped" : "some";
   }
 
   private async answer(
@@ -477,31 +336,4 @@ function byWaiter(waiters: readonly Waiter[], results: readonly Result[]): Resul
     at = end;
   }
   return grouped;
-}
-
-/** A class, because it lives until the reply: see writes/entry-waiter.ts. */
-class Span implements Content {
-  constructor(
-    readonly memory: Words,
-    readonly at: number,
-    readonly end: number,
-  ) {}
-}
-
-/** Contents share their memory, because an array for each would cost more than the rest of a call. */
-const slabWords = 2 ** 14;
-const slab = new WordWriter();
-
-/**
- * Null if the content has more than `bytesMax`.
- * @param write - May be called again with more room. It runs no code of the application.
- */
-export function contentOf(bytesMax: number, write: (writer: WordWriter) => void): Content | null {
-  for (let attempt = 0; attempt < 3; attempt += 1) {
-    if (attempt > 0) slab.open(allocateWords(attempt === 1 ? slabWords : bytesMax / 4));
-    const { memory, at } = slab;
-    write(slab);
-    if (!slab.full) return 4 * (slab.at - at) > bytesMax ? null : new Span(memory, at, slab.at);
-  }
-  return null;
 }

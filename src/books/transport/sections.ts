@@ -18,7 +18,7 @@ import {
 import { cellWords } from "../../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../../protocol/books/words.ts";
 import { Operation } from "../../protocol/operations.ts";
-import type { Item, RequestHead, Result } from "./lane.ts";
+import type { Item, RequestHead, Result } from "./item.ts";
 
 export const wordsOf = ({ padding, content }: Item): number =>
   (padding?.length ?? 0) + content.end - content.at;

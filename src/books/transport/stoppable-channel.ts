@@ -8,8 +8,9 @@ import type { KnownChart } from "../charts/known-chart.ts";
 import type { Strictness } from "../warnings.ts";
 import type { CallLimits } from "./call-limits.ts";
 import type { Channel, Page, WriteChannel } from "./channel.ts";
-import type { Item, Result, Waiter } from "./lane.ts";
+import type { Item, Result } from "./item.ts";
 import type { Calls } from "./open-calls.ts";
+import type { Waiter } from "./waiter.ts";
 
 export class StoppableChannel implements WriteChannel {
   readonly book: string;

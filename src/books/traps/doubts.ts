@@ -2,6 +2,7 @@
  * A *trap* is a valid call that probably does less than its caller means. A *doubt* is a reason to look for one: the call
  * alone does not show the trap, so watch.ts reads the book afterwards.
  */
+import type { KnownChart } from "../charts/known-chart.ts";
 import type { ReadChannel } from "../transport/channel.ts";
 
 export type TrapCode =
@@ -16,4 +17,25 @@ export interface Doubt {
   readonly subject: string;
   /** Returns the warning, or null if there is no trap. */
   look(channel: ReadChannel): Promise<string | null>;
+}
+
+/** What a watcher must know of an entry. */
+export interface WatchedEntry {
+  readonly chart: KnownChart;
+  /** The accounts of its lines. */
+  readonly names: readonly string[];
+  readonly doubts: readonly Doubt[];
+}
+
+/** The calls to a book tell it what they have done. watch.ts implements it with reads of that book. */
+export interface Watcher {
+  /** The caller gives the result to `afterEntry`. */
+  doubtsOf(entry: WatchedEntry): readonly Doubt[];
+  /** The ledger has accepted the entry, and it was no replay. */
+  afterEntry(doubts: readonly Doubt[]): void;
+  /** @param account - Checked. It has got a `min` or `max`. */
+  afterLimit(account: string): void;
+  afterDefine(): void;
+  /** A short program ends before any timer, so this makes a last round of looks. It does not reject. */
+  close(): Promise<void>;
 }

@@ -12,9 +12,8 @@ import type { SendRequest } from "../../client/raw-requests.ts";
 import { none } from "../input.ts";
 import type { Channel } from "../transport/channel.ts";
 import { warn } from "../warnings.ts";
-import type { EncodedEntry } from "../writes/encode-entry.ts";
 import { readAside } from "./aside.ts";
-import type { Doubt, TrapCode } from "./doubts.ts";
+import type { Doubt, TrapCode, WatchedEntry, Watcher } from "./doubts.ts";
 import { LimitedParents } from "./parent-limits.ts";
 
 /** The doubts of this long share their requests. */
@@ -32,7 +31,7 @@ const warningsMax = 32;
 const solventAtMs = new WeakMap<SendRequest, number>();
 const emitted = new Map<TrapCode, Set<string>>();
 
-export class Watch {
+export class Watch implements Watcher {
   private readonly parents = new LimitedParents();
   /** By code and subject. Null once the code has warned. */
   private readonly waiting = new Map<TrapCode, Map<string, Doubt> | null>();
@@ -43,19 +42,16 @@ export class Watch {
 
   constructor(private readonly channel: Channel) {}
 
-  /** To be given to `afterEntry`. */
-  doubtsOf({ doubts, names, chart }: EncodedEntry): readonly Doubt[] {
+  doubtsOf({ doubts, names, chart }: WatchedEntry): readonly Doubt[] {
     const above = this.parents.doubtsAbove(names, chart);
     return above.length === 0 ? doubts : [...doubts, ...above];
   }
 
-  /** The ledger has accepted the entry, and it was no replay. */
   afterEntry(doubts: readonly Doubt[]): void {
     if (doubts.length > 0 && (solventAtMs.get(this.channel.send) ?? 0) <= performance.now())
       this.add(doubts);
   }
 
-  /** @param account - Checked. It has got a `min` or `max`. */
   afterLimit(account: string): void {
     this.add([this.parents.doubtOfLimit(account.normalize())]);
   }
@@ -65,7 +61,6 @@ export class Watch {
     if (chart !== null) this.add(this.parents.doubtsOfChart(chart));
   }
 
-  /** A short program ends before any timer, so this makes a last round. It does not reject. */
   async close(): Promise<void> {
     this.isClosed = true;
     if (this.timer === null) return;

@@ -16,7 +16,7 @@ import { textAt } from "../../protocol/books/words.ts";
 import { amountOf } from "../money.ts";
 import { correctStates, entriesOf, findEntry } from "../reads/entries.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import type { Result } from "../transport/lane.ts";
+import type { Result } from "../transport/item.ts";
 import type { Doubt } from "../traps/doubts.ts";
 import type { EntryItem } from "./entry-item.ts";
 import { refusalOf } from "./refusals.ts";

@@ -16,7 +16,7 @@ import { bookedHead, movedAccount } from "../../protocol/books/items.ts";
 import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import { Operation } from "../../protocol/operations.ts";
 import type { KnownChart } from "../charts/known-chart.ts";
-import type { Item } from "../transport/lane.ts";
+import type { Item } from "../transport/item.ts";
 import type { EncodedEntry } from "./encode-entry.ts";
 import type { Guard } from "./encode-moves.ts";
 

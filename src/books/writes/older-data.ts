@@ -12,7 +12,7 @@ import { textAt, textWords } from "../../protocol/books/words.ts";
 import { canonicalJson } from "../input.ts";
 import { findEntry } from "../reads/entries.ts";
 import type { ReadChannel } from "../transport/channel.ts";
-import { contentOf } from "../transport/lane.ts";
+import { contentOf } from "../transport/item.ts";
 
 function jsonOf(data: unknown, callsToJson: boolean): string | null {
   try {

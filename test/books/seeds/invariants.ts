@@ -3,7 +3,8 @@
  * left to run. They are here, and not methods, so that no application loads them. checker.ts has those about order.
  */
 import type { Channel } from "../../../src/books/transport/channel.ts";
-import type { Lane, Waiter } from "../../../src/books/transport/lane.ts";
+import type { Lane } from "../../../src/books/transport/lane.ts";
+import type { Waiter } from "../../../src/books/transport/waiter.ts";
 import type { BatchCall } from "../../../src/client/batch.ts";
 import { isAwaited, isWrite, unblocked } from "../../../src/client/order.ts";
 import type { Queue } from "../../../src/client/queue.ts";
@@ -70,8 +71,7 @@ function checkSession(session: Session): void {
 }
 
 export function checkChannel(channel: Channel, queue: Queue): void {
-  for (const lane of [channel["writes"], channel["reads"], channel["probes"]])
-    checkLane(lane, queue);
+  for (const lane of [channel["writes"], channel["reads"]]) checkLane(lane, queue);
   if (channel.calls.isIdle) assert(channel["writes"]["oldest"] === null, "only a call has a write");
 }
 
@@ -82,10 +82,14 @@ function checkLane(lane: Lane, queue: Queue): void {
     assert(!waiter.ended, "an item that has ended has left its lane");
     waiters.push(waiter);
   }
+  assert(rises(waiters.map(({ number }) => number)), "items are numbered in their order");
   assert(lane["newest"] === (waiters.at(-1) ?? null), "the newest item is the last");
   const calls = checkRequests(lane, queue);
+  // The queue copies the scope of a request that it gives an old turn.
   const requestOf = ({ packed }: Waiter): number =>
-    calls.findIndex(({ scope }) => scope === packed?.request.scope);
+    calls.findIndex(
+      ({ scope }) => packed !== null && scope?.accounts === packed.request.scope?.accounts,
+    );
   const next = lane["unpacked"] === null ? waiters.length : waiters.indexOf(lane["unpacked"]);
   assert(next >= 0, "the first unpacked item is in the lane");
   assert(
